@@ -8,7 +8,7 @@ import { build, type BuildOptions, type BuildResult, type Plugin } from 'esbuild
 /** Modules that are imported late, but by every node, without their extension. */
 const AT_START = [
   ...['node/app/cli/start/command', 'node/app/cli/start/start', 'node/app/http/server', 'node/jobs/create'],
-  ...['node/core/config/options', 'node/core/disk/remove-folder', 'node/network/p2p/outside']
+  ...['node/core/config/options', 'node/network/p2p/outside']
 ]
 /** Made here: imports these modules, and puts them where others find them instead of importing them late. */
 const ALL = 'all-at-start.js'

@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild'
+import { lighterPackages } from './bundle-packages.ts'
 import { joinStart } from './bundle-start.ts'
 import { bundlePage } from './page.ts'
 
@@ -60,7 +61,7 @@ function common(folder: string, to: string): BuildOptions {
     legalComments: 'none',
     logLevel: 'error',
     external: [...WITH_BINARIES, ...LATE_COMMON_JS],
-    plugins: [ownPlaces(folder, to), withoutLocales]
+    plugins: [ownPlaces(folder, to), lighterPackages]
   }
 }
 
@@ -84,14 +85,6 @@ function ownPlaces(folder: string, to: string): Plugin {
         return { contents, loader: path.endsWith('.ts') ? 'ts' : 'js' }
       })
     }
-  }
-}
-
-/** zod's messages in 64 languages, of which Swarm shows none (`node/app/cli/main.ts`). */
-const withoutLocales: Plugin = {
-  name: 'without locales',
-  setup({ onLoad }) {
-    onLoad({ filter: /[\\/]zod[\\/].*[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }))
   }
 }
 

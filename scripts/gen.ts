@@ -32,6 +32,12 @@ const PBJS_FLAGS = [
   '--no-typeurl'
 ]
 
+/** Nothing calls `fromObject`, which is a quarter of the code. pbjs can leave it out only together with `toObject`. */
+const FROM_OBJECT = {
+  code: /^( +)\w+\.fromObject = function[^]*?\n\1};\n\n/gm,
+  type: /^ +\/\*\*\n(?: +\* .*\n)+ +\*\/\n +static fromObject.*\n\n/gm
+}
+
 /** Generates the files into a folder. If a .proto file is wrong, it throws execa's error with the message of pbjs. */
 export async function generate(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true })
@@ -42,11 +48,11 @@ export async function generate(folder: string): Promise<void> {
   await execa(process.execPath, [pbjs, ...PBJS_FLAGS, ...out], { cwd: ROOT })
   // The types need the comments, but the code does not: every node would have them in memory, where they are half of
   // 950 kB. So the code is generated again without comments. Its indentation, another third, is removed too.
-  const types = readFileSync(join(folder, 'swarm.d.ts'))
+  const types = readFileSync(join(folder, 'swarm.d.ts'), 'utf8')
   await execa(process.execPath, [pbjs, ...PBJS_FLAGS, '--no-comments', ...out], { cwd: ROOT })
-  writeFileSync(join(folder, 'swarm.d.ts'), types)
+  writeFileSync(join(folder, 'swarm.d.ts'), types.replaceAll(FROM_OBJECT.type, ''))
   const code = join(folder, 'swarm.js')
-  writeFileSync(code, readFileSync(code, 'utf8').replaceAll(/^ +/gm, ''))
+  writeFileSync(code, readFileSync(code, 'utf8').replaceAll(FROM_OBJECT.code, '').replaceAll(/^ +/gm, ''))
 }
 
 /** Names of the committed files that are out of date. */

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { Hono } from 'hono'
-import type { z } from 'zod'
+import type * as z from 'zod'
 import { parseExactly, RoundedNumberError } from '../core/text/exact-json.ts'
 import type { Batches } from './batches/batches.ts'
 import { CreateSchema as NewBatch } from './batches/create-request.ts'

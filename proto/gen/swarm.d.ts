@@ -48,13 +48,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Envelope & swarm.Envelope.$Shape;
 
         /**
-         * Creates an Envelope message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Envelope
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Envelope;
-
-        /**
          * Creates a plain object from an Envelope message. Also converts values to other types if specified.
          * @param message Envelope
          * @param [options] Conversion options
@@ -145,13 +138,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Payload & swarm.Payload.$Shape;
-
-        /**
-         * Creates a Payload message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Payload
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Payload;
 
         /**
          * Creates a plain object from a Payload message. Also converts values to other types if specified.
@@ -268,13 +254,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.GpuRequest & swarm.GpuRequest.$Shape;
-
-        /**
-         * Creates a GpuRequest message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns GpuRequest
-         */
-        static fromObject(object: { [k: string]: any }): swarm.GpuRequest;
 
         /**
          * Creates a plain object from a GpuRequest message. Also converts values to other types if specified.
@@ -396,13 +375,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.UnitOffer & swarm.UnitOffer.$Shape;
 
         /**
-         * Creates a UnitOffer message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns UnitOffer
-         */
-        static fromObject(object: { [k: string]: any }): swarm.UnitOffer;
-
-        /**
          * Creates a plain object from a UnitOffer message. Also converts values to other types if specified.
          * @param message UnitOffer
          * @param [options] Conversion options
@@ -498,13 +470,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Blob & swarm.Blob.$Shape;
 
         /**
-         * Creates a Blob message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Blob
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Blob;
-
-        /**
          * Creates a plain object from a Blob message. Also converts values to other types if specified.
          * @param message Blob
          * @param [options] Conversion options
@@ -592,13 +557,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ImageNeed & swarm.ImageNeed.$Shape;
-
-        /**
-         * Creates an ImageNeed message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ImageNeed
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ImageNeed;
 
         /**
          * Creates a plain object from an ImageNeed message. Also converts values to other types if specified.
@@ -750,13 +708,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Requirements & swarm.Requirements.$Shape;
 
         /**
-         * Creates a Requirements message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Requirements
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Requirements;
-
-        /**
          * Creates a plain object from a Requirements message. Also converts values to other types if specified.
          * @param message Requirements
          * @param [options] Conversion options
@@ -894,13 +845,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.DataHolder & swarm.DataHolder.$Shape;
 
         /**
-         * Creates a DataHolder message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns DataHolder
-         */
-        static fromObject(object: { [k: string]: any }): swarm.DataHolder;
-
-        /**
          * Creates a plain object from a DataHolder message. Also converts values to other types if specified.
          * @param message DataHolder
          * @param [options] Conversion options
@@ -982,13 +926,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Dataset & swarm.Dataset.$Shape;
-
-        /**
-         * Creates a Dataset message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Dataset
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Dataset;
 
         /**
          * Creates a plain object from a Dataset message. Also converts values to other types if specified.
@@ -1102,13 +1039,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Versions & swarm.Versions.$Shape;
-
-        /**
-         * Creates a Versions message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Versions
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Versions;
 
         /**
          * Creates a plain object from a Versions message. Also converts values to other types if specified.
@@ -1245,13 +1175,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ResourceAdvert & swarm.ResourceAdvert.$Shape;
 
         /**
-         * Creates a ResourceAdvert message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ResourceAdvert
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ResourceAdvert;
-
-        /**
          * Creates a plain object from a ResourceAdvert message. Also converts values to other types if specified.
          * @param message ResourceAdvert
          * @param [options] Conversion options
@@ -1375,13 +1298,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.JobOffer & swarm.JobOffer.$Shape;
-
-        /**
-         * Creates a JobOffer message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns JobOffer
-         */
-        static fromObject(object: { [k: string]: any }): swarm.JobOffer;
 
         /**
          * Creates a plain object from a JobOffer message. Also converts values to other types if specified.
@@ -1519,13 +1435,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Bid & swarm.Bid.$Shape;
-
-        /**
-         * Creates a Bid message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Bid
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Bid;
 
         /**
          * Creates a plain object from a Bid message. Also converts values to other types if specified.
@@ -1668,13 +1577,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Refusal & swarm.Refusal.$Shape;
 
         /**
-         * Creates a Refusal message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Refusal
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Refusal;
-
-        /**
          * Creates a plain object from a Refusal message. Also converts values to other types if specified.
          * @param message Refusal
          * @param [options] Conversion options
@@ -1788,13 +1690,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Introduction & swarm.Introduction.$Shape;
 
         /**
-         * Creates an Introduction message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Introduction
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Introduction;
-
-        /**
          * Creates a plain object from an Introduction message. Also converts values to other types if specified.
          * @param message Introduction
          * @param [options] Conversion options
@@ -1887,13 +1782,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.IntroductionShown & swarm.IntroductionShown.$Shape;
 
         /**
-         * Creates an IntroductionShown message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns IntroductionShown
-         */
-        static fromObject(object: { [k: string]: any }): swarm.IntroductionShown;
-
-        /**
          * Creates a plain object from an IntroductionShown message. Also converts values to other types if specified.
          * @param message IntroductionShown
          * @param [options] Conversion options
@@ -1983,13 +1871,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.IntroductionUsed & swarm.IntroductionUsed.$Shape;
 
         /**
-         * Creates an IntroductionUsed message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns IntroductionUsed
-         */
-        static fromObject(object: { [k: string]: any }): swarm.IntroductionUsed;
-
-        /**
          * Creates a plain object from an IntroductionUsed message. Also converts values to other types if specified.
          * @param message IntroductionUsed
          * @param [options] Conversion options
@@ -2074,13 +1955,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Free & swarm.Free.$Shape;
-
-        /**
-         * Creates a Free message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Free
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Free;
 
         /**
          * Creates a plain object from a Free message. Also converts values to other types if specified.
@@ -2173,13 +2047,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Award & swarm.Award.$Shape;
-
-        /**
-         * Creates an Award message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Award
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Award;
 
         /**
          * Creates a plain object from an Award message. Also converts values to other types if specified.
@@ -2296,13 +2163,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.LeaseGrant & swarm.LeaseGrant.$Shape;
-
-        /**
-         * Creates a LeaseGrant message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns LeaseGrant
-         */
-        static fromObject(object: { [k: string]: any }): swarm.LeaseGrant;
 
         /**
          * Creates a plain object from a LeaseGrant message. Also converts values to other types if specified.
@@ -2427,13 +2287,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Terms & swarm.Terms.$Shape;
 
         /**
-         * Creates a Terms message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Terms
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Terms;
-
-        /**
          * Creates a plain object from a Terms message. Also converts values to other types if specified.
          * @param message Terms
          * @param [options] Conversion options
@@ -2539,13 +2392,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Member & swarm.Member.$Shape;
-
-        /**
-         * Creates a Member message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Member
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Member;
 
         /**
          * Creates a plain object from a Member message. Also converts values to other types if specified.
@@ -2680,13 +2526,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Commit & swarm.Commit.$Shape;
-
-        /**
-         * Creates a Commit message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Commit
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Commit;
 
         /**
          * Creates a plain object from a Commit message. Also converts values to other types if specified.
@@ -2835,13 +2674,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Lease & swarm.Lease.$Shape;
 
         /**
-         * Creates a Lease message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Lease
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Lease;
-
-        /**
          * Creates a plain object from a Lease message. Also converts values to other types if specified.
          * @param message Lease
          * @param [options] Conversion options
@@ -2940,13 +2772,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Endpoint & swarm.Endpoint.$Shape;
 
         /**
-         * Creates an Endpoint message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Endpoint
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Endpoint;
-
-        /**
          * Creates a plain object from an Endpoint message. Also converts values to other types if specified.
          * @param message Endpoint
          * @param [options] Conversion options
@@ -3030,13 +2855,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.RelayPoint & swarm.RelayPoint.$Shape;
 
         /**
-         * Creates a RelayPoint message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns RelayPoint
-         */
-        static fromObject(object: { [k: string]: any }): swarm.RelayPoint;
-
-        /**
          * Creates a plain object from a RelayPoint message. Also converts values to other types if specified.
          * @param message RelayPoint
          * @param [options] Conversion options
@@ -3115,13 +2933,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.RelayList & swarm.RelayList.$Shape;
-
-        /**
-         * Creates a RelayList message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns RelayList
-         */
-        static fromObject(object: { [k: string]: any }): swarm.RelayList;
 
         /**
          * Creates a plain object from a RelayList message. Also converts values to other types if specified.
@@ -3217,13 +3028,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.TunnelOffer & swarm.TunnelOffer.$Shape;
-
-        /**
-         * Creates a TunnelOffer message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns TunnelOffer
-         */
-        static fromObject(object: { [k: string]: any }): swarm.TunnelOffer;
 
         /**
          * Creates a plain object from a TunnelOffer message. Also converts values to other types if specified.
@@ -3342,13 +3146,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.TunnelAnswer & swarm.TunnelAnswer.$Shape;
 
         /**
-         * Creates a TunnelAnswer message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns TunnelAnswer
-         */
-        static fromObject(object: { [k: string]: any }): swarm.TunnelAnswer;
-
-        /**
          * Creates a plain object from a TunnelAnswer message. Also converts values to other types if specified.
          * @param message TunnelAnswer
          * @param [options] Conversion options
@@ -3450,13 +3247,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Ready & swarm.Ready.$Shape;
 
         /**
-         * Creates a Ready message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Ready
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Ready;
-
-        /**
          * Creates a plain object from a Ready message. Also converts values to other types if specified.
          * @param message Ready
          * @param [options] Conversion options
@@ -3543,13 +3333,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Withdraw & swarm.Withdraw.$Shape;
 
         /**
-         * Creates a Withdraw message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Withdraw
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Withdraw;
-
-        /**
          * Creates a plain object from a Withdraw message. Also converts values to other types if specified.
          * @param message Withdraw
          * @param [options] Conversion options
@@ -3628,13 +3411,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Withdrawn & swarm.Withdrawn.$Shape;
-
-        /**
-         * Creates a Withdrawn message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Withdrawn
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Withdrawn;
 
         /**
          * Creates a plain object from a Withdrawn message. Also converts values to other types if specified.
@@ -3718,13 +3494,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Started & swarm.Started.$Shape;
-
-        /**
-         * Creates a Started message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Started
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Started;
 
         /**
          * Creates a plain object from a Started message. Also converts values to other types if specified.
@@ -3831,13 +3600,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Heartbeat & swarm.Heartbeat.$Shape;
 
         /**
-         * Creates a Heartbeat message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Heartbeat
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Heartbeat;
-
-        /**
          * Creates a plain object from a Heartbeat message. Also converts values to other types if specified.
          * @param message Heartbeat
          * @param [options] Conversion options
@@ -3936,13 +3698,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Held & swarm.Held.$Shape;
 
         /**
-         * Creates a Held message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Held
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Held;
-
-        /**
          * Creates a plain object from a Held message. Also converts values to other types if specified.
          * @param message Held
          * @param [options] Conversion options
@@ -4024,13 +3779,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.RenewAsk & swarm.RenewAsk.$Shape;
-
-        /**
-         * Creates a RenewAsk message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns RenewAsk
-         */
-        static fromObject(object: { [k: string]: any }): swarm.RenewAsk;
 
         /**
          * Creates a plain object from a RenewAsk message. Also converts values to other types if specified.
@@ -4123,13 +3871,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.LeaseRenew & swarm.LeaseRenew.$Shape;
-
-        /**
-         * Creates a LeaseRenew message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns LeaseRenew
-         */
-        static fromObject(object: { [k: string]: any }): swarm.LeaseRenew;
 
         /**
          * Creates a plain object from a LeaseRenew message. Also converts values to other types if specified.
@@ -4233,13 +3974,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Outcome & swarm.Outcome.$Shape;
 
         /**
-         * Creates an Outcome message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Outcome
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Outcome;
-
-        /**
          * Creates a plain object from an Outcome message. Also converts values to other types if specified.
          * @param message Outcome
          * @param [options] Conversion options
@@ -4338,13 +4072,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Exited & swarm.Exited.$Shape;
 
         /**
-         * Creates an Exited message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Exited
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Exited;
-
-        /**
          * Creates a plain object from an Exited message. Also converts values to other types if specified.
          * @param message Exited
          * @param [options] Conversion options
@@ -4429,13 +4156,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ProgramReport & swarm.ProgramReport.$Shape;
-
-        /**
-         * Creates a ProgramReport message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ProgramReport
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ProgramReport;
 
         /**
          * Creates a plain object from a ProgramReport message. Also converts values to other types if specified.
@@ -4530,13 +4250,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Progress & swarm.Progress.$Shape;
 
         /**
-         * Creates a Progress message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Progress
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Progress;
-
-        /**
          * Creates a plain object from a Progress message. Also converts values to other types if specified.
          * @param message Progress
          * @param [options] Conversion options
@@ -4629,13 +4342,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Loss & swarm.Loss.$Shape;
 
         /**
-         * Creates a Loss message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Loss
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Loss;
-
-        /**
          * Creates a plain object from a Loss message. Also converts values to other types if specified.
          * @param message Loss
          * @param [options] Conversion options
@@ -4720,13 +4426,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Members & swarm.Members.$Shape;
-
-        /**
-         * Creates a Members message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Members
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Members;
 
         /**
          * Creates a plain object from a Members message. Also converts values to other types if specified.
@@ -4815,13 +4514,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Finish & swarm.Finish.$Shape;
 
         /**
-         * Creates a Finish message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Finish
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Finish;
-
-        /**
          * Creates a plain object from a Finish message. Also converts values to other types if specified.
          * @param message Finish
          * @param [options] Conversion options
@@ -4903,13 +4595,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Release & swarm.Release.$Shape;
-
-        /**
-         * Creates a Release message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Release
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Release;
 
         /**
          * Creates a plain object from a Release message. Also converts values to other types if specified.
@@ -5026,13 +4711,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.UsageReceipt & swarm.UsageReceipt.$Shape;
-
-        /**
-         * Creates a UsageReceipt message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns UsageReceipt
-         */
-        static fromObject(object: { [k: string]: any }): swarm.UsageReceipt;
 
         /**
          * Creates a plain object from a UsageReceipt message. Also converts values to other types if specified.
@@ -5154,13 +4832,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.UnitTime & swarm.UnitTime.$Shape;
 
         /**
-         * Creates a UnitTime message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns UnitTime
-         */
-        static fromObject(object: { [k: string]: any }): swarm.UnitTime;
-
-        /**
          * Creates a plain object from a UnitTime message. Also converts values to other types if specified.
          * @param message UnitTime
          * @param [options] Conversion options
@@ -5242,13 +4913,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BrokenPromise & swarm.BrokenPromise.$Shape;
-
-        /**
-         * Creates a BrokenPromise message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BrokenPromise
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BrokenPromise;
 
         /**
          * Creates a plain object from a BrokenPromise message. Also converts values to other types if specified.
@@ -5349,13 +5013,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.LeaseEnd & swarm.LeaseEnd.$Shape;
 
         /**
-         * Creates a LeaseEnd message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns LeaseEnd
-         */
-        static fromObject(object: { [k: string]: any }): swarm.LeaseEnd;
-
-        /**
          * Creates a plain object from a LeaseEnd message. Also converts values to other types if specified.
          * @param message LeaseEnd
          * @param [options] Conversion options
@@ -5454,13 +5111,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ReceiptSignature & swarm.ReceiptSignature.$Shape;
 
         /**
-         * Creates a ReceiptSignature message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ReceiptSignature
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ReceiptSignature;
-
-        /**
          * Creates a plain object from a ReceiptSignature message. Also converts values to other types if specified.
          * @param message ReceiptSignature
          * @param [options] Conversion options
@@ -5545,13 +5195,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.SpeedNote & swarm.SpeedNote.$Shape;
-
-        /**
-         * Creates a SpeedNote message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns SpeedNote
-         */
-        static fromObject(object: { [k: string]: any }): swarm.SpeedNote;
 
         /**
          * Creates a plain object from a SpeedNote message. Also converts values to other types if specified.
@@ -5649,13 +5292,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.LeaseEndAck & swarm.LeaseEndAck.$Shape;
 
         /**
-         * Creates a LeaseEndAck message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns LeaseEndAck
-         */
-        static fromObject(object: { [k: string]: any }): swarm.LeaseEndAck;
-
-        /**
          * Creates a plain object from a LeaseEndAck message. Also converts values to other types if specified.
          * @param message LeaseEndAck
          * @param [options] Conversion options
@@ -5743,13 +5379,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Output & swarm.Output.$Shape;
-
-        /**
-         * Creates an Output message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Output
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Output;
 
         /**
          * Creates a plain object from an Output message. Also converts values to other types if specified.
@@ -5847,13 +5476,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Result & swarm.Result.$Shape;
 
         /**
-         * Creates a Result message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Result
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Result;
-
-        /**
          * Creates a plain object from a Result message. Also converts values to other types if specified.
          * @param message Result
          * @param [options] Conversion options
@@ -5946,13 +5568,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ResultAck & swarm.ResultAck.$Shape;
 
         /**
-         * Creates a ResultAck message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ResultAck
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ResultAck;
-
-        /**
          * Creates a plain object from a ResultAck message. Also converts values to other types if specified.
          * @param message ResultAck
          * @param [options] Conversion options
@@ -6028,13 +5643,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.StatusAsk & swarm.StatusAsk.$Shape;
-
-        /**
-         * Creates a StatusAsk message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns StatusAsk
-         */
-        static fromObject(object: { [k: string]: any }): swarm.StatusAsk;
 
         /**
          * Creates a plain object from a StatusAsk message. Also converts values to other types if specified.
@@ -6114,13 +5722,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertRequest & swarm.AdvertRequest.$Shape;
 
         /**
-         * Creates an AdvertRequest message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns AdvertRequest
-         */
-        static fromObject(object: { [k: string]: any }): swarm.AdvertRequest;
-
-        /**
          * Creates a plain object from an AdvertRequest message. Also converts values to other types if specified.
          * @param message AdvertRequest
          * @param [options] Conversion options
@@ -6196,13 +5797,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertPut & swarm.AdvertPut.$Shape;
-
-        /**
-         * Creates an AdvertPut message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns AdvertPut
-         */
-        static fromObject(object: { [k: string]: any }): swarm.AdvertPut;
 
         /**
          * Creates a plain object from an AdvertPut message. Also converts values to other types if specified.
@@ -6288,13 +5882,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertGet & swarm.AdvertGet.$Shape;
 
         /**
-         * Creates an AdvertGet message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns AdvertGet
-         */
-        static fromObject(object: { [k: string]: any }): swarm.AdvertGet;
-
-        /**
          * Creates a plain object from an AdvertGet message. Also converts values to other types if specified.
          * @param message AdvertGet
          * @param [options] Conversion options
@@ -6376,13 +5963,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertRefusal & swarm.AdvertRefusal.$Shape;
-
-        /**
-         * Creates an AdvertRefusal message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns AdvertRefusal
-         */
-        static fromObject(object: { [k: string]: any }): swarm.AdvertRefusal;
 
         /**
          * Creates a plain object from an AdvertRefusal message. Also converts values to other types if specified.
@@ -6474,13 +6054,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertReply & swarm.AdvertReply.$Shape;
 
         /**
-         * Creates an AdvertReply message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns AdvertReply
-         */
-        static fromObject(object: { [k: string]: any }): swarm.AdvertReply;
-
-        /**
          * Creates a plain object from an AdvertReply message. Also converts values to other types if specified.
          * @param message AdvertReply
          * @param [options] Conversion options
@@ -6570,13 +6143,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobChunk & swarm.BlobChunk.$Shape;
 
         /**
-         * Creates a BlobChunk message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobChunk
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobChunk;
-
-        /**
          * Creates a plain object from a BlobChunk message. Also converts values to other types if specified.
          * @param message BlobChunk
          * @param [options] Conversion options
@@ -6658,13 +6224,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobFile & swarm.BlobFile.$Shape;
-
-        /**
-         * Creates a BlobFile message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobFile
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobFile;
 
         /**
          * Creates a plain object from a BlobFile message. Also converts values to other types if specified.
@@ -6759,13 +6318,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobManifest & swarm.BlobManifest.$Shape;
 
         /**
-         * Creates a BlobManifest message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobManifest
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobManifest;
-
-        /**
          * Creates a plain object from a BlobManifest message. Also converts values to other types if specified.
          * @param message BlobManifest
          * @param [options] Conversion options
@@ -6850,13 +6402,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobRange & swarm.BlobRange.$Shape;
-
-        /**
-         * Creates a BlobRange message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobRange
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobRange;
 
         /**
          * Creates a plain object from a BlobRange message. Also converts values to other types if specified.
@@ -6949,13 +6494,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobRequest & swarm.BlobRequest.$Shape;
-
-        /**
-         * Creates a BlobRequest message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobRequest
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobRequest;
 
         /**
          * Creates a plain object from a BlobRequest message. Also converts values to other types if specified.
@@ -7056,13 +6594,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.BlobReply & swarm.BlobReply.$Shape;
 
         /**
-         * Creates a BlobReply message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns BlobReply
-         */
-        static fromObject(object: { [k: string]: any }): swarm.BlobReply;
-
-        /**
          * Creates a plain object from a BlobReply message. Also converts values to other types if specified.
          * @param message BlobReply
          * @param [options] Conversion options
@@ -7146,13 +6677,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkSeed & swarm.NetworkSeed.$Shape;
 
         /**
-         * Creates a NetworkSeed message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns NetworkSeed
-         */
-        static fromObject(object: { [k: string]: any }): swarm.NetworkSeed;
-
-        /**
          * Creates a plain object from a NetworkSeed message. Also converts values to other types if specified.
          * @param message NetworkSeed
          * @param [options] Conversion options
@@ -7225,13 +6749,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkRules & swarm.NetworkRules.$Shape;
-
-        /**
-         * Creates a NetworkRules message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns NetworkRules
-         */
-        static fromObject(object: { [k: string]: any }): swarm.NetworkRules;
 
         /**
          * Creates a plain object from a NetworkRules message. Also converts values to other types if specified.
@@ -7327,13 +6844,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkFile & swarm.NetworkFile.$Shape;
-
-        /**
-         * Creates a NetworkFile message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns NetworkFile
-         */
-        static fromObject(object: { [k: string]: any }): swarm.NetworkFile;
 
         /**
          * Creates a plain object from a NetworkFile message. Also converts values to other types if specified.
@@ -7440,13 +6950,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Exclusion & swarm.Exclusion.$Shape;
 
         /**
-         * Creates an Exclusion message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns Exclusion
-         */
-        static fromObject(object: { [k: string]: any }): swarm.Exclusion;
-
-        /**
          * Creates a plain object from an Exclusion message. Also converts values to other types if specified.
          * @param message Exclusion
          * @param [options] Conversion options
@@ -7527,13 +7030,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ExclusionList & swarm.ExclusionList.$Shape;
 
         /**
-         * Creates an ExclusionList message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns ExclusionList
-         */
-        static fromObject(object: { [k: string]: any }): swarm.ExclusionList;
-
-        /**
          * Creates a plain object from an ExclusionList message. Also converts values to other types if specified.
          * @param message ExclusionList
          * @param [options] Conversion options
@@ -7612,13 +7108,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.SignedNetworkFile & swarm.SignedNetworkFile.$Shape;
-
-        /**
-         * Creates a SignedNetworkFile message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns SignedNetworkFile
-         */
-        static fromObject(object: { [k: string]: any }): swarm.SignedNetworkFile;
 
         /**
          * Creates a plain object from a SignedNetworkFile message. Also converts values to other types if specified.
@@ -7704,13 +7193,6 @@ export namespace swarm {
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkFileAsk & swarm.NetworkFileAsk.$Shape;
 
         /**
-         * Creates a NetworkFileAsk message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns NetworkFileAsk
-         */
-        static fromObject(object: { [k: string]: any }): swarm.NetworkFileAsk;
-
-        /**
          * Creates a plain object from a NetworkFileAsk message. Also converts values to other types if specified.
          * @param message NetworkFileAsk
          * @param [options] Conversion options
@@ -7789,13 +7271,6 @@ export namespace swarm {
          * @throws {$protobuf.util.ProtocolError} If required fields are missing
          */
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkFileAnswer & swarm.NetworkFileAnswer.$Shape;
-
-        /**
-         * Creates a NetworkFileAnswer message from a plain object. Also converts values to their respective internal types.
-         * @param object Plain object
-         * @returns NetworkFileAnswer
-         */
-        static fromObject(object: { [k: string]: any }): swarm.NetworkFileAnswer;
 
         /**
          * Creates a plain object from a NetworkFileAnswer message. Also converts values to other types if specified.

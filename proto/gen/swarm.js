@@ -101,31 +101,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Envelope.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Envelope)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Envelope: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Envelope();
-if (object.payload != null)
-if (object.payload.length)
-if (typeof object.payload === "string")
-$util.base64.decode(object.payload, message.payload = $util.newBuffer($util.base64.length(object.payload)), 0);
-else if (object.payload.length >= 0)
-message.payload = object.payload;
-if (object.signature != null)
-if (object.signature.length)
-if (typeof object.signature === "string")
-$util.base64.decode(object.signature, message.signature = $util.newBuffer($util.base64.length(object.signature)), 0);
-else if (object.signature.length >= 0)
-message.signature = object.signature;
-return message;
-};
-
 Envelope.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -312,57 +287,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Payload.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Payload)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Payload: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Payload();
-if (object.version != null)
-if ($Number(object.version) !== 0)
-message.version = object.version >>> 0;
-if (object.network != null)
-if (typeof object.network !== "string" || object.network.length)
-message.network = $String(object.network);
-if (object.type != null)
-if ($Number(object.type) !== 0)
-message.type = object.type >>> 0;
-if (object.from != null)
-if (typeof object.from !== "string" || object.from.length)
-message.from = $String(object.from);
-if (object.issuedAt != null)
-if (typeof object.issuedAt === "object" ? object.issuedAt.low || object.issuedAt.high : $Number(object.issuedAt) !== 0)
-if ($util.Long)
-message.issuedAt = $util.Long.fromValue(object.issuedAt, true);
-else if (typeof object.issuedAt === "string")
-message.issuedAt = $parseInt(object.issuedAt, 10);
-else if (typeof object.issuedAt === "number")
-message.issuedAt = object.issuedAt;
-else if (typeof object.issuedAt === "object")
-message.issuedAt = new $util.LongBits(object.issuedAt.low >>> 0, object.issuedAt.high >>> 0).toNumber(true);
-if (object.expiresAt != null)
-if (typeof object.expiresAt === "object" ? object.expiresAt.low || object.expiresAt.high : $Number(object.expiresAt) !== 0)
-if ($util.Long)
-message.expiresAt = $util.Long.fromValue(object.expiresAt, true);
-else if (typeof object.expiresAt === "string")
-message.expiresAt = $parseInt(object.expiresAt, 10);
-else if (typeof object.expiresAt === "number")
-message.expiresAt = object.expiresAt;
-else if (typeof object.expiresAt === "object")
-message.expiresAt = new $util.LongBits(object.expiresAt.low >>> 0, object.expiresAt.high >>> 0).toNumber(true);
-if (object.body != null)
-if (object.body.length)
-if (typeof object.body === "string")
-$util.base64.decode(object.body, message.body = $util.newBuffer($util.base64.length(object.body)), 0);
-else if (object.body.length >= 0)
-message.body = object.body;
 return message;
 };
 
@@ -619,53 +543,6 @@ throw $Error("missing end group");
 return message;
 };
 
-GpuRequest.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.GpuRequest)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.GpuRequest: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.GpuRequest();
-if (object.models) {
-if (!$Array.isArray(object.models))
-throw $TypeError(".swarm.GpuRequest.models: array expected");
-message.models = $Array(object.models.length);
-for (let i = 0; i < object.models.length; ++i)
-message.models[i] = $String(object.models[i]);
-}
-if (object.minMemoryGb != null)
-if (!$Object.is($Number(object.minMemoryGb), 0))
-message.minMemoryGb = $Number(object.minMemoryGb);
-if (object.maxMemoryGb != null)
-if (!$Object.is($Number(object.maxMemoryGb), 0))
-message.maxMemoryGb = $Number(object.maxMemoryGb);
-if (object.count != null)
-if ($Number(object.count) !== 0)
-message.count = object.count >>> 0;
-if (object.minDriver != null)
-if (typeof object.minDriver !== "string" || object.minDriver.length)
-message.minDriver = $String(object.minDriver);
-if (object.minCuda != null)
-if (typeof object.minCuda !== "string" || object.minCuda.length)
-message.minCuda = $String(object.minCuda);
-if (object.minCompute != null)
-if (typeof object.minCompute !== "string" || object.minCompute.length)
-message.minCompute = $String(object.minCompute);
-if (object.driverIfKnown != null)
-if (object.driverIfKnown)
-message.driverIfKnown = $Boolean(object.driverIfKnown);
-if (object.codeFrom != null)
-if (typeof object.codeFrom !== "string" || object.codeFrom.length)
-message.codeFrom = $String(object.codeFrom);
-if (object.codeBelow != null)
-if (typeof object.codeBelow !== "string" || object.codeBelow.length)
-message.codeBelow = $String(object.codeBelow);
-return message;
-};
-
 GpuRequest.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -883,57 +760,6 @@ throw $Error("missing end group");
 return message;
 };
 
-UnitOffer.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.UnitOffer)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.UnitOffer: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.UnitOffer();
-if (object.unit != null)
-if (typeof object.unit !== "string" || object.unit.length)
-message.unit = $String(object.unit);
-if (object.model != null)
-if (typeof object.model !== "string" || object.model.length)
-message.model = $String(object.model);
-if (object.vramMib != null)
-if (typeof object.vramMib === "object" ? object.vramMib.low || object.vramMib.high : $Number(object.vramMib) !== 0)
-if ($util.Long)
-message.vramMib = $util.Long.fromValue(object.vramMib, true);
-else if (typeof object.vramMib === "string")
-message.vramMib = $parseInt(object.vramMib, 10);
-else if (typeof object.vramMib === "number")
-message.vramMib = object.vramMib;
-else if (typeof object.vramMib === "object")
-message.vramMib = new $util.LongBits(object.vramMib.low >>> 0, object.vramMib.high >>> 0).toNumber(true);
-if (object.memoryGb != null)
-if (!$Object.is($Number(object.memoryGb), 0))
-message.memoryGb = $Number(object.memoryGb);
-if (object.claimed != null)
-if (object.claimed)
-message.claimed = $Boolean(object.claimed);
-if (object.cpus != null)
-if (!$Object.is($Number(object.cpus), 0))
-message.cpus = $Number(object.cpus);
-if (object.memoryMib != null)
-if (typeof object.memoryMib === "object" ? object.memoryMib.low || object.memoryMib.high : $Number(object.memoryMib) !== 0)
-if ($util.Long)
-message.memoryMib = $util.Long.fromValue(object.memoryMib, true);
-else if (typeof object.memoryMib === "string")
-message.memoryMib = $parseInt(object.memoryMib, 10);
-else if (typeof object.memoryMib === "number")
-message.memoryMib = object.memoryMib;
-else if (typeof object.memoryMib === "object")
-message.memoryMib = new $util.LongBits(object.memoryMib.low >>> 0, object.memoryMib.high >>> 0).toNumber(true);
-if (object.compute != null)
-if (typeof object.compute !== "string" || object.compute.length)
-message.compute = $String(object.compute);
-return message;
-};
-
 UnitOffer.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -1084,32 +910,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Blob.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Blob)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Blob: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Blob();
-if (object.sha256 != null)
-if (typeof object.sha256 !== "string" || object.sha256.length)
-message.sha256 = $String(object.sha256);
-if (object.sizeBytes != null)
-if (typeof object.sizeBytes === "object" ? object.sizeBytes.low || object.sizeBytes.high : $Number(object.sizeBytes) !== 0)
-if ($util.Long)
-message.sizeBytes = $util.Long.fromValue(object.sizeBytes, true);
-else if (typeof object.sizeBytes === "string")
-message.sizeBytes = $parseInt(object.sizeBytes, 10);
-else if (typeof object.sizeBytes === "number")
-message.sizeBytes = object.sizeBytes;
-else if (typeof object.sizeBytes === "object")
-message.sizeBytes = new $util.LongBits(object.sizeBytes.low >>> 0, object.sizeBytes.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -1284,51 +1084,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-ImageNeed.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ImageNeed)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ImageNeed: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ImageNeed();
-if (object.list != null)
-if (typeof object.list !== "string" || object.list.length)
-message.list = $String(object.list);
-if (object.sizeBytes != null)
-if (typeof object.sizeBytes === "object" ? object.sizeBytes.low || object.sizeBytes.high : $Number(object.sizeBytes) !== 0)
-if ($util.Long)
-message.sizeBytes = $util.Long.fromValue(object.sizeBytes, true);
-else if (typeof object.sizeBytes === "string")
-message.sizeBytes = $parseInt(object.sizeBytes, 10);
-else if (typeof object.sizeBytes === "number")
-message.sizeBytes = object.sizeBytes;
-else if (typeof object.sizeBytes === "object")
-message.sizeBytes = new $util.LongBits(object.sizeBytes.low >>> 0, object.sizeBytes.high >>> 0).toNumber(true);
-if (object.diskBytes != null)
-if (typeof object.diskBytes === "object" ? object.diskBytes.low || object.diskBytes.high : $Number(object.diskBytes) !== 0)
-if ($util.Long)
-message.diskBytes = $util.Long.fromValue(object.diskBytes, true);
-else if (typeof object.diskBytes === "string")
-message.diskBytes = $parseInt(object.diskBytes, 10);
-else if (typeof object.diskBytes === "number")
-message.diskBytes = object.diskBytes;
-else if (typeof object.diskBytes === "object")
-message.diskBytes = new $util.LongBits(object.diskBytes.low >>> 0, object.diskBytes.high >>> 0).toNumber(true);
-if (object.host != null)
-if (typeof object.host !== "string" || object.host.length)
-message.host = $String(object.host);
-if (object.arch != null)
-if (typeof object.arch !== "string" || object.arch.length)
-message.arch = $String(object.arch);
-if (object.libc != null)
-if (typeof object.libc !== "string" || object.libc.length)
-message.libc = $String(object.libc);
 return message;
 };
 
@@ -1714,135 +1469,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Requirements.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Requirements)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Requirements: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Requirements();
-if (object.nodes != null)
-if ($Number(object.nodes) !== 0)
-message.nodes = object.nodes >>> 0;
-if (object.gpus != null) {
-if (!$util.isObject(object.gpus))
-throw $TypeError(".swarm.Requirements.gpus: object expected");
-message.gpus = $root.swarm.GpuRequest.fromObject(object.gpus, _depth + 1);
-}
-if (object.cpus != null)
-if (!$Object.is($Number(object.cpus), 0))
-message.cpus = $Number(object.cpus);
-if (object.memoryMib != null)
-if (typeof object.memoryMib === "object" ? object.memoryMib.low || object.memoryMib.high : $Number(object.memoryMib) !== 0)
-if ($util.Long)
-message.memoryMib = $util.Long.fromValue(object.memoryMib, true);
-else if (typeof object.memoryMib === "string")
-message.memoryMib = $parseInt(object.memoryMib, 10);
-else if (typeof object.memoryMib === "number")
-message.memoryMib = object.memoryMib;
-else if (typeof object.memoryMib === "object")
-message.memoryMib = new $util.LongBits(object.memoryMib.low >>> 0, object.memoryMib.high >>> 0).toNumber(true);
-if (object.region != null)
-if (typeof object.region !== "string" || object.region.length)
-message.region = $String(object.region);
-if (object.maxPriceMicroPerGpuHour != null)
-if (typeof object.maxPriceMicroPerGpuHour === "object" ? object.maxPriceMicroPerGpuHour.low || object.maxPriceMicroPerGpuHour.high : $Number(object.maxPriceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.maxPriceMicroPerGpuHour = $util.Long.fromValue(object.maxPriceMicroPerGpuHour, true);
-else if (typeof object.maxPriceMicroPerGpuHour === "string")
-message.maxPriceMicroPerGpuHour = $parseInt(object.maxPriceMicroPerGpuHour, 10);
-else if (typeof object.maxPriceMicroPerGpuHour === "number")
-message.maxPriceMicroPerGpuHour = object.maxPriceMicroPerGpuHour;
-else if (typeof object.maxPriceMicroPerGpuHour === "object")
-message.maxPriceMicroPerGpuHour = new $util.LongBits(object.maxPriceMicroPerGpuHour.low >>> 0, object.maxPriceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.acceptClaimed != null)
-if (object.acceptClaimed)
-message.acceptClaimed = $Boolean(object.acceptClaimed);
-if (object.archiveBytes != null)
-if (typeof object.archiveBytes === "object" ? object.archiveBytes.low || object.archiveBytes.high : $Number(object.archiveBytes) !== 0)
-if ($util.Long)
-message.archiveBytes = $util.Long.fromValue(object.archiveBytes, true);
-else if (typeof object.archiveBytes === "string")
-message.archiveBytes = $parseInt(object.archiveBytes, 10);
-else if (typeof object.archiveBytes === "number")
-message.archiveBytes = object.archiveBytes;
-else if (typeof object.archiveBytes === "object")
-message.archiveBytes = new $util.LongBits(object.archiveBytes.low >>> 0, object.archiveBytes.high >>> 0).toNumber(true);
-if (object.durationMs != null)
-if (typeof object.durationMs === "object" ? object.durationMs.low || object.durationMs.high : $Number(object.durationMs) !== 0)
-if ($util.Long)
-message.durationMs = $util.Long.fromValue(object.durationMs, true);
-else if (typeof object.durationMs === "string")
-message.durationMs = $parseInt(object.durationMs, 10);
-else if (typeof object.durationMs === "number")
-message.durationMs = object.durationMs;
-else if (typeof object.durationMs === "object")
-message.durationMs = new $util.LongBits(object.durationMs.low >>> 0, object.durationMs.high >>> 0).toNumber(true);
-if (object.termMs != null)
-if (typeof object.termMs === "object" ? object.termMs.low || object.termMs.high : $Number(object.termMs) !== 0)
-if ($util.Long)
-message.termMs = $util.Long.fromValue(object.termMs, true);
-else if (typeof object.termMs === "string")
-message.termMs = $parseInt(object.termMs, 10);
-else if (typeof object.termMs === "number")
-message.termMs = object.termMs;
-else if (typeof object.termMs === "object")
-message.termMs = new $util.LongBits(object.termMs.low >>> 0, object.termMs.high >>> 0).toNumber(true);
-if (object.ray != null)
-if (typeof object.ray !== "string" || object.ray.length)
-message.ray = $String(object.ray);
-if (object.python != null)
-if (typeof object.python !== "string" || object.python.length)
-message.python = $String(object.python);
-if (object.requirements != null)
-if (typeof object.requirements !== "string" || object.requirements.length)
-message.requirements = $String(object.requirements);
-if (object.perNode != null)
-if (object.perNode)
-message.perNode = $Boolean(object.perNode);
-if (object.egress != null)
-if (typeof object.egress !== "string" || object.egress.length)
-message.egress = $String(object.egress);
-if (object.dataBytes != null)
-if (typeof object.dataBytes === "object" ? object.dataBytes.low || object.dataBytes.high : $Number(object.dataBytes) !== 0)
-if ($util.Long)
-message.dataBytes = $util.Long.fromValue(object.dataBytes, true);
-else if (typeof object.dataBytes === "string")
-message.dataBytes = $parseInt(object.dataBytes, 10);
-else if (typeof object.dataBytes === "number")
-message.dataBytes = object.dataBytes;
-else if (typeof object.dataBytes === "object")
-message.dataBytes = new $util.LongBits(object.dataBytes.low >>> 0, object.dataBytes.high >>> 0).toNumber(true);
-if (object.minNodes != null)
-if ($Number(object.minNodes) !== 0)
-message.minNodes = object.minNodes >>> 0;
-if (object.index != null)
-if (typeof object.index !== "string" || object.index.length)
-message.index = $String(object.index);
-if (object.extraIndexes) {
-if (!$Array.isArray(object.extraIndexes))
-throw $TypeError(".swarm.Requirements.extraIndexes: array expected");
-message.extraIndexes = $Array(object.extraIndexes.length);
-for (let i = 0; i < object.extraIndexes.length; ++i)
-message.extraIndexes[i] = $String(object.extraIndexes[i]);
-}
-if (object.hub != null)
-if (object.hub)
-message.hub = $Boolean(object.hub);
-if (object.family != null)
-if (typeof object.family !== "string" || object.family.length)
-message.family = $String(object.family);
-if (object.image != null) {
-if (!$util.isObject(object.image))
-throw $TypeError(".swarm.Requirements.image: object expected");
-message.image = $root.swarm.ImageNeed.fromObject(object.image, _depth + 1);
-}
-return message;
-};
-
 Requirements.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -2079,29 +1705,6 @@ throw $Error("missing end group");
 return message;
 };
 
-DataHolder.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.DataHolder)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.DataHolder: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.DataHolder();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.DataHolder.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-return message;
-};
-
 DataHolder.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -2241,47 +1844,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Dataset.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Dataset)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Dataset: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Dataset();
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.manifest != null) {
-if (!$util.isObject(object.manifest))
-throw $TypeError(".swarm.Dataset.manifest: object expected");
-message.manifest = $root.swarm.Blob.fromObject(object.manifest, _depth + 1);
-}
-if (object.sizeBytes != null)
-if (typeof object.sizeBytes === "object" ? object.sizeBytes.low || object.sizeBytes.high : $Number(object.sizeBytes) !== 0)
-if ($util.Long)
-message.sizeBytes = $util.Long.fromValue(object.sizeBytes, true);
-else if (typeof object.sizeBytes === "string")
-message.sizeBytes = $parseInt(object.sizeBytes, 10);
-else if (typeof object.sizeBytes === "number")
-message.sizeBytes = object.sizeBytes;
-else if (typeof object.sizeBytes === "object")
-message.sizeBytes = new $util.LongBits(object.sizeBytes.low >>> 0, object.sizeBytes.high >>> 0).toNumber(true);
-if (object.keptBy) {
-if (!$Array.isArray(object.keptBy))
-throw $TypeError(".swarm.Dataset.keptBy: array expected");
-message.keptBy = $Array(object.keptBy.length);
-for (let i = 0; i < object.keptBy.length; ++i) {
-if (!$util.isObject(object.keptBy[i]))
-throw $TypeError(".swarm.Dataset.keptBy: object expected");
-message.keptBy[i] = $root.swarm.DataHolder.fromObject(object.keptBy[i], _depth + 1);
-}
-}
 return message;
 };
 
@@ -2538,55 +2100,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Versions.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Versions)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Versions: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Versions();
-if (object.swarm != null)
-if (typeof object.swarm !== "string" || object.swarm.length)
-message.swarm = $String(object.swarm);
-if (object.ray != null)
-if (typeof object.ray !== "string" || object.ray.length)
-message.ray = $String(object.ray);
-if (object.python != null)
-if (typeof object.python !== "string" || object.python.length)
-message.python = $String(object.python);
-if (object.arch != null)
-if (typeof object.arch !== "string" || object.arch.length)
-message.arch = $String(object.arch);
-if (object.driver != null)
-if (typeof object.driver !== "string" || object.driver.length)
-message.driver = $String(object.driver);
-if (object.cuda != null)
-if (typeof object.cuda !== "string" || object.cuda.length)
-message.cuda = $String(object.cuda);
-if (object.indexes != null)
-if (object.indexes)
-message.indexes = $Boolean(object.indexes);
-if (object.mixedArch != null)
-if (object.mixedArch)
-message.mixedArch = $Boolean(object.mixedArch);
-if (object.hub != null)
-if (object.hub)
-message.hub = $Boolean(object.hub);
-if (object.dataFiles != null)
-if (typeof object.dataFiles !== "string" || object.dataFiles.length)
-message.dataFiles = $String(object.dataFiles);
-if (object.images != null)
-if (object.images)
-message.images = $Boolean(object.images);
-if (object.libc != null)
-if (typeof object.libc !== "string" || object.libc.length)
-message.libc = $String(object.libc);
 return message;
 };
 
@@ -2873,100 +2386,6 @@ throw $Error("missing end group");
 return message;
 };
 
-ResourceAdvert.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ResourceAdvert)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ResourceAdvert: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ResourceAdvert();
-if (object.seq != null)
-if (typeof object.seq === "object" ? object.seq.low || object.seq.high : $Number(object.seq) !== 0)
-if ($util.Long)
-message.seq = $util.Long.fromValue(object.seq, true);
-else if (typeof object.seq === "string")
-message.seq = $parseInt(object.seq, 10);
-else if (typeof object.seq === "number")
-message.seq = object.seq;
-else if (typeof object.seq === "object")
-message.seq = new $util.LongBits(object.seq.low >>> 0, object.seq.high >>> 0).toNumber(true);
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.region != null)
-if (typeof object.region !== "string" || object.region.length)
-message.region = $String(object.region);
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.ResourceAdvert.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i) {
-if (!$util.isObject(object.units[i]))
-throw $TypeError(".swarm.ResourceAdvert.units: object expected");
-message.units[i] = $root.swarm.UnitOffer.fromObject(object.units[i], _depth + 1);
-}
-}
-if (object.freeUnits != null)
-if ($Number(object.freeUnits) !== 0)
-message.freeUnits = object.freeUnits >>> 0;
-if (object.diskMib != null)
-if (typeof object.diskMib === "object" ? object.diskMib.low || object.diskMib.high : $Number(object.diskMib) !== 0)
-if ($util.Long)
-message.diskMib = $util.Long.fromValue(object.diskMib, true);
-else if (typeof object.diskMib === "string")
-message.diskMib = $parseInt(object.diskMib, 10);
-else if (typeof object.diskMib === "number")
-message.diskMib = object.diskMib;
-else if (typeof object.diskMib === "object")
-message.diskMib = new $util.LongBits(object.diskMib.low >>> 0, object.diskMib.high >>> 0).toNumber(true);
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.versions != null) {
-if (!$util.isObject(object.versions))
-throw $TypeError(".swarm.ResourceAdvert.versions: object expected");
-message.versions = $root.swarm.Versions.fromObject(object.versions, _depth + 1);
-}
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.ResourceAdvert.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-if (object.ttlMs != null)
-if (typeof object.ttlMs === "object" ? object.ttlMs.low || object.ttlMs.high : $Number(object.ttlMs) !== 0)
-if ($util.Long)
-message.ttlMs = $util.Long.fromValue(object.ttlMs, true);
-else if (typeof object.ttlMs === "string")
-message.ttlMs = $parseInt(object.ttlMs, 10);
-else if (typeof object.ttlMs === "number")
-message.ttlMs = object.ttlMs;
-else if (typeof object.ttlMs === "object")
-message.ttlMs = new $util.LongBits(object.ttlMs.low >>> 0, object.ttlMs.high >>> 0).toNumber(true);
-if (object.notes) {
-if (!$util.isObject(object.notes))
-throw $TypeError(".swarm.ResourceAdvert.notes: object expected");
-message.notes = {};
-for (let keys = $Object.keys(object.notes), i = 0; i < keys.length; ++i) {
-if (keys[i] === "__proto__")
-$util.makeProp(message.notes, keys[i]);
-message.notes[keys[i]] = $String(object.notes[keys[i]]);
-}
-}
-return message;
-};
-
 ResourceAdvert.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -3243,56 +2662,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-JobOffer.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.JobOffer)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.JobOffer: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.JobOffer();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.needs != null) {
-if (!$util.isObject(object.needs))
-throw $TypeError(".swarm.JobOffer.needs: object expected");
-message.needs = $root.swarm.Requirements.fromObject(object.needs, _depth + 1);
-}
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.JobOffer.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-if (object.trace != null)
-if (typeof object.trace !== "string" || object.trace.length)
-message.trace = $String(object.trace);
-if (object.oneIn != null)
-if ($Number(object.oneIn) !== 0)
-message.oneIn = object.oneIn >>> 0;
-if (object.waits != null)
-if (object.waits)
-message.waits = $Boolean(object.waits);
-if (object.introduceAt) {
-if (!$Array.isArray(object.introduceAt))
-throw $TypeError(".swarm.JobOffer.introduceAt: array expected");
-message.introduceAt = $Array(object.introduceAt.length);
-for (let i = 0; i < object.introduceAt.length; ++i)
-message.introduceAt[i] = $String(object.introduceAt[i]);
-}
 return message;
 };
 
@@ -3595,119 +2964,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Bid.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Bid)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Bid: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Bid();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.Bid.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i) {
-if (!$util.isObject(object.units[i]))
-throw $TypeError(".swarm.Bid.units: object expected");
-message.units[i] = $root.swarm.UnitOffer.fromObject(object.units[i], _depth + 1);
-}
-}
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.startWaitMs != null)
-if (typeof object.startWaitMs === "object" ? object.startWaitMs.low || object.startWaitMs.high : $Number(object.startWaitMs) !== 0)
-if ($util.Long)
-message.startWaitMs = $util.Long.fromValue(object.startWaitMs, true);
-else if (typeof object.startWaitMs === "string")
-message.startWaitMs = $parseInt(object.startWaitMs, 10);
-else if (typeof object.startWaitMs === "number")
-message.startWaitMs = object.startWaitMs;
-else if (typeof object.startWaitMs === "object")
-message.startWaitMs = new $util.LongBits(object.startWaitMs.low >>> 0, object.startWaitMs.high >>> 0).toNumber(true);
-if (object.transferBytesPerSecond != null)
-if (typeof object.transferBytesPerSecond === "object" ? object.transferBytesPerSecond.low || object.transferBytesPerSecond.high : $Number(object.transferBytesPerSecond) !== 0)
-if ($util.Long)
-message.transferBytesPerSecond = $util.Long.fromValue(object.transferBytesPerSecond, true);
-else if (typeof object.transferBytesPerSecond === "string")
-message.transferBytesPerSecond = $parseInt(object.transferBytesPerSecond, 10);
-else if (typeof object.transferBytesPerSecond === "number")
-message.transferBytesPerSecond = object.transferBytesPerSecond;
-else if (typeof object.transferBytesPerSecond === "object")
-message.transferBytesPerSecond = new $util.LongBits(object.transferBytesPerSecond.low >>> 0, object.transferBytesPerSecond.high >>> 0).toNumber(true);
-if (object.validMs != null)
-if (typeof object.validMs === "object" ? object.validMs.low || object.validMs.high : $Number(object.validMs) !== 0)
-if ($util.Long)
-message.validMs = $util.Long.fromValue(object.validMs, true);
-else if (typeof object.validMs === "string")
-message.validMs = $parseInt(object.validMs, 10);
-else if (typeof object.validMs === "number")
-message.validMs = object.validMs;
-else if (typeof object.validMs === "object")
-message.validMs = new $util.LongBits(object.validMs.low >>> 0, object.validMs.high >>> 0).toNumber(true);
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.region != null)
-if (typeof object.region !== "string" || object.region.length)
-message.region = $String(object.region);
-if (object.versions != null) {
-if (!$util.isObject(object.versions))
-throw $TypeError(".swarm.Bid.versions: object expected");
-message.versions = $root.swarm.Versions.fromObject(object.versions, _depth + 1);
-}
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.Bid.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-if (object.udp != null)
-if (typeof object.udp !== "string" || object.udp.length)
-message.udp = $String(object.udp);
-if (object.relays != null)
-if ($Number(object.relays) !== 0)
-message.relays = object.relays >>> 0;
-if (object.speeds) {
-if (!$Array.isArray(object.speeds))
-throw $TypeError(".swarm.Bid.speeds: array expected");
-message.speeds = $Array(object.speeds.length);
-for (let i = 0; i < object.speeds.length; ++i)
-if (typeof object.speeds[i] === "string")
-$util.base64.decode(object.speeds[i], message.speeds[i] = $util.newBuffer($util.base64.length(object.speeds[i])), 0);
-else if (object.speeds[i].length >= 0)
-message.speeds[i] = object.speeds[i];
-}
-if (object.imageBytes != null)
-if (typeof object.imageBytes === "object" ? object.imageBytes.low || object.imageBytes.high : $Number(object.imageBytes) !== 0)
-if ($util.Long)
-message.imageBytes = $util.Long.fromValue(object.imageBytes, true);
-else if (typeof object.imageBytes === "string")
-message.imageBytes = $parseInt(object.imageBytes, 10);
-else if (typeof object.imageBytes === "number")
-message.imageBytes = object.imageBytes;
-else if (typeof object.imageBytes === "object")
-message.imageBytes = new $util.LongBits(object.imageBytes.low >>> 0, object.imageBytes.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -4019,56 +3275,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Refusal.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Refusal)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Refusal: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Refusal();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.of != null)
-if (typeof object.of !== "string" || object.of.length)
-message.of = $String(object.of);
-if (object.code != null)
-if (typeof object.code !== "string" || object.code.length)
-message.code = $String(object.code);
-if (object.field != null)
-if (typeof object.field !== "string" || object.field.length)
-message.field = $String(object.field);
-if (object.asked != null)
-if (typeof object.asked !== "string" || object.asked.length)
-message.asked = $String(object.asked);
-if (object.have != null)
-if (typeof object.have !== "string" || object.have.length)
-message.have = $String(object.have);
-if (object.retryAfterMs != null)
-if (typeof object.retryAfterMs === "object" ? object.retryAfterMs.low || object.retryAfterMs.high : $Number(object.retryAfterMs) !== 0)
-if ($util.Long)
-message.retryAfterMs = $util.Long.fromValue(object.retryAfterMs, true);
-else if (typeof object.retryAfterMs === "string")
-message.retryAfterMs = $parseInt(object.retryAfterMs, 10);
-else if (typeof object.retryAfterMs === "number")
-message.retryAfterMs = object.retryAfterMs;
-else if (typeof object.retryAfterMs === "object")
-message.retryAfterMs = new $util.LongBits(object.retryAfterMs.low >>> 0, object.retryAfterMs.high >>> 0).toNumber(true);
-if (object.final != null)
-if (object.final)
-message.final = $Boolean(object.final);
-if (object.line != null)
-if ($Number(object.line) !== 0)
-message.line = object.line >>> 0;
-return message;
-};
-
 Refusal.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -4267,51 +3473,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Introduction.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Introduction)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Introduction: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Introduction();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.to != null)
-if (typeof object.to !== "string" || object.to.length)
-message.to = $String(object.to);
-if (object.at != null)
-if (typeof object.at !== "string" || object.at.length)
-message.at = $String(object.at);
-if (object.unitMs != null)
-if (typeof object.unitMs === "object" ? object.unitMs.low || object.unitMs.high : $Number(object.unitMs) !== 0)
-if ($util.Long)
-message.unitMs = $util.Long.fromValue(object.unitMs, true);
-else if (typeof object.unitMs === "string")
-message.unitMs = $parseInt(object.unitMs, 10);
-else if (typeof object.unitMs === "number")
-message.unitMs = object.unitMs;
-else if (typeof object.unitMs === "object")
-message.unitMs = new $util.LongBits(object.unitMs.low >>> 0, object.unitMs.high >>> 0).toNumber(true);
-if (object.expiresAt != null)
-if (typeof object.expiresAt === "object" ? object.expiresAt.low || object.expiresAt.high : $Number(object.expiresAt) !== 0)
-if ($util.Long)
-message.expiresAt = $util.Long.fromValue(object.expiresAt, true);
-else if (typeof object.expiresAt === "string")
-message.expiresAt = $parseInt(object.expiresAt, 10);
-else if (typeof object.expiresAt === "number")
-message.expiresAt = object.expiresAt;
-else if (typeof object.expiresAt === "object")
-message.expiresAt = new $util.LongBits(object.expiresAt.low >>> 0, object.expiresAt.high >>> 0).toNumber(true);
-return message;
-};
-
 Introduction.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -4468,31 +3629,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-IntroductionShown.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.IntroductionShown)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.IntroductionShown: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.IntroductionShown();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.introduction != null)
-if (object.introduction.length)
-if (typeof object.introduction === "string")
-$util.base64.decode(object.introduction, message.introduction = $util.newBuffer($util.base64.length(object.introduction)), 0);
-else if (object.introduction.length >= 0)
-message.introduction = object.introduction;
 return message;
 };
 
@@ -4658,44 +3794,6 @@ throw $Error("missing end group");
 return message;
 };
 
-IntroductionUsed.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.IntroductionUsed)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.IntroductionUsed: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.IntroductionUsed();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.to != null)
-if (typeof object.to !== "string" || object.to.length)
-message.to = $String(object.to);
-if (object.usedMs != null)
-if (typeof object.usedMs === "object" ? object.usedMs.low || object.usedMs.high : $Number(object.usedMs) !== 0)
-if ($util.Long)
-message.usedMs = $util.Long.fromValue(object.usedMs, true);
-else if (typeof object.usedMs === "string")
-message.usedMs = $parseInt(object.usedMs, 10);
-else if (typeof object.usedMs === "number")
-message.usedMs = object.usedMs;
-else if (typeof object.usedMs === "object")
-message.usedMs = new $util.LongBits(object.usedMs.low >>> 0, object.usedMs.high >>> 0).toNumber(true);
-if (object.receipt != null)
-if (object.receipt.length)
-if (typeof object.receipt === "string")
-$util.base64.decode(object.receipt, message.receipt = $util.newBuffer($util.base64.length(object.receipt)), 0);
-else if (object.receipt.length >= 0)
-message.receipt = object.receipt;
-return message;
-};
-
 IntroductionUsed.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -4834,25 +3932,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Free.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Free)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Free: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Free();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
 return message;
 };
 
@@ -5024,51 +4103,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Award.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Award)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Award: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Award();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.needs != null) {
-if (!$util.isObject(object.needs))
-throw $TypeError(".swarm.Award.needs: object expected");
-message.needs = $root.swarm.Requirements.fromObject(object.needs, _depth + 1);
-}
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.archive != null) {
-if (!$util.isObject(object.archive))
-throw $TypeError(".swarm.Award.archive: object expected");
-message.archive = $root.swarm.Blob.fromObject(object.archive, _depth + 1);
-}
-if (object.trace != null)
-if (typeof object.trace !== "string" || object.trace.length)
-message.trace = $String(object.trace);
 return message;
 };
 
@@ -5305,83 +4339,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-LeaseGrant.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.LeaseGrant)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.LeaseGrant: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.LeaseGrant();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.requester != null)
-if (typeof object.requester !== "string" || object.requester.length)
-message.requester = $String(object.requester);
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.LeaseGrant.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i) {
-if (!$util.isObject(object.units[i]))
-throw $TypeError(".swarm.LeaseGrant.units: object expected");
-message.units[i] = $root.swarm.UnitOffer.fromObject(object.units[i], _depth + 1);
-}
-}
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.holdTtlMs != null)
-if (typeof object.holdTtlMs === "object" ? object.holdTtlMs.low || object.holdTtlMs.high : $Number(object.holdTtlMs) !== 0)
-if ($util.Long)
-message.holdTtlMs = $util.Long.fromValue(object.holdTtlMs, true);
-else if (typeof object.holdTtlMs === "string")
-message.holdTtlMs = $parseInt(object.holdTtlMs, 10);
-else if (typeof object.holdTtlMs === "number")
-message.holdTtlMs = object.holdTtlMs;
-else if (typeof object.holdTtlMs === "object")
-message.holdTtlMs = new $util.LongBits(object.holdTtlMs.low >>> 0, object.holdTtlMs.high >>> 0).toNumber(true);
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.versions != null) {
-if (!$util.isObject(object.versions))
-throw $TypeError(".swarm.LeaseGrant.versions: object expected");
-message.versions = $root.swarm.Versions.fromObject(object.versions, _depth + 1);
-}
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.LeaseGrant.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-if (object.introducedBy != null)
-if (typeof object.introducedBy !== "string" || object.introducedBy.length)
-message.introducedBy = $String(object.introducedBy);
 return message;
 };
 
@@ -5645,109 +4602,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Terms.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Terms)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Terms: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Terms();
-if (object.termMs != null)
-if (typeof object.termMs === "object" ? object.termMs.low || object.termMs.high : $Number(object.termMs) !== 0)
-if ($util.Long)
-message.termMs = $util.Long.fromValue(object.termMs, true);
-else if (typeof object.termMs === "string")
-message.termMs = $parseInt(object.termMs, 10);
-else if (typeof object.termMs === "number")
-message.termMs = object.termMs;
-else if (typeof object.termMs === "object")
-message.termMs = new $util.LongBits(object.termMs.low >>> 0, object.termMs.high >>> 0).toNumber(true);
-if (object.leaseTtlMs != null)
-if (typeof object.leaseTtlMs === "object" ? object.leaseTtlMs.low || object.leaseTtlMs.high : $Number(object.leaseTtlMs) !== 0)
-if ($util.Long)
-message.leaseTtlMs = $util.Long.fromValue(object.leaseTtlMs, true);
-else if (typeof object.leaseTtlMs === "string")
-message.leaseTtlMs = $parseInt(object.leaseTtlMs, 10);
-else if (typeof object.leaseTtlMs === "number")
-message.leaseTtlMs = object.leaseTtlMs;
-else if (typeof object.leaseTtlMs === "object")
-message.leaseTtlMs = new $util.LongBits(object.leaseTtlMs.low >>> 0, object.leaseTtlMs.high >>> 0).toNumber(true);
-if (object.renewEveryMs != null)
-if (typeof object.renewEveryMs === "object" ? object.renewEveryMs.low || object.renewEveryMs.high : $Number(object.renewEveryMs) !== 0)
-if ($util.Long)
-message.renewEveryMs = $util.Long.fromValue(object.renewEveryMs, true);
-else if (typeof object.renewEveryMs === "string")
-message.renewEveryMs = $parseInt(object.renewEveryMs, 10);
-else if (typeof object.renewEveryMs === "number")
-message.renewEveryMs = object.renewEveryMs;
-else if (typeof object.renewEveryMs === "object")
-message.renewEveryMs = new $util.LongBits(object.renewEveryMs.low >>> 0, object.renewEveryMs.high >>> 0).toNumber(true);
-if (object.orphanMs != null)
-if (typeof object.orphanMs === "object" ? object.orphanMs.low || object.orphanMs.high : $Number(object.orphanMs) !== 0)
-if ($util.Long)
-message.orphanMs = $util.Long.fromValue(object.orphanMs, true);
-else if (typeof object.orphanMs === "string")
-message.orphanMs = $parseInt(object.orphanMs, 10);
-else if (typeof object.orphanMs === "number")
-message.orphanMs = object.orphanMs;
-else if (typeof object.orphanMs === "object")
-message.orphanMs = new $util.LongBits(object.orphanMs.low >>> 0, object.orphanMs.high >>> 0).toNumber(true);
-if (object.phaseTimeoutMs != null)
-if (typeof object.phaseTimeoutMs === "object" ? object.phaseTimeoutMs.low || object.phaseTimeoutMs.high : $Number(object.phaseTimeoutMs) !== 0)
-if ($util.Long)
-message.phaseTimeoutMs = $util.Long.fromValue(object.phaseTimeoutMs, true);
-else if (typeof object.phaseTimeoutMs === "string")
-message.phaseTimeoutMs = $parseInt(object.phaseTimeoutMs, 10);
-else if (typeof object.phaseTimeoutMs === "number")
-message.phaseTimeoutMs = object.phaseTimeoutMs;
-else if (typeof object.phaseTimeoutMs === "object")
-message.phaseTimeoutMs = new $util.LongBits(object.phaseTimeoutMs.low >>> 0, object.phaseTimeoutMs.high >>> 0).toNumber(true);
-if (object.retentionMs != null)
-if (typeof object.retentionMs === "object" ? object.retentionMs.low || object.retentionMs.high : $Number(object.retentionMs) !== 0)
-if ($util.Long)
-message.retentionMs = $util.Long.fromValue(object.retentionMs, true);
-else if (typeof object.retentionMs === "string")
-message.retentionMs = $parseInt(object.retentionMs, 10);
-else if (typeof object.retentionMs === "number")
-message.retentionMs = object.retentionMs;
-else if (typeof object.retentionMs === "object")
-message.retentionMs = new $util.LongBits(object.retentionMs.low >>> 0, object.retentionMs.high >>> 0).toNumber(true);
-if (object.graceMs != null)
-if (typeof object.graceMs === "object" ? object.graceMs.low || object.graceMs.high : $Number(object.graceMs) !== 0)
-if ($util.Long)
-message.graceMs = $util.Long.fromValue(object.graceMs, true);
-else if (typeof object.graceMs === "string")
-message.graceMs = $parseInt(object.graceMs, 10);
-else if (typeof object.graceMs === "number")
-message.graceMs = object.graceMs;
-else if (typeof object.graceMs === "object")
-message.graceMs = new $util.LongBits(object.graceMs.low >>> 0, object.graceMs.high >>> 0).toNumber(true);
-if (object.holdMs != null)
-if (typeof object.holdMs === "object" ? object.holdMs.low || object.holdMs.high : $Number(object.holdMs) !== 0)
-if ($util.Long)
-message.holdMs = $util.Long.fromValue(object.holdMs, true);
-else if (typeof object.holdMs === "string")
-message.holdMs = $parseInt(object.holdMs, 10);
-else if (typeof object.holdMs === "number")
-message.holdMs = object.holdMs;
-else if (typeof object.holdMs === "object")
-message.holdMs = new $util.LongBits(object.holdMs.low >>> 0, object.holdMs.high >>> 0).toNumber(true);
-if (object.resultBytes != null)
-if (typeof object.resultBytes === "object" ? object.resultBytes.low || object.resultBytes.high : $Number(object.resultBytes) !== 0)
-if ($util.Long)
-message.resultBytes = $util.Long.fromValue(object.resultBytes, true);
-else if (typeof object.resultBytes === "string")
-message.resultBytes = $parseInt(object.resultBytes, 10);
-else if (typeof object.resultBytes === "number")
-message.resultBytes = object.resultBytes;
-else if (typeof object.resultBytes === "object")
-message.resultBytes = new $util.LongBits(object.resultBytes.low >>> 0, object.resultBytes.high >>> 0).toNumber(true);
-return message;
-};
-
 Terms.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -6001,41 +4855,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Member.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Member)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Member: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Member();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.index != null)
-if ($Number(object.index) !== 0)
-message.index = object.index >>> 0;
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.addrs) {
-if (!$Array.isArray(object.addrs))
-throw $TypeError(".swarm.Member.addrs: array expected");
-message.addrs = $Array(object.addrs.length);
-for (let i = 0; i < object.addrs.length; ++i)
-message.addrs[i] = $String(object.addrs[i]);
-}
-if (object.grant != null)
-if (object.grant.length)
-if (typeof object.grant === "string")
-$util.base64.decode(object.grant, message.grant = $util.newBuffer($util.base64.length(object.grant)), 0);
-else if (object.grant.length >= 0)
-message.grant = object.grant;
 return message;
 };
 
@@ -6360,107 +5179,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Commit.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Commit)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Commit: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Commit();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.members) {
-if (!$Array.isArray(object.members))
-throw $TypeError(".swarm.Commit.members: array expected");
-message.members = $Array(object.members.length);
-for (let i = 0; i < object.members.length; ++i) {
-if (!$util.isObject(object.members[i]))
-throw $TypeError(".swarm.Commit.members: object expected");
-message.members[i] = $root.swarm.Member.fromObject(object.members[i], _depth + 1);
-}
-}
-if (object.head != null)
-if (typeof object.head !== "string" || object.head.length)
-message.head = $String(object.head);
-if (object.driver != null)
-if (typeof object.driver !== "string" || object.driver.length)
-message.driver = $String(object.driver);
-if (object.delegates) {
-if (!$Array.isArray(object.delegates))
-throw $TypeError(".swarm.Commit.delegates: array expected");
-message.delegates = $Array(object.delegates.length);
-for (let i = 0; i < object.delegates.length; ++i)
-message.delegates[i] = $String(object.delegates[i]);
-}
-if (object.terms != null) {
-if (!$util.isObject(object.terms))
-throw $TypeError(".swarm.Commit.terms: object expected");
-message.terms = $root.swarm.Terms.fromObject(object.terms, _depth + 1);
-}
-if (object.command) {
-if (!$Array.isArray(object.command))
-throw $TypeError(".swarm.Commit.command: array expected");
-message.command = $Array(object.command.length);
-for (let i = 0; i < object.command.length; ++i)
-message.command[i] = $String(object.command[i]);
-}
-if (object.archive != null) {
-if (!$util.isObject(object.archive))
-throw $TypeError(".swarm.Commit.archive: object expected");
-message.archive = $root.swarm.Blob.fromObject(object.archive, _depth + 1);
-}
-if (object.trace != null)
-if (typeof object.trace !== "string" || object.trace.length)
-message.trace = $String(object.trace);
-if (object.requirements != null) {
-if (!$util.isObject(object.requirements))
-throw $TypeError(".swarm.Commit.requirements: object expected");
-message.requirements = $root.swarm.Blob.fromObject(object.requirements, _depth + 1);
-}
-if (object.perNode != null)
-if (object.perNode)
-message.perNode = $Boolean(object.perNode);
-if (object.egress != null)
-if (typeof object.egress !== "string" || object.egress.length)
-message.egress = $String(object.egress);
-if (object.minNodes != null)
-if ($Number(object.minNodes) !== 0)
-message.minNodes = object.minNodes >>> 0;
-if (object.data) {
-if (!$Array.isArray(object.data))
-throw $TypeError(".swarm.Commit.data: array expected");
-message.data = $Array(object.data.length);
-for (let i = 0; i < object.data.length; ++i) {
-if (!$util.isObject(object.data[i]))
-throw $TypeError(".swarm.Commit.data: object expected");
-message.data[i] = $root.swarm.Dataset.fromObject(object.data[i], _depth + 1);
-}
-}
-if (object.storage) {
-if (!$Array.isArray(object.storage))
-throw $TypeError(".swarm.Commit.storage: array expected");
-message.storage = $Array(object.storage.length);
-for (let i = 0; i < object.storage.length; ++i)
-message.storage[i] = $String(object.storage[i]);
-}
-if (object.image != null) {
-if (!$util.isObject(object.image))
-throw $TypeError(".swarm.Commit.image: object expected");
-message.image = $root.swarm.Dataset.fromObject(object.image, _depth + 1);
-}
-return message;
-};
-
 Commit.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -6728,78 +5446,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Lease.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Lease)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Lease: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Lease();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.requester != null)
-if (typeof object.requester !== "string" || object.requester.length)
-message.requester = $String(object.requester);
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.Lease.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i)
-message.units[i] = $String(object.units[i]);
-}
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.ttlMs != null)
-if (typeof object.ttlMs === "object" ? object.ttlMs.low || object.ttlMs.high : $Number(object.ttlMs) !== 0)
-if ($util.Long)
-message.ttlMs = $util.Long.fromValue(object.ttlMs, true);
-else if (typeof object.ttlMs === "string")
-message.ttlMs = $parseInt(object.ttlMs, 10);
-else if (typeof object.ttlMs === "number")
-message.ttlMs = object.ttlMs;
-else if (typeof object.ttlMs === "object")
-message.ttlMs = new $util.LongBits(object.ttlMs.low >>> 0, object.ttlMs.high >>> 0).toNumber(true);
-if (object.termMs != null)
-if (typeof object.termMs === "object" ? object.termMs.low || object.termMs.high : $Number(object.termMs) !== 0)
-if ($util.Long)
-message.termMs = $util.Long.fromValue(object.termMs, true);
-else if (typeof object.termMs === "string")
-message.termMs = $parseInt(object.termMs, 10);
-else if (typeof object.termMs === "number")
-message.termMs = object.termMs;
-else if (typeof object.termMs === "object")
-message.termMs = new $util.LongBits(object.termMs.low >>> 0, object.termMs.high >>> 0).toNumber(true);
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.commit != null)
-if (typeof object.commit !== "string" || object.commit.length)
-message.commit = $String(object.commit);
-return message;
-};
-
 Lease.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -6978,25 +5624,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Endpoint.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Endpoint)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Endpoint: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Endpoint();
-if (object.address != null)
-if (typeof object.address !== "string" || object.address.length)
-message.address = $String(object.address);
-if (object.port != null)
-if ($Number(object.port) !== 0)
-message.port = object.port >>> 0;
-return message;
-};
-
 Endpoint.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -7138,31 +5765,6 @@ throw $Error("missing end group");
 return message;
 };
 
-RelayPoint.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.RelayPoint)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.RelayPoint: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.RelayPoint();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.address != null)
-if (typeof object.address !== "string" || object.address.length)
-message.address = $String(object.address);
-if (object.port != null)
-if ($Number(object.port) !== 0)
-message.port = object.port >>> 0;
-if (object.rttUs != null)
-if ($Number(object.rttUs) !== 0)
-message.rttUs = object.rttUs >>> 0;
-return message;
-};
-
 RelayPoint.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -7272,29 +5874,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-RelayList.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.RelayList)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.RelayList: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.RelayList();
-if (object.relays) {
-if (!$Array.isArray(object.relays))
-throw $TypeError(".swarm.RelayList.relays: array expected");
-message.relays = $Array(object.relays.length);
-for (let i = 0; i < object.relays.length; ++i) {
-if (!$util.isObject(object.relays[i]))
-throw $TypeError(".swarm.RelayList.relays: object expected");
-message.relays[i] = $root.swarm.RelayPoint.fromObject(object.relays[i], _depth + 1);
-}
-}
 return message;
 };
 
@@ -7497,76 +6076,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-TunnelOffer.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.TunnelOffer)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.TunnelOffer: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.TunnelOffer();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.publicKey != null)
-if (object.publicKey.length)
-if (typeof object.publicKey === "string")
-$util.base64.decode(object.publicKey, message.publicKey = $util.newBuffer($util.base64.length(object.publicKey)), 0);
-else if (object.publicKey.length >= 0)
-message.publicKey = object.publicKey;
-if (object.endpoints) {
-if (!$Array.isArray(object.endpoints))
-throw $TypeError(".swarm.TunnelOffer.endpoints: array expected");
-message.endpoints = $Array(object.endpoints.length);
-for (let i = 0; i < object.endpoints.length; ++i) {
-if (!$util.isObject(object.endpoints[i]))
-throw $TypeError(".swarm.TunnelOffer.endpoints: object expected");
-message.endpoints[i] = $root.swarm.Endpoint.fromObject(object.endpoints[i], _depth + 1);
-}
-}
-if (object.presharedKey != null)
-if (object.presharedKey.length)
-if (typeof object.presharedKey === "string")
-$util.base64.decode(object.presharedKey, message.presharedKey = $util.newBuffer($util.base64.length(object.presharedKey)), 0);
-else if (object.presharedKey.length >= 0)
-message.presharedKey = object.presharedKey;
-if (object.token != null)
-if (object.token.length)
-if (typeof object.token === "string")
-$util.base64.decode(object.token, message.token = $util.newBuffer($util.base64.length(object.token)), 0);
-else if (object.token.length >= 0)
-message.token = object.token;
-if (object.relays) {
-if (!$Array.isArray(object.relays))
-throw $TypeError(".swarm.TunnelOffer.relays: array expected");
-message.relays = $Array(object.relays.length);
-for (let i = 0; i < object.relays.length; ++i) {
-if (!$util.isObject(object.relays[i]))
-throw $TypeError(".swarm.TunnelOffer.relays: object expected");
-message.relays[i] = $root.swarm.RelayPoint.fromObject(object.relays[i], _depth + 1);
-}
-}
-if (object.paths != null)
-if ($Number(object.paths) !== 0)
-message.paths = object.paths >>> 0;
 return message;
 };
 
@@ -7817,70 +6326,6 @@ throw $Error("missing end group");
 return message;
 };
 
-TunnelAnswer.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.TunnelAnswer)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.TunnelAnswer: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.TunnelAnswer();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.publicKey != null)
-if (object.publicKey.length)
-if (typeof object.publicKey === "string")
-$util.base64.decode(object.publicKey, message.publicKey = $util.newBuffer($util.base64.length(object.publicKey)), 0);
-else if (object.publicKey.length >= 0)
-message.publicKey = object.publicKey;
-if (object.endpoints) {
-if (!$Array.isArray(object.endpoints))
-throw $TypeError(".swarm.TunnelAnswer.endpoints: array expected");
-message.endpoints = $Array(object.endpoints.length);
-for (let i = 0; i < object.endpoints.length; ++i) {
-if (!$util.isObject(object.endpoints[i]))
-throw $TypeError(".swarm.TunnelAnswer.endpoints: object expected");
-message.endpoints[i] = $root.swarm.Endpoint.fromObject(object.endpoints[i], _depth + 1);
-}
-}
-if (object.token != null)
-if (object.token.length)
-if (typeof object.token === "string")
-$util.base64.decode(object.token, message.token = $util.newBuffer($util.base64.length(object.token)), 0);
-else if (object.token.length >= 0)
-message.token = object.token;
-if (object.relays) {
-if (!$Array.isArray(object.relays))
-throw $TypeError(".swarm.TunnelAnswer.relays: array expected");
-message.relays = $Array(object.relays.length);
-for (let i = 0; i < object.relays.length; ++i) {
-if (!$util.isObject(object.relays[i]))
-throw $TypeError(".swarm.TunnelAnswer.relays: object expected");
-message.relays[i] = $root.swarm.RelayPoint.fromObject(object.relays[i], _depth + 1);
-}
-}
-if (object.paths != null)
-if ($Number(object.paths) !== 0)
-message.paths = object.paths >>> 0;
-return message;
-};
-
 TunnelAnswer.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -8069,41 +6514,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Ready.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Ready)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Ready: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Ready();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.lease != null)
-if (object.lease.length)
-if (typeof object.lease === "string")
-$util.base64.decode(object.lease, message.lease = $util.newBuffer($util.base64.length(object.lease)), 0);
-else if (object.lease.length >= 0)
-message.lease = object.lease;
-return message;
-};
-
 Ready.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -8254,35 +6664,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Withdraw.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Withdraw)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Withdraw: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Withdraw();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-return message;
-};
-
 Withdraw.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -8409,25 +6790,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Withdrawn.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Withdrawn)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Withdrawn: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Withdrawn();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
 return message;
 };
 
@@ -8570,45 +6932,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Started.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Started)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Started: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Started();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.leases) {
-if (!$Array.isArray(object.leases))
-throw $TypeError(".swarm.Started.leases: array expected");
-message.leases = $Array(object.leases.length);
-for (let i = 0; i < object.leases.length; ++i)
-if (typeof object.leases[i] === "string")
-$util.base64.decode(object.leases[i], message.leases[i] = $util.newBuffer($util.base64.length(object.leases[i])), 0);
-else if (object.leases[i].length >= 0)
-message.leases[i] = object.leases[i];
-}
-if (object.holdMs != null)
-if (typeof object.holdMs === "object" ? object.holdMs.low || object.holdMs.high : $Number(object.holdMs) !== 0)
-if ($util.Long)
-message.holdMs = $util.Long.fromValue(object.holdMs, true);
-else if (typeof object.holdMs === "string")
-message.holdMs = $parseInt(object.holdMs, 10);
-else if (typeof object.holdMs === "number")
-message.holdMs = object.holdMs;
-else if (typeof object.holdMs === "object")
-message.holdMs = new $util.LongBits(object.holdMs.low >>> 0, object.holdMs.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -8843,73 +7166,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Heartbeat.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Heartbeat)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Heartbeat: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Heartbeat();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.count != null)
-if (typeof object.count === "object" ? object.count.low || object.count.high : $Number(object.count) !== 0)
-if ($util.Long)
-message.count = $util.Long.fromValue(object.count, true);
-else if (typeof object.count === "string")
-message.count = $parseInt(object.count, 10);
-else if (typeof object.count === "number")
-message.count = object.count;
-else if (typeof object.count === "object")
-message.count = new $util.LongBits(object.count.low >>> 0, object.count.high >>> 0).toNumber(true);
-if (object.stored != null)
-if (typeof object.stored === "object" ? object.stored.low || object.stored.high : $Number(object.stored) !== 0)
-if ($util.Long)
-message.stored = $util.Long.fromValue(object.stored, true);
-else if (typeof object.stored === "string")
-message.stored = $parseInt(object.stored, 10);
-else if (typeof object.stored === "number")
-message.stored = object.stored;
-else if (typeof object.stored === "object")
-message.stored = new $util.LongBits(object.stored.low >>> 0, object.stored.high >>> 0).toNumber(true);
-if (object.preparing != null)
-message.preparing = $String(object.preparing);
-if (object.held != null) {
-if (!$util.isObject(object.held))
-throw $TypeError(".swarm.Heartbeat.held: object expected");
-message.held = $root.swarm.Held.fromObject(object.held, _depth + 1);
-}
-if (object.leavingMs != null)
-if ($util.Long)
-message.leavingMs = $util.Long.fromValue(object.leavingMs, true);
-else if (typeof object.leavingMs === "string")
-message.leavingMs = $parseInt(object.leavingMs, 10);
-else if (typeof object.leavingMs === "number")
-message.leavingMs = object.leavingMs;
-else if (typeof object.leavingMs === "object")
-message.leavingMs = new $util.LongBits(object.leavingMs.low >>> 0, object.leavingMs.high >>> 0).toNumber(true);
-if (object.hearsLead != null)
-message.hearsLead = $Boolean(object.hearsLead);
-return message;
-};
-
 Heartbeat.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -9074,34 +7330,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Held.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Held)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Held: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Held();
-if (object.outcome != null) {
-if (!$util.isObject(object.outcome))
-throw $TypeError(".swarm.Held.outcome: object expected");
-message.outcome = $root.swarm.Outcome.fromObject(object.outcome, _depth + 1);
-}
-if (object.leftMs != null)
-if (typeof object.leftMs === "object" ? object.leftMs.low || object.leftMs.high : $Number(object.leftMs) !== 0)
-if ($util.Long)
-message.leftMs = $util.Long.fromValue(object.leftMs, true);
-else if (typeof object.leftMs === "string")
-message.leftMs = $parseInt(object.leftMs, 10);
-else if (typeof object.leftMs === "number")
-message.leftMs = object.leftMs;
-else if (typeof object.leftMs === "object")
-message.leftMs = new $util.LongBits(object.leftMs.low >>> 0, object.leftMs.high >>> 0).toNumber(true);
-return message;
-};
-
 Held.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -9249,45 +7477,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-RenewAsk.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.RenewAsk)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.RenewAsk: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.RenewAsk();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.unitMs != null)
-if (typeof object.unitMs === "object" ? object.unitMs.low || object.unitMs.high : $Number(object.unitMs) !== 0)
-if ($util.Long)
-message.unitMs = $util.Long.fromValue(object.unitMs, true);
-else if (typeof object.unitMs === "string")
-message.unitMs = $parseInt(object.unitMs, 10);
-else if (typeof object.unitMs === "number")
-message.unitMs = object.unitMs;
-else if (typeof object.unitMs === "object")
-message.unitMs = new $util.LongBits(object.unitMs.low >>> 0, object.unitMs.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -9465,55 +7654,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-LeaseRenew.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.LeaseRenew)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.LeaseRenew: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.LeaseRenew();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.number != null)
-if (typeof object.number === "object" ? object.number.low || object.number.high : $Number(object.number) !== 0)
-if ($util.Long)
-message.number = $util.Long.fromValue(object.number, true);
-else if (typeof object.number === "string")
-message.number = $parseInt(object.number, 10);
-else if (typeof object.number === "number")
-message.number = object.number;
-else if (typeof object.number === "object")
-message.number = new $util.LongBits(object.number.low >>> 0, object.number.high >>> 0).toNumber(true);
-if (object.unitMs != null)
-if (typeof object.unitMs === "object" ? object.unitMs.low || object.unitMs.high : $Number(object.unitMs) !== 0)
-if ($util.Long)
-message.unitMs = $util.Long.fromValue(object.unitMs, true);
-else if (typeof object.unitMs === "string")
-message.unitMs = $parseInt(object.unitMs, 10);
-else if (typeof object.unitMs === "number")
-message.unitMs = object.unitMs;
-else if (typeof object.unitMs === "object")
-message.unitMs = new $util.LongBits(object.unitMs.low >>> 0, object.unitMs.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -9731,44 +7871,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Outcome.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Outcome)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Outcome: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Outcome();
-if (object.cause != null)
-if (typeof object.cause !== "string" || object.cause.length)
-message.cause = $String(object.cause);
-if (object.exitCode != null)
-if ($Number(object.exitCode) !== 0)
-message.exitCode = object.exitCode | 0;
-if (object.signal != null)
-if (typeof object.signal !== "string" || object.signal.length)
-message.signal = $String(object.signal);
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.detail != null)
-if (typeof object.detail !== "string" || object.detail.length)
-message.detail = $String(object.detail);
-if (object.lastLines) {
-if (!$Array.isArray(object.lastLines))
-throw $TypeError(".swarm.Outcome.lastLines: array expected");
-message.lastLines = $Array(object.lastLines.length);
-for (let i = 0; i < object.lastLines.length; ++i)
-message.lastLines[i] = $String(object.lastLines[i]);
-}
-if (object.apart != null)
-if (typeof object.apart !== "string" || object.apart.length)
-message.apart = $String(object.apart);
-return message;
-};
-
 Outcome.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -9923,40 +8025,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Exited.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Exited)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Exited: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Exited();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.outcome != null) {
-if (!$util.isObject(object.outcome))
-throw $TypeError(".swarm.Exited.outcome: object expected");
-message.outcome = $root.swarm.Outcome.fromObject(object.outcome, _depth + 1);
-}
 return message;
 };
 
@@ -10130,49 +8198,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-ProgramReport.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ProgramReport)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ProgramReport: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ProgramReport();
-if (object.number != null)
-if (typeof object.number === "object" ? object.number.low || object.number.high : $Number(object.number) !== 0)
-if ($util.Long)
-message.number = $util.Long.fromValue(object.number, true);
-else if (typeof object.number === "string")
-message.number = $parseInt(object.number, 10);
-else if (typeof object.number === "number")
-message.number = object.number;
-else if (typeof object.number === "object")
-message.number = new $util.LongBits(object.number.low >>> 0, object.number.high >>> 0).toNumber(true);
-if (object.metrics) {
-if (!$util.isObject(object.metrics))
-throw $TypeError(".swarm.ProgramReport.metrics: object expected");
-message.metrics = {};
-for (let keys = $Object.keys(object.metrics), i = 0; i < keys.length; ++i) {
-if (keys[i] === "__proto__")
-$util.makeProp(message.metrics, keys[i]);
-message.metrics[keys[i]] = $Number(object.metrics[keys[i]]);
-}
-}
-if (object.step != null)
-if (typeof object.step === "object" ? object.step.low || object.step.high : $Number(object.step) !== 0)
-if ($util.Long)
-message.step = $util.Long.fromValue(object.step, true);
-else if (typeof object.step === "string")
-message.step = $parseInt(object.step, 10);
-else if (typeof object.step === "number")
-message.step = object.step;
-else if (typeof object.step === "object")
-message.step = new $util.LongBits(object.step.low >>> 0, object.step.high >>> 0).toNumber(true);
 return message;
 };
 
@@ -10399,65 +8424,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Progress.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Progress)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Progress: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Progress();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.number != null)
-if (typeof object.number === "object" ? object.number.low || object.number.high : $Number(object.number) !== 0)
-if ($util.Long)
-message.number = $util.Long.fromValue(object.number, true);
-else if (typeof object.number === "string")
-message.number = $parseInt(object.number, 10);
-else if (typeof object.number === "number")
-message.number = object.number;
-else if (typeof object.number === "object")
-message.number = new $util.LongBits(object.number.low >>> 0, object.number.high >>> 0).toNumber(true);
-if (object.metrics) {
-if (!$util.isObject(object.metrics))
-throw $TypeError(".swarm.Progress.metrics: object expected");
-message.metrics = {};
-for (let keys = $Object.keys(object.metrics), i = 0; i < keys.length; ++i) {
-if (keys[i] === "__proto__")
-$util.makeProp(message.metrics, keys[i]);
-message.metrics[keys[i]] = $Number(object.metrics[keys[i]]);
-}
-}
-if (object.step != null)
-if (typeof object.step === "object" ? object.step.low || object.step.high : $Number(object.step) !== 0)
-if ($util.Long)
-message.step = $util.Long.fromValue(object.step, true);
-else if (typeof object.step === "string")
-message.step = $parseInt(object.step, 10);
-else if (typeof object.step === "number")
-message.step = object.step;
-else if (typeof object.step === "object")
-message.step = new $util.LongBits(object.step.low >>> 0, object.step.high >>> 0).toNumber(true);
-return message;
-};
-
 Progress.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -10634,28 +8600,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Loss.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Loss)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Loss: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Loss();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.cause != null)
-if (typeof object.cause !== "string" || object.cause.length)
-message.cause = $String(object.cause);
-if (object.detail != null)
-if (typeof object.detail !== "string" || object.detail.length)
-message.detail = $String(object.detail);
-return message;
-};
-
 Loss.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -10801,38 +8745,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Members.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Members)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Members: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Members();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.number != null)
-if ($Number(object.number) !== 0)
-message.number = object.number >>> 0;
-if (object.lost) {
-if (!$Array.isArray(object.lost))
-throw $TypeError(".swarm.Members.lost: array expected");
-message.lost = $Array(object.lost.length);
-for (let i = 0; i < object.lost.length; ++i) {
-if (!$util.isObject(object.lost[i]))
-throw $TypeError(".swarm.Members.lost: object expected");
-message.lost[i] = $root.swarm.Loss.fromObject(object.lost[i], _depth + 1);
-}
-}
-return message;
-};
-
 Members.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -10969,30 +8881,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Finish.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Finish)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Finish: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Finish();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.outcome != null) {
-if (!$util.isObject(object.outcome))
-throw $TypeError(".swarm.Finish.outcome: object expected");
-message.outcome = $root.swarm.Outcome.fromObject(object.outcome, _depth + 1);
-}
-return message;
-};
-
 Finish.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -11122,28 +9010,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Release.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Release)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Release: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Release();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.cause != null)
-if (typeof object.cause !== "string" || object.cause.length)
-message.cause = $String(object.cause);
 return message;
 };
 
@@ -11412,117 +9278,6 @@ throw $Error("missing end group");
 return message;
 };
 
-UsageReceipt.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.UsageReceipt)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.UsageReceipt: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.UsageReceipt();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.provider != null)
-if (typeof object.provider !== "string" || object.provider.length)
-message.provider = $String(object.provider);
-if (object.requester != null)
-if (typeof object.requester !== "string" || object.requester.length)
-message.requester = $String(object.requester);
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.UsageReceipt.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i)
-message.units[i] = $String(object.units[i]);
-}
-if (object.startedAt != null)
-if (typeof object.startedAt === "object" ? object.startedAt.low || object.startedAt.high : $Number(object.startedAt) !== 0)
-if ($util.Long)
-message.startedAt = $util.Long.fromValue(object.startedAt, true);
-else if (typeof object.startedAt === "string")
-message.startedAt = $parseInt(object.startedAt, 10);
-else if (typeof object.startedAt === "number")
-message.startedAt = object.startedAt;
-else if (typeof object.startedAt === "object")
-message.startedAt = new $util.LongBits(object.startedAt.low >>> 0, object.startedAt.high >>> 0).toNumber(true);
-if (object.endedAt != null)
-if (typeof object.endedAt === "object" ? object.endedAt.low || object.endedAt.high : $Number(object.endedAt) !== 0)
-if ($util.Long)
-message.endedAt = $util.Long.fromValue(object.endedAt, true);
-else if (typeof object.endedAt === "string")
-message.endedAt = $parseInt(object.endedAt, 10);
-else if (typeof object.endedAt === "number")
-message.endedAt = object.endedAt;
-else if (typeof object.endedAt === "object")
-message.endedAt = new $util.LongBits(object.endedAt.low >>> 0, object.endedAt.high >>> 0).toNumber(true);
-if (object.unitMs != null)
-if (typeof object.unitMs === "object" ? object.unitMs.low || object.unitMs.high : $Number(object.unitMs) !== 0)
-if ($util.Long)
-message.unitMs = $util.Long.fromValue(object.unitMs, true);
-else if (typeof object.unitMs === "string")
-message.unitMs = $parseInt(object.unitMs, 10);
-else if (typeof object.unitMs === "number")
-message.unitMs = object.unitMs;
-else if (typeof object.unitMs === "object")
-message.unitMs = new $util.LongBits(object.unitMs.low >>> 0, object.unitMs.high >>> 0).toNumber(true);
-if (object.signedUnitMs != null)
-if (typeof object.signedUnitMs === "object" ? object.signedUnitMs.low || object.signedUnitMs.high : $Number(object.signedUnitMs) !== 0)
-if ($util.Long)
-message.signedUnitMs = $util.Long.fromValue(object.signedUnitMs, true);
-else if (typeof object.signedUnitMs === "string")
-message.signedUnitMs = $parseInt(object.signedUnitMs, 10);
-else if (typeof object.signedUnitMs === "number")
-message.signedUnitMs = object.signedUnitMs;
-else if (typeof object.signedUnitMs === "object")
-message.signedUnitMs = new $util.LongBits(object.signedUnitMs.low >>> 0, object.signedUnitMs.high >>> 0).toNumber(true);
-if (object.priceMicroPerGpuHour != null)
-if (typeof object.priceMicroPerGpuHour === "object" ? object.priceMicroPerGpuHour.low || object.priceMicroPerGpuHour.high : $Number(object.priceMicroPerGpuHour) !== 0)
-if ($util.Long)
-message.priceMicroPerGpuHour = $util.Long.fromValue(object.priceMicroPerGpuHour, true);
-else if (typeof object.priceMicroPerGpuHour === "string")
-message.priceMicroPerGpuHour = $parseInt(object.priceMicroPerGpuHour, 10);
-else if (typeof object.priceMicroPerGpuHour === "number")
-message.priceMicroPerGpuHour = object.priceMicroPerGpuHour;
-else if (typeof object.priceMicroPerGpuHour === "object")
-message.priceMicroPerGpuHour = new $util.LongBits(object.priceMicroPerGpuHour.low >>> 0, object.priceMicroPerGpuHour.high >>> 0).toNumber(true);
-if (object.amountMicro != null)
-if (typeof object.amountMicro === "object" ? object.amountMicro.low || object.amountMicro.high : $Number(object.amountMicro) !== 0)
-if ($util.Long)
-message.amountMicro = $util.Long.fromValue(object.amountMicro, true);
-else if (typeof object.amountMicro === "string")
-message.amountMicro = $parseInt(object.amountMicro, 10);
-else if (typeof object.amountMicro === "number")
-message.amountMicro = object.amountMicro;
-else if (typeof object.amountMicro === "object")
-message.amountMicro = new $util.LongBits(object.amountMicro.low >>> 0, object.amountMicro.high >>> 0).toNumber(true);
-if (object.cause != null)
-if (typeof object.cause !== "string" || object.cause.length)
-message.cause = $String(object.cause);
-if (object.unitTime != null)
-if (object.unitTime.length)
-if (typeof object.unitTime === "string")
-$util.base64.decode(object.unitTime, message.unitTime = $util.newBuffer($util.base64.length(object.unitTime)), 0);
-else if (object.unitTime.length >= 0)
-message.unitTime = object.unitTime;
-return message;
-};
-
 UsageReceipt.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -11774,49 +9529,6 @@ throw $Error("missing end group");
 return message;
 };
 
-UnitTime.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.UnitTime)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.UnitTime: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.UnitTime();
-if (object.units) {
-if (!$Array.isArray(object.units))
-throw $TypeError(".swarm.UnitTime.units: array expected");
-message.units = $Array(object.units.length);
-for (let i = 0; i < object.units.length; ++i)
-message.units[i] = $String(object.units[i]);
-}
-if (object.commit != null)
-if (typeof object.commit !== "string" || object.commit.length)
-message.commit = $String(object.commit);
-if (object.sinceAt != null)
-if (typeof object.sinceAt === "object" ? object.sinceAt.low || object.sinceAt.high : $Number(object.sinceAt) !== 0)
-if ($util.Long)
-message.sinceAt = $util.Long.fromValue(object.sinceAt, true);
-else if (typeof object.sinceAt === "string")
-message.sinceAt = $parseInt(object.sinceAt, 10);
-else if (typeof object.sinceAt === "number")
-message.sinceAt = object.sinceAt;
-else if (typeof object.sinceAt === "object")
-message.sinceAt = new $util.LongBits(object.sinceAt.low >>> 0, object.sinceAt.high >>> 0).toNumber(true);
-if (object.untilAt != null)
-if (typeof object.untilAt === "object" ? object.untilAt.low || object.untilAt.high : $Number(object.untilAt) !== 0)
-if ($util.Long)
-message.untilAt = $util.Long.fromValue(object.untilAt, true);
-else if (typeof object.untilAt === "string")
-message.untilAt = $parseInt(object.untilAt, 10);
-else if (typeof object.untilAt === "number")
-message.untilAt = object.untilAt;
-else if (typeof object.untilAt === "object")
-message.untilAt = new $util.LongBits(object.untilAt.low >>> 0, object.untilAt.high >>> 0).toNumber(true);
-return message;
-};
-
 UnitTime.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -11959,31 +9671,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-BrokenPromise.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BrokenPromise)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BrokenPromise: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BrokenPromise();
-if (object.one != null)
-if (object.one.length)
-if (typeof object.one === "string")
-$util.base64.decode(object.one, message.one = $util.newBuffer($util.base64.length(object.one)), 0);
-else if (object.one.length >= 0)
-message.one = object.one;
-if (object.other != null)
-if (object.other.length)
-if (typeof object.other === "string")
-$util.base64.decode(object.other, message.other = $util.newBuffer($util.base64.length(object.other)), 0);
-else if (object.other.length >= 0)
-message.other = object.other;
 return message;
 };
 
@@ -12197,58 +9884,6 @@ throw $Error("missing end group");
 return message;
 };
 
-LeaseEnd.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.LeaseEnd)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.LeaseEnd: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.LeaseEnd();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.cause != null)
-if (typeof object.cause !== "string" || object.cause.length)
-message.cause = $String(object.cause);
-if (object.detail != null)
-if (typeof object.detail !== "string" || object.detail.length)
-message.detail = $String(object.detail);
-if (object.output != null) {
-if (!$util.isObject(object.output))
-throw $TypeError(".swarm.LeaseEnd.output: object expected");
-message.output = $root.swarm.Blob.fromObject(object.output, _depth + 1);
-}
-if (object.receipt != null)
-if (object.receipt.length)
-if (typeof object.receipt === "string")
-$util.base64.decode(object.receipt, message.receipt = $util.newBuffer($util.base64.length(object.receipt)), 0);
-else if (object.receipt.length >= 0)
-message.receipt = object.receipt;
-if (object.apart != null)
-if (typeof object.apart !== "string" || object.apart.length)
-message.apart = $String(object.apart);
-if (object.lost != null)
-if (typeof object.lost !== "string" || object.lost.length)
-message.lost = $String(object.lost);
-return message;
-};
-
 LeaseEnd.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -12399,31 +10034,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-ReceiptSignature.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ReceiptSignature)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ReceiptSignature: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ReceiptSignature();
-if (object.receipt != null)
-if (object.receipt.length)
-if (typeof object.receipt === "string")
-$util.base64.decode(object.receipt, message.receipt = $util.newBuffer($util.base64.length(object.receipt)), 0);
-else if (object.receipt.length >= 0)
-message.receipt = object.receipt;
-if (object.speed != null)
-if (object.speed.length)
-if (typeof object.speed === "string")
-$util.base64.decode(object.speed, message.speed = $util.newBuffer($util.base64.length(object.speed)), 0);
-else if (object.speed.length >= 0)
-message.speed = object.speed;
 return message;
 };
 
@@ -12592,34 +10202,6 @@ throw $Error("missing end group");
 return message;
 };
 
-SpeedNote.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.SpeedNote)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.SpeedNote: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.SpeedNote();
-if (object.provider != null)
-if (typeof object.provider !== "string" || object.provider.length)
-message.provider = $String(object.provider);
-if (object.family != null)
-if (typeof object.family !== "string" || object.family.length)
-message.family = $String(object.family);
-if (object.gpu != null)
-if (typeof object.gpu !== "string" || object.gpu.length)
-message.gpu = $String(object.gpu);
-if (object.gpus != null)
-if ($Number(object.gpus) !== 0)
-message.gpus = object.gpus >>> 0;
-if (object.stepsPerSecond != null)
-if (!$Object.is($Number(object.stepsPerSecond), 0))
-message.stepsPerSecond = $Number(object.stepsPerSecond);
-return message;
-};
-
 SpeedNote.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -12782,44 +10364,6 @@ throw $Error("missing end group");
 return message;
 };
 
-LeaseEndAck.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.LeaseEndAck)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.LeaseEndAck: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.LeaseEndAck();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.epoch != null)
-if (typeof object.epoch === "object" ? object.epoch.low || object.epoch.high : $Number(object.epoch) !== 0)
-if ($util.Long)
-message.epoch = $util.Long.fromValue(object.epoch, true);
-else if (typeof object.epoch === "string")
-message.epoch = $parseInt(object.epoch, 10);
-else if (typeof object.epoch === "number")
-message.epoch = object.epoch;
-else if (typeof object.epoch === "object")
-message.epoch = new $util.LongBits(object.epoch.low >>> 0, object.epoch.high >>> 0).toNumber(true);
-if (object.signature != null)
-if (object.signature.length)
-if (typeof object.signature === "string")
-$util.base64.decode(object.signature, message.signature = $util.newBuffer($util.base64.length(object.signature)), 0);
-else if (object.signature.length >= 0)
-message.signature = object.signature;
-if (object.dispute != null)
-if (typeof object.dispute !== "string" || object.dispute.length)
-message.dispute = $String(object.dispute);
-return message;
-};
-
 LeaseEndAck.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -12967,30 +10511,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-Output.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Output)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Output: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Output();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.blob != null) {
-if (!$util.isObject(object.blob))
-throw $TypeError(".swarm.Output.blob: object expected");
-message.blob = $root.swarm.Blob.fromObject(object.blob, _depth + 1);
-}
 return message;
 };
 
@@ -13167,57 +10687,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Result.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Result)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Result: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Result();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.outcome != null) {
-if (!$util.isObject(object.outcome))
-throw $TypeError(".swarm.Result.outcome: object expected");
-message.outcome = $root.swarm.Outcome.fromObject(object.outcome, _depth + 1);
-}
-if (object.outputs) {
-if (!$Array.isArray(object.outputs))
-throw $TypeError(".swarm.Result.outputs: array expected");
-message.outputs = $Array(object.outputs.length);
-for (let i = 0; i < object.outputs.length; ++i) {
-if (!$util.isObject(object.outputs[i]))
-throw $TypeError(".swarm.Result.outputs: object expected");
-message.outputs[i] = $root.swarm.Output.fromObject(object.outputs[i], _depth + 1);
-}
-}
-if (object.log != null) {
-if (!$util.isObject(object.log))
-throw $TypeError(".swarm.Result.log: object expected");
-message.log = $root.swarm.Blob.fromObject(object.log, _depth + 1);
-}
-if (object.holders) {
-if (!$Array.isArray(object.holders))
-throw $TypeError(".swarm.Result.holders: array expected");
-message.holders = $Array(object.holders.length);
-for (let i = 0; i < object.holders.length; ++i)
-message.holders[i] = $String(object.holders[i]);
-}
-if (object.lastReport != null) {
-if (!$util.isObject(object.lastReport))
-throw $TypeError(".swarm.Result.lastReport: object expected");
-message.lastReport = $root.swarm.ProgramReport.fromObject(object.lastReport, _depth + 1);
-}
-return message;
-};
-
 Result.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -13358,25 +10827,6 @@ throw $Error("missing end group");
 return message;
 };
 
-ResultAck.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ResultAck)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ResultAck: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ResultAck();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-return message;
-};
-
 ResultAck.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -13494,25 +10944,6 @@ throw $Error("missing end group");
 return message;
 };
 
-StatusAsk.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.StatusAsk)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.StatusAsk: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.StatusAsk();
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-return message;
-};
-
 StatusAsk.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -13621,29 +11052,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-AdvertRequest.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.AdvertRequest)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.AdvertRequest: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.AdvertRequest();
-if (object.put != null) {
-if (!$util.isObject(object.put))
-throw $TypeError(".swarm.AdvertRequest.put: object expected");
-message.put = $root.swarm.AdvertPut.fromObject(object.put, _depth + 1);
-}
-if (object.get != null) {
-if (!$util.isObject(object.get))
-throw $TypeError(".swarm.AdvertRequest.get: object expected");
-message.get = $root.swarm.AdvertGet.fromObject(object.get, _depth + 1);
-}
 return message;
 };
 
@@ -13762,32 +11170,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-AdvertPut.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.AdvertPut)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.AdvertPut: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.AdvertPut();
-if (object.keys) {
-if (!$Array.isArray(object.keys))
-throw $TypeError(".swarm.AdvertPut.keys: array expected");
-message.keys = $Array(object.keys.length);
-for (let i = 0; i < object.keys.length; ++i)
-message.keys[i] = $String(object.keys[i]);
-}
-if (object.advert != null)
-if (object.advert.length)
-if (typeof object.advert === "string")
-$util.base64.decode(object.advert, message.advert = $util.newBuffer($util.base64.length(object.advert)), 0);
-else if (object.advert.length >= 0)
-message.advert = object.advert;
 return message;
 };
 
@@ -13939,37 +11321,6 @@ throw $Error("missing end group");
 return message;
 };
 
-AdvertGet.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.AdvertGet)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.AdvertGet: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.AdvertGet();
-if (object.keys) {
-if (!$Array.isArray(object.keys))
-throw $TypeError(".swarm.AdvertGet.keys: array expected");
-message.keys = $Array(object.keys.length);
-for (let i = 0; i < object.keys.length; ++i)
-message.keys[i] = $String(object.keys[i]);
-}
-if (object.needs != null) {
-if (!$util.isObject(object.needs))
-throw $TypeError(".swarm.AdvertGet.needs: object expected");
-message.needs = $root.swarm.Requirements.fromObject(object.needs, _depth + 1);
-}
-if (object.limit != null)
-if ($Number(object.limit) !== 0)
-message.limit = object.limit >>> 0;
-if (object.cursor != null)
-if (typeof object.cursor !== "string" || object.cursor.length)
-message.cursor = $String(object.cursor);
-return message;
-};
-
 AdvertGet.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -14094,25 +11445,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-AdvertRefusal.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.AdvertRefusal)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.AdvertRefusal: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.AdvertRefusal();
-if (object.key != null)
-if (typeof object.key !== "string" || object.key.length)
-message.key = $String(object.key);
-if (object.reason != null)
-if (typeof object.reason !== "string" || object.reason.length)
-message.reason = $String(object.reason);
 return message;
 };
 
@@ -14284,55 +11616,6 @@ throw $Error("missing end group");
 return message;
 };
 
-AdvertReply.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.AdvertReply)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.AdvertReply: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.AdvertReply();
-if (object.stored) {
-if (!$Array.isArray(object.stored))
-throw $TypeError(".swarm.AdvertReply.stored: array expected");
-message.stored = $Array(object.stored.length);
-for (let i = 0; i < object.stored.length; ++i)
-message.stored[i] = $String(object.stored[i]);
-}
-if (object.refused) {
-if (!$Array.isArray(object.refused))
-throw $TypeError(".swarm.AdvertReply.refused: array expected");
-message.refused = $Array(object.refused.length);
-for (let i = 0; i < object.refused.length; ++i) {
-if (!$util.isObject(object.refused[i]))
-throw $TypeError(".swarm.AdvertReply.refused: object expected");
-message.refused[i] = $root.swarm.AdvertRefusal.fromObject(object.refused[i], _depth + 1);
-}
-}
-if (object.adverts) {
-if (!$Array.isArray(object.adverts))
-throw $TypeError(".swarm.AdvertReply.adverts: array expected");
-message.adverts = $Array(object.adverts.length);
-for (let i = 0; i < object.adverts.length; ++i)
-if (typeof object.adverts[i] === "string")
-$util.base64.decode(object.adverts[i], message.adverts[i] = $util.newBuffer($util.base64.length(object.adverts[i])), 0);
-else if (object.adverts[i].length >= 0)
-message.adverts[i] = object.adverts[i];
-}
-if (object.seen != null)
-if ($Number(object.seen) !== 0)
-message.seen = object.seen >>> 0;
-if (object.matched != null)
-if ($Number(object.matched) !== 0)
-message.matched = object.matched >>> 0;
-if (object.cursor != null)
-if (typeof object.cursor !== "string" || object.cursor.length)
-message.cursor = $String(object.cursor);
-return message;
-};
-
 AdvertReply.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -14470,28 +11753,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-BlobChunk.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobChunk)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobChunk: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobChunk();
-if (object.sha256 != null)
-if (object.sha256.length)
-if (typeof object.sha256 === "string")
-$util.base64.decode(object.sha256, message.sha256 = $util.newBuffer($util.base64.length(object.sha256)), 0);
-else if (object.sha256.length >= 0)
-message.sha256 = object.sha256;
-if (object.length != null)
-if ($Number(object.length) !== 0)
-message.length = object.length >>> 0;
 return message;
 };
 
@@ -14640,48 +11901,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-BlobFile.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobFile)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobFile: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobFile();
-if (object.path != null)
-if (typeof object.path !== "string" || object.path.length)
-message.path = $String(object.path);
-if (object.sizeBytes != null)
-if (typeof object.sizeBytes === "object" ? object.sizeBytes.low || object.sizeBytes.high : $Number(object.sizeBytes) !== 0)
-if ($util.Long)
-message.sizeBytes = $util.Long.fromValue(object.sizeBytes, true);
-else if (typeof object.sizeBytes === "string")
-message.sizeBytes = $parseInt(object.sizeBytes, 10);
-else if (typeof object.sizeBytes === "number")
-message.sizeBytes = object.sizeBytes;
-else if (typeof object.sizeBytes === "object")
-message.sizeBytes = new $util.LongBits(object.sizeBytes.low >>> 0, object.sizeBytes.high >>> 0).toNumber(true);
-if (object.chunks) {
-if (!$Array.isArray(object.chunks))
-throw $TypeError(".swarm.BlobFile.chunks: array expected");
-message.chunks = $Array(object.chunks.length);
-for (let i = 0; i < object.chunks.length; ++i) {
-if (!$util.isObject(object.chunks[i]))
-throw $TypeError(".swarm.BlobFile.chunks: object expected");
-message.chunks[i] = $root.swarm.BlobChunk.fromObject(object.chunks[i], _depth + 1);
-}
-}
-if (object.sha256 != null)
-if (object.sha256.length)
-if (typeof object.sha256 === "string")
-$util.base64.decode(object.sha256, message.sha256 = $util.newBuffer($util.base64.length(object.sha256)), 0);
-else if (object.sha256.length >= 0)
-message.sha256 = object.sha256;
 return message;
 };
 
@@ -14864,48 +12083,6 @@ throw $Error("missing end group");
 return message;
 };
 
-BlobManifest.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobManifest)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobManifest: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobManifest();
-if (object.name != null)
-if (typeof object.name !== "string" || object.name.length)
-message.name = $String(object.name);
-if (object.sizeBytes != null)
-if (typeof object.sizeBytes === "object" ? object.sizeBytes.low || object.sizeBytes.high : $Number(object.sizeBytes) !== 0)
-if ($util.Long)
-message.sizeBytes = $util.Long.fromValue(object.sizeBytes, true);
-else if (typeof object.sizeBytes === "string")
-message.sizeBytes = $parseInt(object.sizeBytes, 10);
-else if (typeof object.sizeBytes === "number")
-message.sizeBytes = object.sizeBytes;
-else if (typeof object.sizeBytes === "object")
-message.sizeBytes = new $util.LongBits(object.sizeBytes.low >>> 0, object.sizeBytes.high >>> 0).toNumber(true);
-if (object.chunker != null)
-if (typeof object.chunker !== "string" || object.chunker.length)
-message.chunker = $String(object.chunker);
-if (object.files) {
-if (!$Array.isArray(object.files))
-throw $TypeError(".swarm.BlobManifest.files: array expected");
-message.files = $Array(object.files.length);
-for (let i = 0; i < object.files.length; ++i) {
-if (!$util.isObject(object.files[i]))
-throw $TypeError(".swarm.BlobManifest.files: object expected");
-message.files[i] = $root.swarm.BlobFile.fromObject(object.files[i], _depth + 1);
-}
-}
-if (object.hub != null)
-if (typeof object.hub !== "string" || object.hub.length)
-message.hub = $String(object.hub);
-return message;
-};
-
 BlobManifest.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -15042,25 +12219,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-BlobRange.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobRange)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobRange: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobRange();
-if (object.first != null)
-if ($Number(object.first) !== 0)
-message.first = object.first >>> 0;
-if (object.count != null)
-if ($Number(object.count) !== 0)
-message.count = object.count >>> 0;
 return message;
 };
 
@@ -15242,47 +12400,6 @@ throw $Error("missing end group");
 return message;
 };
 
-BlobRequest.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobRequest)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobRequest: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobRequest();
-if (object.kind != null)
-if (typeof object.kind !== "string" || object.kind.length)
-message.kind = $String(object.kind);
-if (object.job != null)
-if (typeof object.job !== "string" || object.job.length)
-message.job = $String(object.job);
-if (object.attempt != null)
-if ($Number(object.attempt) !== 0)
-message.attempt = object.attempt >>> 0;
-if (object.address != null)
-if (typeof object.address !== "string" || object.address.length)
-message.address = $String(object.address);
-if (object.manifest != null)
-if (object.manifest)
-message.manifest = $Boolean(object.manifest);
-if (object.have != null)
-if (object.have)
-message.have = $Boolean(object.have);
-if (object.chunks) {
-if (!$Array.isArray(object.chunks))
-throw $TypeError(".swarm.BlobRequest.chunks: array expected");
-message.chunks = $Array(object.chunks.length);
-for (let i = 0; i < object.chunks.length; ++i) {
-if (!$util.isObject(object.chunks[i]))
-throw $TypeError(".swarm.BlobRequest.chunks: object expected");
-message.chunks[i] = $root.swarm.BlobRange.fromObject(object.chunks[i], _depth + 1);
-}
-}
-return message;
-};
-
 BlobRequest.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -15443,37 +12560,6 @@ throw $Error("missing end group");
 return message;
 };
 
-BlobReply.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.BlobReply)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.BlobReply: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.BlobReply();
-if (object.code != null)
-if (typeof object.code !== "string" || object.code.length)
-message.code = $String(object.code);
-if (object.message != null)
-if (typeof object.message !== "string" || object.message.length)
-message.message = $String(object.message);
-if (object.manifest != null)
-if (object.manifest.length)
-if (typeof object.manifest === "string")
-$util.base64.decode(object.manifest, message.manifest = $util.newBuffer($util.base64.length(object.manifest)), 0);
-else if (object.manifest.length >= 0)
-message.manifest = object.manifest;
-if (object.have != null)
-if (object.have.length)
-if (typeof object.have === "string")
-$util.base64.decode(object.have, message.have = $util.newBuffer($util.base64.length(object.have)), 0);
-else if (object.have.length >= 0)
-message.have = object.have;
-return message;
-};
-
 BlobReply.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -15609,28 +12695,6 @@ throw $Error("missing end group");
 return message;
 };
 
-NetworkSeed.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.NetworkSeed)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.NetworkSeed: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.NetworkSeed();
-if (object.peer != null)
-if (object.peer.length)
-if (typeof object.peer === "string")
-$util.base64.decode(object.peer, message.peer = $util.newBuffer($util.base64.length(object.peer)), 0);
-else if (object.peer.length >= 0)
-message.peer = object.peer;
-if (object.address != null)
-if (typeof object.address !== "string" || object.address.length)
-message.address = $String(object.address);
-return message;
-};
-
 NetworkSeed.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -15739,22 +12803,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-NetworkRules.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.NetworkRules)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.NetworkRules: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.NetworkRules();
-if (object.strangersPercent != null)
-if ($Number(object.strangersPercent) !== 0)
-message.strangersPercent = object.strangersPercent >>> 0;
 return message;
 };
 
@@ -15954,79 +13002,6 @@ throw $Error("missing end group");
 return message;
 };
 
-NetworkFile.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.NetworkFile)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.NetworkFile: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.NetworkFile();
-if (object.network != null)
-if (typeof object.network !== "string" || object.network.length)
-message.network = $String(object.network);
-if (object.version != null)
-if ($Number(object.version) !== 0)
-message.version = object.version >>> 0;
-if (object.madeAt != null)
-if (typeof object.madeAt === "object" ? object.madeAt.low || object.madeAt.high : $Number(object.madeAt) !== 0)
-if ($util.Long)
-message.madeAt = $util.Long.fromValue(object.madeAt, true);
-else if (typeof object.madeAt === "string")
-message.madeAt = $parseInt(object.madeAt, 10);
-else if (typeof object.madeAt === "number")
-message.madeAt = object.madeAt;
-else if (typeof object.madeAt === "object")
-message.madeAt = new $util.LongBits(object.madeAt.low >>> 0, object.madeAt.high >>> 0).toNumber(true);
-if (object.endsAt != null)
-if (typeof object.endsAt === "object" ? object.endsAt.low || object.endsAt.high : $Number(object.endsAt) !== 0)
-if ($util.Long)
-message.endsAt = $util.Long.fromValue(object.endsAt, true);
-else if (typeof object.endsAt === "string")
-message.endsAt = $parseInt(object.endsAt, 10);
-else if (typeof object.endsAt === "number")
-message.endsAt = object.endsAt;
-else if (typeof object.endsAt === "object")
-message.endsAt = new $util.LongBits(object.endsAt.low >>> 0, object.endsAt.high >>> 0).toNumber(true);
-if (object.keepers) {
-if (!$Array.isArray(object.keepers))
-throw $TypeError(".swarm.NetworkFile.keepers: array expected");
-message.keepers = $Array(object.keepers.length);
-for (let i = 0; i < object.keepers.length; ++i)
-if (typeof object.keepers[i] === "string")
-$util.base64.decode(object.keepers[i], message.keepers[i] = $util.newBuffer($util.base64.length(object.keepers[i])), 0);
-else if (object.keepers[i].length >= 0)
-message.keepers[i] = object.keepers[i];
-}
-if (object.threshold != null)
-if ($Number(object.threshold) !== 0)
-message.threshold = object.threshold >>> 0;
-if (object.seeds) {
-if (!$Array.isArray(object.seeds))
-throw $TypeError(".swarm.NetworkFile.seeds: array expected");
-message.seeds = $Array(object.seeds.length);
-for (let i = 0; i < object.seeds.length; ++i) {
-if (!$util.isObject(object.seeds[i]))
-throw $TypeError(".swarm.NetworkFile.seeds: object expected");
-message.seeds[i] = $root.swarm.NetworkSeed.fromObject(object.seeds[i], _depth + 1);
-}
-}
-if (object.rules != null) {
-if (!$util.isObject(object.rules))
-throw $TypeError(".swarm.NetworkFile.rules: object expected");
-message.rules = $root.swarm.NetworkRules.fromObject(object.rules, _depth + 1);
-}
-if (object.exclusions != null)
-if (object.exclusions.length)
-if (typeof object.exclusions === "string")
-$util.base64.decode(object.exclusions, message.exclusions = $util.newBuffer($util.base64.length(object.exclusions)), 0);
-else if (object.exclusions.length >= 0)
-message.exclusions = object.exclusions;
-return message;
-};
-
 NetworkFile.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -16221,41 +13196,6 @@ throw $Error("missing end group");
 return message;
 };
 
-Exclusion.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.Exclusion)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.Exclusion: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.Exclusion();
-if (object.peer != null)
-if (typeof object.peer !== "string" || object.peer.length)
-message.peer = $String(object.peer);
-if (object.why != null)
-if (typeof object.why !== "string" || object.why.length)
-message.why = $String(object.why);
-if (object.until != null)
-if (typeof object.until === "object" ? object.until.low || object.until.high : $Number(object.until) !== 0)
-if ($util.Long)
-message.until = $util.Long.fromValue(object.until, true);
-else if (typeof object.until === "string")
-message.until = $parseInt(object.until, 10);
-else if (typeof object.until === "number")
-message.until = object.until;
-else if (typeof object.until === "object")
-message.until = new $util.LongBits(object.until.low >>> 0, object.until.high >>> 0).toNumber(true);
-if (object.proof != null)
-if (object.proof.length)
-if (typeof object.proof === "string")
-$util.base64.decode(object.proof, message.proof = $util.newBuffer($util.base64.length(object.proof)), 0);
-else if (object.proof.length >= 0)
-message.proof = object.proof;
-return message;
-};
-
 Exclusion.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -16380,29 +13320,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-ExclusionList.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.ExclusionList)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.ExclusionList: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.ExclusionList();
-if (object.exclusions) {
-if (!$Array.isArray(object.exclusions))
-throw $TypeError(".swarm.ExclusionList.exclusions: array expected");
-message.exclusions = $Array(object.exclusions.length);
-for (let i = 0; i < object.exclusions.length; ++i) {
-if (!$util.isObject(object.exclusions[i]))
-throw $TypeError(".swarm.ExclusionList.exclusions: object expected");
-message.exclusions[i] = $root.swarm.Exclusion.fromObject(object.exclusions[i], _depth + 1);
-}
-}
 return message;
 };
 
@@ -16544,47 +13461,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-SignedNetworkFile.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.SignedNetworkFile)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.SignedNetworkFile: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.SignedNetworkFile();
-if (object.file != null)
-if (object.file.length)
-if (typeof object.file === "string")
-$util.base64.decode(object.file, message.file = $util.newBuffer($util.base64.length(object.file)), 0);
-else if (object.file.length >= 0)
-message.file = object.file;
-if (object.signatures) {
-if (!$Array.isArray(object.signatures))
-throw $TypeError(".swarm.SignedNetworkFile.signatures: array expected");
-message.signatures = $Array(object.signatures.length);
-for (let i = 0; i < object.signatures.length; ++i)
-if (typeof object.signatures[i] === "string")
-$util.base64.decode(object.signatures[i], message.signatures[i] = $util.newBuffer($util.base64.length(object.signatures[i])), 0);
-else if (object.signatures[i].length >= 0)
-message.signatures[i] = object.signatures[i];
-}
-if (object.exclusions != null)
-if (object.exclusions.length)
-if (typeof object.exclusions === "string")
-$util.base64.decode(object.exclusions, message.exclusions = $util.newBuffer($util.base64.length(object.exclusions)), 0);
-else if (object.exclusions.length >= 0)
-message.exclusions = object.exclusions;
-if (object.before != null)
-if (object.before.length)
-if (typeof object.before === "string")
-$util.base64.decode(object.before, message.before = $util.newBuffer($util.base64.length(object.before)), 0);
-else if (object.before.length >= 0)
-message.before = object.before;
 return message;
 };
 
@@ -16733,25 +13609,6 @@ throw $Error("missing end group");
 return message;
 };
 
-NetworkFileAsk.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.NetworkFileAsk)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.NetworkFileAsk: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.NetworkFileAsk();
-if (object.version != null)
-if ($Number(object.version) !== 0)
-message.version = object.version >>> 0;
-if (object.exclusions != null)
-if (object.exclusions)
-message.exclusions = $Boolean(object.exclusions);
-return message;
-};
-
 NetworkFileAsk.toObject = function (message, options, _depth) {
 if (!options)
 options = {};
@@ -16879,38 +13736,6 @@ reader.len = length;
 }
 if (_end !== $undefined)
 throw $Error("missing end group");
-return message;
-};
-
-NetworkFileAnswer.fromObject = function (object, _depth) {
-if (object instanceof $root.swarm.NetworkFileAnswer)
-return object;
-if (!$util.isObject(object))
-throw $TypeError(".swarm.NetworkFileAnswer: object expected");
-if (_depth === $undefined)
-_depth = 0;
-if (_depth > $util.recursionLimit)
-throw $Error("max depth exceeded");
-let message = new $root.swarm.NetworkFileAnswer();
-if (object.version != null)
-if ($Number(object.version) !== 0)
-message.version = object.version >>> 0;
-if (object.files) {
-if (!$Array.isArray(object.files))
-throw $TypeError(".swarm.NetworkFileAnswer.files: array expected");
-message.files = $Array(object.files.length);
-for (let i = 0; i < object.files.length; ++i)
-if (typeof object.files[i] === "string")
-$util.base64.decode(object.files[i], message.files[i] = $util.newBuffer($util.base64.length(object.files[i])), 0);
-else if (object.files[i].length >= 0)
-message.files[i] = object.files[i];
-}
-if (object.exclusions != null)
-if (object.exclusions.length)
-if (typeof object.exclusions === "string")
-$util.base64.decode(object.exclusions, message.exclusions = $util.newBuffer($util.base64.length(object.exclusions)), 0);
-else if (object.exclusions.length >= 0)
-message.exclusions = object.exclusions;
 return message;
 };
 

@@ -2,7 +2,7 @@
  * Kinds of fields for the scenario's schema. The error of each says what is accepted: it completes "… is not accepted;
  * use …".
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { DISTRIBUTIONS } from '../sim/churn/model.ts'
 import * as units from './units.ts'
 

@@ -3,7 +3,7 @@
  * it, for editors. A field's error says what is accepted; its description says what the field means and what its
  * default is.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { CHURN_MODELS } from '../sim/churn/model.ts'
 import { REGIONS } from '../sim/net/latency.ts'
 import { KAD_NETWORKS, type KadNetworkName } from '../sim/scenario/kad-networks.ts'

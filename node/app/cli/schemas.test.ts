@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { parse } from 'yaml'
-import { z } from 'zod'
+import * as z from 'zod'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const SCHEMAS = { job: 'node/app/cli/run/job.schema.json', study: 'node/app/cli/tune/study.schema.json' }

@@ -18,7 +18,7 @@ import {
   type Scalar,
   visit
 } from 'yaml'
-import type { z } from 'zod'
+import type * as z from 'zod'
 import { nearestName } from '../../core/config/errors.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'

@@ -6,8 +6,6 @@ import { join } from '../../files/transfer/bridge.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from './errors.ts'
 import { ATTACH_PROTOCOL, PROVIDER_HEADER } from './schema/attach.ts'
-import { JobParam } from './schema/common.ts'
-import { AttachQuery } from './schema/jobs.ts'
 import { check } from './validate.ts'
 
 const PATH = /^\/v1\/jobs\/([^/]+)\/attach$/
@@ -26,10 +24,15 @@ export function serveAttachments(server: Server, { node, onFault }: Pick<ApiCont
     const [, id] = PATH.exec(withSingleSlashes(pathname)) ?? []
     if (id === undefined)
       throw new ApiError(404, 'ERR_NO_ROUTE', `no such operation: ${request.method} ${pathname}`, 'see /openapi.json')
-    const { job } = check(JobParam, { job: id })
-    const query = check(AttachQuery, Object.fromEntries(searchParams))
     const left = new AbortController()
     socket.once('close', () => left.abort())
+    // Like the rest of the API, its schemas are loaded by the first request.
+    const [{ JobParam }, { AttachQuery }] = await Promise.all([
+      import('./schema/common.ts'),
+      import('./schema/jobs.ts')
+    ])
+    const { job } = check(JobParam, { job: id })
+    const query = check(AttachQuery, Object.fromEntries(searchParams))
     const { connection, provider } = await node.attach(job, { ...query, signal: left.signal })
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${ATTACH_PROTOCOL}\r\n${PROVIDER_HEADER}: ${encodeURIComponent(provider)}\r\n\r\n`

@@ -1,5 +1,5 @@
 /** The parts of the node that the routes use. */
-import type { z } from 'zod'
+import type * as z from 'zod'
 import type { EarlierSubmission, JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Maps } from '../../jobs/maps/maps.ts'

@@ -1,6 +1,6 @@
 /** Makes the API's OpenAPI 3.1 document from the schemas that also check its requests. */
 import type { Hono } from 'hono'
-import { z } from 'zod'
+import * as z from 'zod'
 import { exampleOf, EXAMPLES } from './examples.ts'
 import { NAMED_SCHEMAS, OPERATIONS, type Operation } from './operations.ts'
 import type { Taken } from './validate.ts'

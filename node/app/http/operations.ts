@@ -2,7 +2,7 @@
  * What every operation of the API is for and what it answers. What it takes is read from the checks of its route: the OpenAPI
  * document is made of both, and a test compares this table with the routes.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { jobSchema } from '../../jobs/fields/schema.ts'
 import { all, EndCauseSchema, OutcomeSchema, Unit } from './schema/common.ts'
 import { DataListSchema, DataSchema } from './schema/data.ts'

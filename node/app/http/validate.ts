@@ -1,6 +1,6 @@
 /** Validates requests with zod, in the form that hono's typed client understands. */
 import type { Context, Env, MiddlewareHandler, Next } from 'hono'
-import { z } from 'zod'
+import * as z from 'zod'
 import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
 import { nearestName } from '../../core/config/errors.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../core/text/schema-fields.ts'

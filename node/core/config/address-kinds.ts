@@ -1,6 +1,6 @@
 /** The types of settings that name places in a network. */
 import { isIPv4, isIPv6 } from 'node:net'
-import { z } from 'zod'
+import * as z from 'zod'
 import { PEER_ID } from '../text/peer-id.ts'
 import { type Kind, list } from './kinds.ts'
 

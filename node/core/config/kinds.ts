@@ -1,6 +1,6 @@
 /** The types of settings: how each is parsed from text, and how messages describe what it accepts. */
 import { totalmem } from 'node:os'
-import { z } from 'zod'
+import * as z from 'zod'
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import { isIndexEntry } from '../../../protocol/fit/indexes.ts'
 import { commaList } from '../text/comma-list.ts'

@@ -2,7 +2,7 @@
  * The key of a project, as `swarm project add` prints it. Each fresh machine that has it, such as a runner of a CI, makes a node
  * with a peer key of its own, and shows friends of the owner that it works for the project.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 
 const BEGINNING = 'swarm-project-'
 /** A secret of GitHub has 48 kB at most. */

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, USUAL_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'

@@ -1,5 +1,5 @@
 /** Finds the fields of a zod schema and what is wrong with a value, for messages that help. */
-import type { z } from 'zod'
+import type * as z from 'zod'
 
 /** The path of a value: keys and indices from the root. */
 export type FieldPath = ReadonlyArray<string | number>

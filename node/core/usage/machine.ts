@@ -4,7 +4,7 @@ import type { Clock } from '../clock.ts'
 import { Meter } from './meter.ts'
 import { rounded, Series } from './series.ts'
 import { CPU_METER, type Levels, type UsageMeter, type UsageSeries, MAX_POINTS } from './view.ts'
-import { z } from 'zod'
+import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { readJsonSync } from '../text/json.ts'
 

@@ -1,7 +1,8 @@
 /** Writes selected entries as a tar stream, which is identical for identical content. */
 import { constants, type Stats } from 'node:fs'
 import { type FileHandle, open, readlink, stat } from 'node:fs/promises'
-import { Header, type HeaderData, Pax } from 'tar'
+import { Header, type HeaderData } from 'tar/header'
+import { Pax } from 'tar/pax'
 import { bytesOf, nameOf, pathIn, plainPath, shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'

@@ -5,7 +5,7 @@
  * it, answered in order. Chunks follow their reply. In HTTP they are the body of the answer. Each chunk is its index
  * and its length (4 bytes each, big-endian), then its bytes. Everything from other nodes is checked field by field.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { wire } from '../../../proto/wire.ts'
 import type { ByteReader } from './byte-reader.ts'
 import { BlobError, BlobErrorCode, unreadable } from './errors.ts'

@@ -1,7 +1,7 @@
 /** A result that stays with its provider, because a later job needs it. */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { CachedBlob } from '../blob/cached-blob.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'

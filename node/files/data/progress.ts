@@ -2,7 +2,7 @@
  * How much of a data set a member has. Each member counts for itself and tells its requester, which has to take its
  * word.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN, MAX_DATASETS } from '../../../protocol/messages/shape.ts'
 import type { LogEvent } from '../../core/events/events.ts'

@@ -2,7 +2,7 @@
  * What registries and image files say about an image: its manifest, which names the config and the layers, and the index,
  * which names one manifest for each platform. Both exist in a form of Docker and in one of OCI.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { fieldsIn, textIn } from '../../core/text/json.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 

@@ -1,5 +1,5 @@
 /** The entries of a run's storage, the changes to them, and their checks: both come from other nodes too. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { DoorRefusal } from '../door/route.ts'
 
 const COUNT = z.int().min(0)

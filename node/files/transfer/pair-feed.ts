@@ -3,7 +3,7 @@
  * people, so what arrives there is text of a stranger.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { z } from 'zod'
+import * as z from 'zod'
 import { News } from '../../core/changes.ts'
 import { type CandidateView, type PairView, relayNameOf } from '../../network/paths/view.ts'
 

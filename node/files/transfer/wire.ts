@@ -3,7 +3,7 @@
  * then bytes. libp2p has authenticated both peers, so nothing here is signed.
  */
 import type { Stream } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { chunks, sendAll } from '../../network/p2p/frames.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'

@@ -1,5 +1,5 @@
 /** A request for a batch, as OpenAI's clients send it. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { BATCH_FILE_S } from '../client-files/client-files.ts'
 
 /** Those whose answers are JSON. Which of them a service has depends on its engine. */

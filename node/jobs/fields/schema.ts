@@ -1,5 +1,5 @@
 /** Makes zod schemas from the forms of fields: for files that people write, and for what the API takes. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Described, Form, Kind } from './kinds.ts'
 import { fieldsOf, type InFile, type Part, type PartOf } from './parts.ts'
 import { type Field, JOB_FIELDS } from './table.ts'

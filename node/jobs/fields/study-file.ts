@@ -2,7 +2,7 @@
  * The zod schema of study files. `swarm tune` and the API read them with it, and `npm run gen` writes `study.schema.json` from it,
  * for editors. Each field has a message that says what is accepted.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
 import { DISTRIBUTION_TYPES, gridSize, type Space } from '../../../protocol/tune/space.ts'
 import { plainName, time } from './kinds.ts'

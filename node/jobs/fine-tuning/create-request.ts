@@ -1,5 +1,5 @@
 /** A request for a fine-tuning job, as OpenAI's clients send it. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { given } from '../../core/given.ts'
 
 const AUTO = 'auto' as const

@@ -1,7 +1,7 @@
 /** Takes what a fine-tuning program has written. It comes from a provider, so nothing of it is believed or passed on unseen. */
 import { copyFile, lstat, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
 
 const Loss = z.number().nullable()

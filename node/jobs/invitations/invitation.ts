@@ -2,7 +2,7 @@
  * The text with which the owner of a node invites another node to use services. It is signed, so whoever gets it knows that it
  * comes from that node and was not changed on its way.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { valueIn } from '../../core/text/json.ts'

@@ -2,7 +2,7 @@
  * What the owner of a project signs once, and what each fresh node shows with it. The project's key signs for the peer id of that
  * node, so a pass that somebody has seen is of no use to others.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 

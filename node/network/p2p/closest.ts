@@ -103,9 +103,10 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
      */
     networkNodes: (): number => {
       const place = placeOf(self)
-      const near = dht.routingTable.closestPeers(place, { count: NEIGHBOURS }).map(String)
-      if (near.length < NEIGHBOURS) return near.length + 1
-      return estimateNodes(NEIGHBOURS, Math.max(...near.map((peer) => partBetween(place, placeOf(peer)))))
+      const near = dht.routingTable.closestPeers(place, { count: NEIGHBOURS })
+      const farthest = near[NEIGHBOURS - 1]
+      if (farthest === undefined) return near.length + 1
+      return estimateNodes(NEIGHBOURS, partBetween(place, placeOf(String(farthest))))
     },
     /** Forgets earlier walks, because a peer has connected, disconnected or not answered. */
     reset: (): void => {

@@ -15,6 +15,7 @@ import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
 import type { Identity } from './identity.ts'
 import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
 import { packedTcp } from './packed-tcp.ts'
+import { cachePeers } from './peer-cache.ts'
 import type { Profile } from './profile.ts'
 import { quickNoise, noiseCrypto } from './quick-noise.ts'
 import { quietYamux } from './quiet-yamux.ts'
@@ -99,10 +100,11 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       inboundUpgradeTimeout: 10_000
     },
     connectionMonitor: {
+      // On real lines `pulse.ts` ends dead connections, and needs only the pings of yamux. Each ping of this monitor opens a
+      // stream, which was half of the processor time of an idle node.
+      enabled: relayTransport === undefined,
       pingInterval: profile.pingIntervalMs,
       pingTimeout: { minTimeout: profile.pingTimeoutMs },
-      // `pulse.ts` tells a dead connection from a slow line whose answers wait behind a transfer. It needs real lines.
-      abortConnectionOnPingFailure: relayTransport === undefined,
       protocolPrefix: PROTOCOL_PREFIX
     },
     connectionGater: {
@@ -134,6 +136,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       upgrader: ({ upgrader }) => upgrader
     }
   })
+  cachePeers(node.peerStore)
   return node as unknown as SwarmLibp2p
 }
 

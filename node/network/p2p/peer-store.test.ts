@@ -63,29 +63,6 @@ test('a change that is given up on its way leaves the addresses of the peer', as
   await store.close()
 })
 
-test('the disk is only asked to write if more than the time of a record has changed', async (t) => {
-  const store = createPeerStore(await filledFolder(t))
-  await store.open()
-  const { db } = store.datastore
-  const put = db.put.bind(db)
-  let writes = 0
-  db.put = async (key: string, value: Uint8Array) => {
-    writes += 1
-    await put(key, value)
-  }
-  const { peerStore } = await createLibp2p({ start: false, datastore: store.datastore })
-  const peer = peerIdFromString(createIdentity().peer)
-  const mergeAt = async (port: number) =>
-    await peerStore.merge(peer, { multiaddrs: [multiaddr(`/ip4/127.0.0.1/tcp/${port}`)] })
-  await mergeAt(4101)
-  const first = writes
-  for (let n = 0; n < 5; n++) await mergeAt(4101)
-  t.is(writes, first)
-  await mergeAt(4102)
-  t.is(writes, first + 1)
-  await store.close()
-})
-
 const keyOf = (text: string) => ({ toString: () => text }) as Parameters<PeerStore['datastore']['get']>[0]
 
 test('what a full disk does not take is kept in memory, and reported once', async (t) => {
@@ -108,20 +85,6 @@ test('what a full disk does not take is kept in memory, and reported once', asyn
   db.put = put
   await datastore.put(key, Uint8Array.of(3))
   t.is((await datastore.get(key))[0], 3)
-  await close()
-})
-
-test('what was written is read without the disk, until it is deleted', async (t) => {
-  const { open, close, datastore } = createPeerStore(await filledFolder(t))
-  await open()
-  const key = keyOf('/peers/b')
-  await datastore.put(key, Uint8Array.of(1))
-  await datastore.db.del('/peers/b')
-  t.deepEqual(await datastore.get(key), Uint8Array.of(1))
-  for (let n = 0; n < 500; n++) await datastore.put(keyOf(`/peers/${n}`), Uint8Array.of(1))
-  t.false(await datastore.has(key), 'it was not used for long')
-  await datastore.delete(keyOf('/peers/499'))
-  t.false(await datastore.has(keyOf('/peers/499')))
   await close()
 })
 

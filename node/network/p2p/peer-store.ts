@@ -2,7 +2,6 @@
 import { rename, rm } from 'node:fs/promises'
 import { LevelDatastore } from 'datastore-level'
 import { Level } from 'level'
-import { RecentMap } from '../../core/recent-map.ts'
 
 /** Call `open` first. */
 export type PeerStore = ReturnType<typeof createPeerStore>
@@ -11,8 +10,6 @@ type Key = Parameters<LevelDatastore['get']>[0]
 
 /** Most records that are kept in memory while the disk takes none. */
 const MAX_UNWRITTEN = 1000
-/** So many records that this process has written are read from memory. Those of connected peers are among them. */
-const MAX_RECENT = 500
 
 /**
  * Keeps what the disk does not take in memory, so that a full disk cuts a node off from nobody. If a write rejected, libp2p
@@ -20,14 +17,9 @@ const MAX_RECENT = 500
  *
  * libp2p reads a record before it changes it. It takes an aborted read for a peer without a record, and then writes the
  * change alone, without the peer's addresses. Reads therefore ignore the signal and always finish.
- *
- * It reads a peer's record dozens of times a minute, mostly to find that nothing has changed. From the disk, this took a
- * fifth of an idle node's processor time.
  */
 class PeerDatastore extends LevelDatastore {
   #unwritten = new Map<string, Uint8Array>()
-  /** Records that this process has written, in the order of their last use. */
-  #recent = new RecentMap<string, { value: Uint8Array; writtenMs: number }>(MAX_RECENT)
   #onFailure: (reason: string) => void
 
   constructor(db: Level<string, Uint8Array>, onFailure: (reason: string) => void) {
@@ -36,22 +28,14 @@ class PeerDatastore extends LevelDatastore {
   }
 
   override async get(key: Key): Promise<Uint8Array> {
-    const name = String(key)
-    const recent = this.#recent.get(name)
-    if (recent !== undefined) this.#recent.set(name, recent)
-    return recent?.value ?? this.#unwritten.get(name) ?? (await super.get(key))
+    return this.#unwritten.get(String(key)) ?? (await super.get(key))
   }
 
   override async has(key: Key): Promise<boolean> {
-    return this.#recent.has(String(key)) || this.#unwritten.has(String(key)) || (await super.has(key))
+    return this.#unwritten.has(String(key)) || (await super.has(key))
   }
 
   override async put(key: Key, value: Uint8Array): Promise<Key> {
-    const before = this.#recent.get(String(key))
-    const isNew = before === undefined || !isSameButTime(before.value, value)
-    const isDue = isNew || performance.now() - before.writtenMs > WRITE_TIME_MS || this.#unwritten.has(String(key))
-    this.#recent.set(String(key), { value, writtenMs: isDue ? performance.now() : before.writtenMs })
-    if (!isDue) return key
     try {
       await super.put(key, value)
       this.#unwritten.delete(String(key))
@@ -66,7 +50,6 @@ class PeerDatastore extends LevelDatastore {
   }
 
   override async delete(key: Key): Promise<void> {
-    this.#recent.delete(String(key))
     this.#unwritten.delete(String(key))
     await super.delete(key).catch((error: Error) => {
       if (this.db.status === 'open') this.#onFailure(error.message)
@@ -94,20 +77,6 @@ export function createPeerStore(folder: string, onFailure: (reason: string) => v
     },
     close: async () => await db.close()
   }
-}
-
-/** How old the time in a record may be on the disk. `joiner-memory.ts` forgets those first that were met long ago. */
-const WRITE_TIME_MS = 3_600_000
-/** How libp2p ends a record: with a tag, and the time of the change in six bytes. */
-const TIME_TAG = 64
-const TIME_BYTES = 7
-
-/** libp2p writes a record whenever it hears of a peer, and mostly only the time is new. */
-function isSameButTime(one: Uint8Array, other: Uint8Array): boolean {
-  return (
-    one.at(-TIME_BYTES) === TIME_TAG &&
-    Buffer.compare(one.subarray(0, 1 - TIME_BYTES), other.subarray(0, 1 - TIME_BYTES)) === 0
-  )
 }
 
 function isDamage(error: unknown): boolean {

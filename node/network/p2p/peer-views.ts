@@ -3,6 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { SwarmLibp2p } from './swarm-libp2p.ts'
 import type { PeerView } from './p2p.ts'
+import { roundTripOf } from './quiet-yamux.ts'
 
 /** Most disconnected peers that are listed. */
 const MAX_GONE = 256
@@ -22,7 +23,6 @@ export function createPeerViews(node: SwarmLibp2p, wallMs: () => number) {
     if (known.size > MAX_GONE + node.getPeers().length) known.delete(known.keys().next().value as PeerId)
   }
   const connected = (peer: PeerId, connections: Connection[]): PeerView => {
-    const rtts = connections.flatMap((connection) => (connection.rtt === undefined ? [] : [connection.rtt]))
     const agent = known.get(peer)?.agent
     return {
       peer,
@@ -30,7 +30,7 @@ export function createPeerViews(node: SwarmLibp2p, wallMs: () => number) {
       connected: true,
       lastSeenAt: wallMs(),
       ...(connections[0] === undefined ? {} : { direction: connections[0].direction }),
-      ...(rtts.length === 0 ? {} : { rttMs: Math.min(...rtts) }),
+      ...roundTripOf(connections),
       ...(agent === undefined ? {} : { agent })
     }
   }

@@ -31,6 +31,7 @@ const PUBLIC = {
   /** How often the number of connections is checked, and how many there should be. */
   fillEveryMs: 15_000,
   wantedConnections: 12,
+  /** For libp2p's connection monitor, which runs only in networks in virtual time. */
   pingIntervalMs: 30_000,
   pingTimeoutMs: 10_000,
   /** How long a connected peer may be without gossip before the connection is checked. */

@@ -1,6 +1,6 @@
 /**
  * Ends connections that have died without a word. When a router gets another address, a relay stops or a laptop sleeps,
- * nobody closes anything. TCP gives up after many minutes, and libp2p's connection monitor needs up to 40 s, while a job
+ * nobody closes anything. TCP gives up after many minutes, and libp2p's connection monitor would need up to 40 s, while a job
  * gives up a member after ten.
  *
  * Only connections from which somebody reads, such as the log of a job, are watched all the time, so that a node with
@@ -35,7 +35,7 @@ const BUSY_ANSWER_MS = 15_000
 const DEAD_RETRANSMISSIONS = 4
 /** A connection is busy if more than this came on it within `BUSY_ANSWER_MS`, or if data waited to be sent. */
 const BUSY_BYTES = 128 << 10
-/** libp2p's monitor pings each connection every 30 s. If nothing comes for longer, something is wrong. */
+/** yamux pings each connection every 30 s. If nothing comes for longer, something is wrong. */
 const IDLE_MS = 45_000
 /** The members of a running job hear each other every second. */
 const SILENT_MS = 2500

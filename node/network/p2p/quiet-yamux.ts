@@ -2,6 +2,7 @@
  * libp2p's streams, with fewer packets. By itself yamux tells the sender after each piece how much more it may send. In a
  * conversation of short messages each of them then caused a second packet, which woke the other side for nothing.
  */
+import type { Connection } from '@libp2p/interface'
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux'
 import { StreamState, type YamuxStream } from '@libp2p/yamux/stream'
 
@@ -20,6 +21,24 @@ export function quietYamux(init: YamuxMuxerInit): ReturnType<typeof yamux> {
     }
     return factory
   }
+}
+
+/** The shortest round trip of some connections in ms, if one is known. yamux pings when it begins, and then every 30 s. */
+export function roundTripOf(connections: readonly Connection[]): { rttMs?: number } {
+  const known = connections.map((connection) => muxerOf(connection).getRTT()).filter((ms) => ms >= 0)
+  return known.length === 0 ? {} : { rttMs: Math.min(...known) }
+}
+
+/** Measures the round trip of a connection now. yamux's first ping may have waited for the end of the handshake. */
+export function measureRoundTrip(connection: Connection): void {
+  muxerOf(connection)
+    .ping()
+    .catch(() => undefined)
+}
+
+/** A private part of libp2p's connection, whose version is pinned. `getRTT` is -1 until a ping was answered. */
+function muxerOf(connection: Connection): { getRTT: () => number; ping: () => Promise<number> } {
+  return (connection as unknown as { muxer: ReturnType<typeof muxerOf> }).muxer
 }
 
 /** What yamux keeps to itself. */

@@ -1,6 +1,6 @@
 /** The tools of `swarm mcp` that run programs. */
 import { basename, join, resolve } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import { given } from '../../../core/given.ts'
 import type { JobView } from '../../../jobs/job.ts'

@@ -1,5 +1,5 @@
 /** The tool of `swarm mcp` that serves a model, and what agents read of a service. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { ServiceView } from '../../../jobs/serving/setup.ts'
 import { answer, type ApiClient } from '../../http/client.ts'

@@ -1,6 +1,6 @@
 /** The tools that `swarm mcp` offers to agents. Each answers with a few lines of text that say what to call next. */
 import type { McpServer } from '@modelcontextprotocol/server'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { JobView } from '../../../jobs/job.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { describeFailure, UsageError } from '../errors.ts'

@@ -2,7 +2,7 @@
  * The zod schema of job files, from the table of fields. `job-file.ts` reads files with it, and `npm run gen` writes
  * `job.schema.json` from it, for editors.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { jobSchema } from '../../../jobs/fields/schema.ts'
 
 export const JobFileSchema = jobSchema()

@@ -1,6 +1,6 @@
 /** Services that programs describe over the API. */
 import { join } from 'node:path'
-import type { z } from 'zod'
+import type * as z from 'zod'
 import type { Config } from '../../../core/config/index.ts'
 import type { RunServiceSchema } from '../../http/schema/run.ts'
 import { jobParts } from '../run/job-file.ts'

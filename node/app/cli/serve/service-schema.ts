@@ -2,7 +2,7 @@
  * The zod schema of service files. `submission.ts` reads files with it, and `npm run gen` writes `service.schema.json` from it,
  * for editors.
  */
-import { z } from 'zod'
+import * as z from 'zod'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import { fileSchema, fileShape, jobSchema, wholeNumber } from '../../../jobs/fields/schema.ts'
 import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'

@@ -2,7 +2,7 @@
 import { accessSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { InferRequestType } from 'hono/client'
-import { z } from 'zod'
+import * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { PROGRAM_FOLDER } from '../../../jobs/fine-tuning/training.ts'
 import type { ApiClient } from '../../http/client.ts'

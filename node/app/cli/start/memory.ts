@@ -3,6 +3,7 @@
  * MiB that the start leaves behind would stay for hours. A collection takes 50-100 ms and drops compiled code, so it must not
  * happen during a job.
  */
+import { flushCompileCache } from 'node:module'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { LogEvent } from '../../../core/events/events.ts'
@@ -40,7 +41,11 @@ export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, opti
   const next = (afterMs: number): void => {
     timer = setTimeout(() => {
       const idle = isIdle()
-      if (idle) collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+      if (idle) {
+        // Until then, Node keeps a copy of all that it has read from its cache of compiled code: 3 MiB.
+        flushCompileCache()
+        collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+      }
       next(idle ? Math.min(afterMs * 2, MAX_WAIT_MS) : busyMs)
     }, afterMs)
     timer.unref()

@@ -1,6 +1,7 @@
 /** `swarm start --dry-run`: shows what this machine would offer, without starting a node or writing anything. */
 import type { UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { Config } from '../../../core/config/index.ts'
+import { detectResources } from '../../../machine/gpu/resources.ts'
 import { CHECKS, isReady, type Report, runCheck } from '../../doctor/doctor.ts'
 import { Severity } from '../../doctor/check.ts'
 import type { LoadedConfig } from '../../../core/config/index.ts'
@@ -22,7 +23,6 @@ const DECISIVE_CHECKS = new Set(['system', 'python-environment'])
 
 export async function previewOffer(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<OfferPreview> {
   const { config } = loaded
-  const { detectResources } = await import('../../../machine/gpu/resources.ts')
   const context = { ...loaded, env, nodeRuns: false }
   const [resources, reports] = await Promise.all([
     detectResources(config.dataDir, config),

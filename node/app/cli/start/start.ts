@@ -27,7 +27,6 @@ import { nodeOutput } from './log-file.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
 import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
-import { printOffer, previewOffer } from './offer.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000
@@ -47,6 +46,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const { config, warnings } = loaded
   for (const warning of warnings) output.err.line(`${output.err.colors.yellow('warning:')} ${warning}`)
   if (flags.dryRun === true) {
+    const { previewOffer, printOffer } = await import('./offer.ts')
     printOffer(output, config, await previewOffer(loaded, env))
     return ExitCode.ok
   }

@@ -1,5 +1,5 @@
 /** The zod schema of files with steps. `npm run gen` writes `steps.schema.json` from it, for editors. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import { jobSchema, wholeNumber } from '../../../jobs/fields/schema.ts'
 import { editorSchema } from '../run/job-schema.ts'

@@ -1,7 +1,7 @@
 /** Routes that run what people describe with the fields of job files. */
 import { dirname, join } from 'node:path'
 import { Hono } from 'hono'
-import type { z } from 'zod'
+import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import type { ApiContext } from '../context.ts'

@@ -1,6 +1,6 @@
 /** Routes for folders from a browser, the jobs that run in them, and notebooks. */
 import { Hono } from 'hono'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext } from '../context.ts'
 import { AgainSchema, SubmitSchema } from '../schema/jobs.ts'

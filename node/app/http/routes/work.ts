@@ -1,6 +1,6 @@
 /** Routes of what consists of many jobs: studies, maps and steps. */
 import { Hono } from 'hono'
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ApiContext } from '../context.ts'
 import { MAX_WAIT_MS, SinceQuery } from '../schema/common.ts'
 import { ProgramName } from '../schema/jobs.ts'

@@ -1,6 +1,6 @@
 /** Zod schemas that several routes share. What the fields mean stands in `protocol/messages/messages.ts`. */
 import { isAbsolute } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import {
   Egress,
   EndCause,

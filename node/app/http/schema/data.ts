@@ -1,5 +1,5 @@
 /** Schemas of data sets, and of the request that names one. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { CacheView, DataView } from '../../../files/data/data-node.ts'
 import { type JobDataView, type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { all, AbsolutePath, Count } from './common.ts'

@@ -1,6 +1,6 @@
 /** Schemas of jobs, and of the request that submits one. */
 import { isAbsolute } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import {
   type EarlierSubmission,
   type Forecast,

@@ -1,5 +1,5 @@
 /** Schemas of maps, and of the request that starts one. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { MapState, type MapView } from '../../../jobs/maps/setup.ts'
 import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'

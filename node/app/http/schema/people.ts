@@ -1,5 +1,5 @@
 /** Schemas of friends and bans. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { all, Count } from './common.ts'
 

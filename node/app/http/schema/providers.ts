@@ -1,5 +1,5 @@
 /** Schemas of a search for providers and of its result. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ResourceAdvert } from '../../../../protocol/messages/messages.ts'
 import type { ProviderListing, ProviderQueryResult } from '../../../jobs/node.ts'
 import { all, Count, Needs, Unit, VersionsSchema } from './common.ts'

@@ -1,5 +1,5 @@
 /** Receipts as JSON. `envelope` holds the signed bytes in base64, from which all other fields are read. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ReceiptVerdict, ReceiptView } from '../../../jobs/job.ts'
 import type { GivenTaken } from '../../../jobs/receipts/given-taken.ts'
 import { all, Count, EndCauseSchema } from './common.ts'

@@ -1,5 +1,5 @@
 /** Schemas of what people run, with the fields that job files have. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { fileShape, jobSchema } from '../../../jobs/fields/schema.ts'
 import { StudyFileSchema } from '../../../jobs/fields/study-file.ts'
 import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'

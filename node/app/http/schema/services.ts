@@ -1,5 +1,5 @@
 /** Schemas of services, and of the request that starts one. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { ReplicaState, type ReplicaView, type ServiceView, TuningEngine } from '../../../jobs/serving/setup.ts'
 import { apiShape } from '../../../jobs/fields/schema.ts'
 import { all, AbsolutePath, Count } from './common.ts'

@@ -1,5 +1,5 @@
 /** Schemas of keys and invitations for services. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { KeyView } from '../../../jobs/serving/keys.ts'
 import { all, Count } from './common.ts'
 import { ProgramName } from './jobs.ts'

@@ -1,5 +1,5 @@
 /** Schemas of a node: its status, page, peers and provider, and the file that the keepers of its network sign. */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import { Egress, UdpReach } from '../../../../protocol/messages/messages.ts'
 import type { LeaseView, NodeStatus, ProviderView } from '../../../jobs/node.ts'

@@ -1,5 +1,5 @@
 /** Schemas of steps, and of the request that starts them. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { StepsState, type StepsView } from '../../../jobs/steps/setup.ts'
 import { all, AbsolutePath, Count } from './common.ts'

@@ -1,5 +1,5 @@
 /** Schemas of studies, and of the request that starts one. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { TrialPhase } from '../../../../protocol/tune/trial-phases.ts'
 import type { Distribution } from '../../../../protocol/tune/space.ts'
 import { SEARCHERS } from '../../../../protocol/tune/searcher.ts'

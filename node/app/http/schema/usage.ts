@@ -1,5 +1,5 @@
 /** Schemas of how busy GPUs, cores and memory are. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { type Idle, IdleReason } from '../../../core/usage/idle.ts'
 import type { Levels, MemberUsage, UsageMeter, UsageSeries } from '../../../core/usage/view.ts'
 import { all } from './common.ts'

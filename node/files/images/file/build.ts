@@ -6,7 +6,6 @@ import { constants } from 'node:fs'
 import { access, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { execa } from 'execa'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
@@ -82,6 +81,8 @@ async function findBuilder(env: NodeJS.ProcessEnv, folder: string): Promise<Buil
 async function run({ name }: Builder, args: readonly string[], options: BuildOptions): Promise<void> {
   const { folder, env, signal, onLine } = options
   const last: string[] = []
+  // Few nodes ever build an image.
+  const { execa } = await import('execa')
   const child = execa(name, args, {
     env,
     extendEnv: false,

@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { valueIn } from '../../../core/text/json.ts'
 import {
   BLOCK_BYTES,

@@ -1,5 +1,5 @@
 /** Reads pip's installation report (version 1 of its format), which lists what a dry run would install. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { type LockEntry, normalName } from './requirements.ts'
 import { readFormat } from './pylock.ts'

@@ -1,5 +1,5 @@
 /** Reads and writes the lock files of uv, `pylock.toml` (PEP 751). */
-import { z } from 'zod'
+import * as z from 'zod'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import type { Base } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'

@@ -3,7 +3,7 @@
  * Python package is left out.
  */
 import { parse } from 'yaml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import type { ProjectFile } from './packages.ts'

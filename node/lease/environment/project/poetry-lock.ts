@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { linesOf, type LockedPackage, type Need } from './lock-graph.ts'

@@ -1,7 +1,7 @@
 /** Reads what a project needs from `pyproject.toml`: the table `project`, or that of Poetry. */
 import { join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import type { Need } from './lock-graph.ts'
 import { MACHINES, satisfies } from './machines.ts'

@@ -1,6 +1,6 @@
 /** Reads `uv.lock`. `uv run` installs the same packages, for all systems from one file. */
 import { parse as parseToml } from 'smol-toml'
-import { z } from 'zod'
+import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Lock, linesOf, type LockedPackage, type Need } from './lock-graph.ts'
 import type { ProjectFile, UsesPackage } from './packages.ts'

@@ -1,5 +1,5 @@
 /** What two nodes tell each other over a relay, before they connect directly. */
-import { z } from 'zod'
+import * as z from 'zod'
 import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
 import { MAX_CANDIDATES } from '../../wireguard/endpoints.ts'

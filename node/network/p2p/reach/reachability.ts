@@ -55,16 +55,15 @@ export function createReachability(options: ReachabilityOptions) {
   const ownAddresses = (): Set<string> =>
     new Set(Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.address)))
   /** The addresses that this host does not have, with the peers that see them. */
-  const foreign = (): Map<string, Set<PeerId>> => {
-    const own = ownAddresses()
+  const foreign = (own = ownAddresses()): Map<string, Set<PeerId>> => {
     const seen = new Map<string, Set<PeerId>>()
     for (const { peer, host } of observed.values())
       if (!own.has(host)) seen.set(host, (seen.get(host) ?? new Set()).add(peer))
     return seen
   }
   const seenAs = (): string | undefined => {
-    const [most] = [...foreign()].sort(([, a], [, b]) => b.size - a.size)
     const own = ownAddresses()
+    const [most] = [...foreign(own)].sort(([, a], [, b]) => b.size - a.size)
     const direct = new Set(
       [...observed.values()].filter(({ host, isNear }) => !isNear && own.has(host)).map((o) => o.peer)
     )

@@ -7,13 +7,13 @@ import { ipKind } from '../../ip-kinds.ts'
 import { hostOf, isRelayed } from '../addresses.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { ProfileName } from '../profile.ts'
+import { measureRoundTrip, roundTripOf } from '../quiet-yamux.ts'
 import { HOP_PROTOCOL, STOP_PROTOCOL } from './relay-wire.ts'
 
 /** Streams with which members of a job ask for a relay of their tunnel. */
 export const TUNNEL_RELAY_PROTOCOL = '/swarm/relay/1.0.0'
 /** Most relays that a node names to others. */
 const MAX_TUNNEL_RELAYS = 16
-const PING_MS = 5000
 
 /** A connected node that others can reach. */
 export interface PublicPeer extends Endpoint {
@@ -43,16 +43,8 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
   node.addEventListener('peer:identify', ({ detail }) => {
     const { peerId, connection, protocols, listenAddrs } = detail
     identified.set(peerId.toString(), { protocols, listenAddrs })
-    // The connection monitor measures round trips too, but only after half a minute.
-    const isRelay = protocols.includes(HOP_PROTOCOL) || protocols.includes(TUNNEL_RELAY_PROTOCOL)
-    if (isRelay && connection.rtt === undefined) void measure(connection)
+    if (protocols.includes(HOP_PROTOCOL) || protocols.includes(TUNNEL_RELAY_PROTOCOL)) measureRoundTrip(connection)
   })
-  const measure = async (connection: Connection): Promise<void> => {
-    const rttMs = await node.services.ping
-      .ping(connection.remotePeer, { signal: AbortSignal.timeout(PING_MS) })
-      .catch(() => undefined)
-    if (rttMs !== undefined) connection.rtt ??= rttMs
-  }
   node.addEventListener('peer:update', ({ detail: { peer } }) => {
     // Identify push: the peer does more or less for others than before, or has other addresses.
     const id = peer.id.toString()
@@ -73,10 +65,7 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
       const said = identified.get(peer)
       const endpoint = endpointOf(connections, said?.listenAddrs ?? [])
       if (said === undefined || endpoint === undefined) return []
-      const rtts = connections.flatMap(({ rtt }) => rtt ?? [])
-      return [
-        { peer, ...endpoint, protocols: said.protocols, ...(rtts.length === 0 ? {} : { rttMs: Math.min(...rtts) }) }
-      ]
+      return [{ peer, ...endpoint, protocols: said.protocols, ...roundTripOf(connections) }]
     })
     const wide = peers.filter(({ address }) => ipKind(address) === 'public')
     return (wide.length > 0 ? wide : peers).sort((a, b) => (a.rttMs ?? Infinity) - (b.rttMs ?? Infinity))
