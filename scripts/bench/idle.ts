@@ -7,8 +7,10 @@ import type { Bench } from './bench.ts'
 import { type NodeProcess, tempFolders, startNode } from './node-process.ts'
 
 const PEERS = 20
-const WINDOWS = 6
-/** Length of a window. It has several heartbeats of every protocol. */
+/** So long the peers have to fill their routing tables before anything is measured. */
+const SETTLE_MS = 60_000
+/** Four minutes have pings, repairs of the advert, and a collection of garbage. */
+const WINDOWS = 24
 const WINDOW_MS = 10_000
 const JOIN_MS = 120_000
 /** Linux counts CPU time of processes in hundredths of a second (USER_HZ) on every architecture that Node runs on. */
@@ -71,23 +73,19 @@ export const bench: Bench = {
   }
 }
 
-/**
- * Measures memory and CPU time in each window. The first window does not count, because the node may still be busy with
- * joining.
- */
+/** Takes the memory at the end of each window, and the processor time of all of them: a median would leave out rare work. */
 async function measure(pid: number, report: (line: string) => void): Promise<Record<string, number[]>> {
+  await sleep(SETTLE_MS)
   const rss: number[] = []
-  const cpu: number[] = []
-  for (let window = 0; window <= WINDOWS; window++) {
-    const before = usage(pid)
-    const started = performance.now()
+  const before = cpuMs(pid)
+  const started = performance.now()
+  let pct = 0
+  for (let window = 1; window <= WINDOWS; window++) {
     await sleep(WINDOW_MS)
-    const after = usage(pid)
-    const pct = ((after.cpuMs - before.cpuMs) / (performance.now() - started)) * 100
-    report(`window ${window} of ${WINDOWS}: ${after.rssMib.toFixed(1)} MiB, ${pct.toFixed(2)} %`)
-    if (window === 0) continue
-    rss.push(after.rssMib)
-    cpu.push(pct)
+    const now = usage(pid)
+    rss.push(now.rssMib)
+    pct = ((now.cpuMs - before) / (performance.now() - started)) * 100
+    report(`window ${window} of ${WINDOWS}: ${now.rssMib.toFixed(1)} MiB, ${pct.toFixed(2)} % so far`)
   }
-  return { idle_rss_mib: rss, idle_cpu_pct: cpu }
+  return { idle_rss_mib: rss, idle_cpu_pct: [pct] }
 }

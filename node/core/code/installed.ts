@@ -27,10 +27,13 @@ let changed: Stamps | undefined
 
 let latest: { atMs: number; view: Promise<InstalledView | undefined> } | undefined
 
-/** @param copy the folder of the files that this process uses. Resolves with undefined if that is no copy. */
-export async function installedView(copy: string): Promise<InstalledView | undefined> {
+/**
+ * @param copy the folder of the files that this process uses. Resolves with undefined if that is no copy.
+ * @param freshMs how old an earlier answer may be
+ */
+export async function installedView(copy: string, freshMs = FRESH_MS): Promise<InstalledView | undefined> {
   const nowMs = performance.now()
-  if (latest === undefined || nowMs - latest.atMs > FRESH_MS) latest = { atMs: nowMs, view: look(copy) }
+  if (latest === undefined || nowMs - latest.atMs > freshMs) latest = { atMs: nowMs, view: look(copy) }
   return await latest.view
 }
 

@@ -26,6 +26,8 @@ import { RequesterSide } from './requester/requester-side.ts'
 const DAY_MS = 86_400_000
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
+/** Alerts are looked for twice a minute, and a look at all of Swarm's files takes longer than the rest. */
+const INSTALLED_FRESH_MS = 600_000
 
 /** A node that runs in this process. */
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
@@ -54,12 +56,13 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.provider = new ProviderSide(parts)
   }
 
-  async status(): Promise<Node.NodeStatus> {
+  /** @param installedFreshMs how long ago Swarm's files may have been looked at */
+  async status(installedFreshMs?: number): Promise<Node.NodeStatus> {
     this.parts.stopping.signal.throwIfAborted()
     const provider = this.provider.view()
     const { p2p, reach, relays, config, closedNetwork, version, startedAt, warnings, hosting, keepers } = this.parts
     const networkFile = keepers.view
-    const [installed, relaying] = await Promise.all([installedView(ROOT), relays?.usage()])
+    const [installed, relaying] = await Promise.all([installedView(ROOT, installedFreshMs), relays?.usage()])
     const clock = this.parts.clocks.view()
     const twin = this.parts.twins.view()
     return {
@@ -110,7 +113,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   async facts(): Promise<Facts> {
     const nowAt = this.parts.clock.wallMs()
     const [status, { jobs }, hosted, missed] = await Promise.all([
-      this.status(),
+      this.status(INSTALLED_FRESH_MS),
       this.listJobs({ sinceAt: nowAt - DAY_MS, limit: MOST_JOBS }),
       this.provider.history(nowAt - HOSTED_DAYS * DAY_MS, nowAt),
       this.provider.missed(HOSTED_DAYS)
