@@ -12,12 +12,13 @@ export const ROOT = join(import.meta.dirname, '..')
 
 /**
  * - `unit`: tests of single parts, in parallel.
+ * - `python` (`*.python.test.ts`): like unit, for parts that are written in Python or start it.
  * - `network` (`*.network.test.ts`): like unit, but with whole networks in one process, either simulated or of real nodes on
  *   loopback. They take longer.
- * - `system` (`*.system.test.ts`): tests with real processes, Python or root, one at a time. ava.system.config.ts has their
- *   settings. The other suites need neither root nor Python.
+ * - `system` (`*.system.test.ts`): tests with real processes, Ray or root, one at a time. ava.system.config.ts has their
+ *   settings. The other suites need no root.
  */
-export type SuiteName = 'unit' | 'network' | 'system'
+export type SuiteName = 'unit' | 'python' | 'network' | 'system'
 
 /**
  * The result of a suite: totals, the exit status of AVA, the titles of skipped tests (which say what they need), and
@@ -47,7 +48,7 @@ const FAILURE_LINES = 200
  * One more than there are cores. While a file waits for a socket or a child process, another one can use its core. Unit tests run in
  * two processes.
  */
-const FILES_AT_ONCE = { unit: availableParallelism(), network: availableParallelism() + 1 }
+const FILES_AT_ONCE = { unit: availableParallelism(), python: availableParallelism(), network: availableParallelism() + 1 }
 
 const FOLDERS = '{proto,protocol,node,testnet,scripts}'
 
@@ -57,25 +58,28 @@ const FOLDERS = '{proto,protocol,node,testnet,scripts}'
  */
 export function findTests(suite: SuiteName, paths: string[]): string[] {
   const all = globSync(`${FOLDERS}/**/*.test.ts`, { cwd: ROOT, exclude: ['**/node_modules/**'] })
-  const mine = all.filter((file) => (/\.(network|system)\.test\.ts$/.exec(file)?.[1] ?? 'unit') === suite)
+  const mine = all.filter((file) => (/\.(python|network|system)\.test\.ts$/.exec(file)?.[1] ?? 'unit') === suite)
   const wanted = paths.map((path) => path.replace(/^\.\//, '').replace(/\/$/, ''))
   return mine
     .filter((file) => wanted.length === 0 || wanted.some((path) => file === path || file.startsWith(`${path}/`)))
     .sort()
 }
 
-/**
- * The environment for tests. It leaves out the SWARM_* settings of the user, because they would change the results. The folder
- * of Python comes first: version managers such as pyenv have a shell script in its place, which starts several times slower.
- */
-function testEnvironment(): NodeJS.ProcessEnv {
+/** The environment for tests. It leaves out the SWARM_* settings of the user, because they would change the results. */
+function testEnvironment(suite: SuiteName): NodeJS.ProcessEnv {
   const mine = Object.entries(process.env).filter(([name]) => !name.startsWith('SWARM_'))
-  const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' })
+  const first = suite === 'unit' ? [join(import.meta.dirname, 'without-python')] : pythonFolder()
   return {
     ...Object.fromEntries(mine),
     NODE_COMPILE_CACHE: join(ROOT, 'node_modules', '.cache', 'node'),
-    PATH: [...(python.status === 0 ? [dirname(python.stdout.trim())] : []), process.env['PATH']].join(delimiter)
+    PATH: [...first, process.env['PATH']].join(delimiter)
   }
+}
+
+/** Where Python itself is. Version managers such as pyenv have a shell script in its place, which starts several times slower. */
+function pythonFolder(): string[] {
+  const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' })
+  return python.status === 0 ? [dirname(python.stdout.trim())] : []
 }
 
 /**
@@ -115,7 +119,7 @@ const WAITS = /\b(async|await|Promise)\b/
 
 /** Groups the files by worker, and these by the AVA process in which they run. The processes run at the same time. */
 function lanesOf(suite: SuiteName, files: string[], root: string): string[][][] {
-  const lanes = suite === 'unit' ? unitLanes(files, root) : otherLanes(files)
+  const lanes = suite === 'unit' || suite === 'python' ? unitLanes(files, root) : otherLanes(files)
   return lanes.filter(({ length }) => length > 0)
 }
 
@@ -198,7 +202,7 @@ async function runAva(
   const pages = suite === 'unit' ? { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } : {}
   const child = spawn(process.execPath, [...preload, cli, '--tap', ...config, ...heads], {
     cwd: root,
-    env: { ...testEnvironment(), ...pages, TEST_FILES_ENDED: ended, TEST_FILES_TOGETHER: together },
+    env: { ...testEnvironment(suite), ...pages, TEST_FILES_ENDED: ended, TEST_FILES_TOGETHER: together },
     stdio: ['ignore', 'pipe', 'inherit']
   })
   const closed = once(child, 'close')

@@ -3,8 +3,9 @@ import { addTotals, closingLine } from './tap.ts'
 import { type Failure, findTests, runSuite, type SuiteName, type SuiteResult } from './suite.ts'
 
 const SUITES: Record<string, SuiteName[]> = {
-  all: ['unit', 'network', 'system'],
+  all: ['unit', 'python', 'network', 'system'],
   unit: ['unit'],
+  python: ['python'],
   network: ['network'],
   system: ['system']
 }
