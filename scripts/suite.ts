@@ -48,7 +48,11 @@ const FAILURE_LINES = 200
  * One more than there are cores. While a file waits for a socket or a child process, another one can use its core. Unit tests run in
  * two processes.
  */
-const FILES_AT_ONCE = { unit: availableParallelism(), python: availableParallelism(), network: availableParallelism() + 1 }
+const FILES_AT_ONCE = {
+  unit: availableParallelism(),
+  python: availableParallelism(),
+  network: availableParallelism() + 1
+}
 
 const FOLDERS = '{proto,protocol,node,testnet,scripts}'
 
@@ -108,12 +112,12 @@ interface Lane {
 }
 
 /**
- * Matches files that need their own worker, because they have hooks or serial tests, change the process, its environment, its
+ * Matches files that need their own worker, because they have serial tests or hooks before or between tests, change the process, its environment, its
  * timers or the methods of a class, or wait before they declare their tests. All others share workers: it takes 0.2 s of
  * processor time to start one, more than most test files need. See ava-worker.ts.
  */
 const ALONE =
-  /\b(test\.(serial|before|after)|fake-timers|mock\.(timers|method)|globalThis|process\.(on|once|emit|exit|kill|chdir))\b|\bprocess\.env\S* = |^const .* = \(?await /m
+  /\b(test\.(serial|before|afterEach|beforeEach)|fake-timers|mock\.(timers|method)|globalThis|process\.(on|once|emit|exit|kill|chdir))\b|\bprocess\.env\S* = |^const .* = \(?await /m
 const STARTS = /\bnode:child_process\b/
 const WAITS = /\b(async|await|Promise)\b/
 
