@@ -24,7 +24,7 @@ import { LeaseReports } from './lease-reports.ts'
 import { LeaseResults } from './lease-results.ts'
 import { LeaseSaving } from './lease-saving.ts'
 import { LeaseUsage } from './lease-usage.ts'
-import type { LeaseInfo, WorkOptions } from './work.ts'
+import type { LeaseInfo, WorkOptions } from './options.ts'
 
 /** What the work of one lease is given. */
 export interface LeaseWorkOptions extends Omit<WorkOptions, 'ray' | 'leaseInfo'> {
