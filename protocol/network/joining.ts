@@ -1,5 +1,5 @@
 /**
- * How a node gets into its network and keeps enough links. Pure: the driver (`node/network/p2p/joiner.ts`, or a simulator)
+ * How a node gets into its network and keeps enough links. Pure: the driver (`node/network/p2p/joining/joiner.ts`, or a simulator)
  * passes in what happens and the time, and carries out the effects.
  *
  * A node that has no link asks all its sources at once, since any of them may be dead or full of junk. It dials many

@@ -1,9 +1,9 @@
 /** Holds and leases that end on request: the requester's Release, and the provider's own stop. */
 import type { Command } from '../machine.ts'
 import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
-import { sendLatest, decideOutcome, endUnstarted } from './gang.ts'
-import { endLease } from './ending.ts'
-import { dropHold } from './hold.ts'
+import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
+import { endLease } from './lease/ending.ts'
+import { dropHold } from './lease/hold.ts'
 import { rows } from './units.ts'
 import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'

@@ -6,18 +6,25 @@ import { emptyLedger } from '../standing/ledger.ts'
 import type { Command, Decision, Input, Moment, Report } from '../machine.ts'
 import type { Message, MessageOf, MessageType, Signed } from '../messages/messages.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
-import { restartWhenEnded, onMembers } from './recovery.ts'
+import { restartWhenEnded, onMembers } from './running/recovery.ts'
 import { failAttempt, repeatWithdrawal } from './attempt.ts'
 import { applyRequester } from './apply.ts'
-import { onFree } from './called.ts'
-import { onAwardRefused, onAwardTimeout, onAwardUnreachable, onGrant, onGrantsGrace, repeatAwards } from './award.ts'
-import { onCommitRefused, onCommitTimeout, onFormingTimeout, onLease, repeatCommit } from './commit.ts'
-import * as finishing from './finishing.ts'
+import { onFree } from './placing/called.ts'
+import {
+  onAwardRefused,
+  onAwardTimeout,
+  onAwardUnreachable,
+  onGrant,
+  onGrantsGrace,
+  repeatAwards
+} from './placing/award.ts'
+import { onCommitRefused, onCommitTimeout, onFormingTimeout, onLease, repeatCommit } from './placing/commit.ts'
+import * as finishing from './running/finishing.ts'
 import { forgetJob, forgottenRecord } from './forget.ts'
 import { onIntroduction } from './introductions.ts'
 import { gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
-import { onLeadAnswer, onLeaseEnd } from './lease-ends.ts'
+import { onLeadAnswer, onLeaseEnd } from './running/lease-ends.ts'
 import {
   closeBids,
   onBid,
@@ -27,22 +34,22 @@ import {
   onWindow,
   repeatOffer,
   submitJob
-} from './offer.ts'
+} from './placing/offer.ts'
 import { createContext, type RequesterOptions } from './options.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { parseTimerKey, type TimerName } from './phases.ts'
-import { onConfirm, onPlanStale } from './plan.ts'
-import { onProgress } from './progress.ts'
+import { onConfirm, onPlanStale } from './placing/plan.ts'
+import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
-import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './running.ts'
-import { onHeard, watchMembers, witnesses } from './silence.ts'
+import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './running/running.ts'
+import { onHeard, watchMembers, witnesses } from './running/silence.ts'
 import { initialRequester, type RequesterState } from './state.ts'
-import { replaceMember } from './replace.ts'
-import { onOthers, onQuickerBid } from './slow-member.ts'
-import { stopJob } from './stop.ts'
+import { replaceMember } from './running/replace.ts'
+import { onOthers, onQuickerBid } from './running/slow-member.ts'
+import { stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
-import { nextAttempt } from './next-attempt.ts'
+import { nextAttempt } from './placing/next-attempt.ts'
 
 /** Creates the machine. It has no state of its own. Keys of its timers begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {

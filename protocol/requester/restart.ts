@@ -1,13 +1,13 @@
 /** Continues all jobs after a restart of the requester's node. */
 import { EndCause } from '../messages/messages.ts'
 import { participants, release, retryAttempt } from './attempt.ts'
-import { askStatus, fetchResult, repeatSalvage, salvageWhenDone } from './finishing.ts'
-import { repeatCommit } from './commit.ts'
+import { askStatus, fetchResult, repeatSalvage, salvageWhenDone } from './running/finishing.ts'
+import { repeatCommit } from './placing/commit.ts'
 import { gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
 import { phaseMs } from './phases.ts'
-import { takeLastReport } from './progress.ts'
-import { beginRunning, renewLeases, repeatStop } from './running.ts'
+import { takeLastReport } from './running/progress.ts'
+import { beginRunning, renewLeases, repeatStop } from './running/running.ts'
 import type { Turn } from './turn.ts'
 
 /**

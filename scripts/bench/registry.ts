@@ -3,40 +3,40 @@
  * loaded only when it runs, so that the imports of others do not affect it.
  */
 import type { Entry } from './bench.ts'
-import { DATA_BENCHES } from './data-registry.ts'
-import { MAP_BENCHES } from './map-registry.ts'
-import { NET_BENCHES } from './net-registry.ts'
-import { PAGE_BENCHES } from './page-registry.ts'
-import { PLACEMENT_BENCHES } from './placement-registry.ts'
-import { SERVE_BENCHES } from './serve-registry.ts'
-import { SIM_BENCHES } from './sim-registry.ts'
-import { STANDING_BENCHES } from './standing-registry.ts'
-import { TRAIN_BENCHES } from './train-registry.ts'
-import { TUNE_BENCHES } from './tune-registry.ts'
+import { DATA_BENCHES } from './data/registry.ts'
+import { MAP_BENCHES } from './map/registry.ts'
+import { NET_BENCHES } from './net/registry.ts'
+import { PAGE_BENCHES } from './page/registry.ts'
+import { PLACEMENT_BENCHES } from './placement/registry.ts'
+import { SERVE_BENCHES } from './serve/registry.ts'
+import { SIM_BENCHES } from './sim/registry.ts'
+import { STANDING_BENCHES } from './standing/registry.ts'
+import { TRAIN_BENCHES } from './train/registry.ts'
+import { TUNE_BENCHES } from './tune/registry.ts'
 
 /**
  * The benches in the order in which they run. To add one, write a file that exports `bench`, and add a row here or in
  * the list of its group.
  */
 const MAIN_BENCHES: Entry[] = [
-  { names: ['recover_10k_ms'], load: async () => (await import('./recover.ts')).bench },
-  { names: ['jobs_turn_ms'], load: async () => (await import('./jobs.ts')).bench },
-  { names: ['receipts_turn_ms'], load: async () => (await import('./receipts.ts')).bench },
-  { names: ['start_ready_ms'], load: async () => (await import('./start.ts')).bench },
-  { names: ['idle_rss_mib', 'idle_cpu_pct'], load: async () => (await import('./idle.ts')).bench },
+  { names: ['recover_10k_ms'], load: async () => (await import('./node/recover.ts')).bench },
+  { names: ['jobs_turn_ms'], load: async () => (await import('./node/jobs.ts')).bench },
+  { names: ['receipts_turn_ms'], load: async () => (await import('./node/receipts.ts')).bench },
+  { names: ['start_ready_ms'], load: async () => (await import('./node/start.ts')).bench },
+  { names: ['idle_rss_mib', 'idle_cpu_pct'], load: async () => (await import('./node/idle.ts')).bench },
   {
     names: ['offer_to_commit_ms_p50', 'offer_to_commit_ms_p99', 'grant_to_packet_ms_p99'],
-    load: async () => (await import('./leases.ts')).bench
+    load: async () => (await import('./job/leases.ts')).bench
   },
-  { names: ['work_folder_ms'], load: async () => (await import('./work-folder.ts')).bench },
-  { names: ['mesh_over_wireguard'], load: async () => (await import('./mesh.ts')).bench },
+  { names: ['work_folder_ms'], load: async () => (await import('./job/work-folder.ts')).bench },
+  { names: ['mesh_over_wireguard'], load: async () => (await import('./job/mesh.ts')).bench },
   {
     names: ['second_line_s', 'second_answer_s', 'second_line_over_plain', 'second_answer_over_hand'],
-    load: async () => (await import('./second.ts')).bench
+    load: async () => (await import('./job/second.ts')).bench
   },
   {
     names: ['python_call_more_s', 'python_import_ms'],
-    load: async () => (await import('./python.ts')).bench
+    load: async () => (await import('./job/python.ts')).bench
   }
 ]
 

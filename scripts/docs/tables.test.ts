@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { EXIT_CODES } from '../../node/app/cli/exit-codes.ts'
+import { EXIT_CODES } from '../../node/app/cli/command/exit-codes.ts'
 import { createProgram } from '../../node/app/cli/program.ts'
 import { JobFileSchema } from '../../node/app/cli/run/job-schema.ts'
 import { StudyFileSchema } from '../../node/jobs/fields/study-file.ts'

@@ -1,6 +1,6 @@
 /** The main file of `swarm-testnet`. */
-import { execute } from '../../node/app/cli/command.ts'
-import { exitOnClosedPipe } from '../../node/app/cli/output.ts'
+import { execute } from '../../node/app/cli/command/command.ts'
+import { exitOnClosedPipe } from '../../node/app/cli/terminal/output.ts'
 import { mendUserFolders } from '../../node/core/disk/user-folders.ts'
 import { program } from './program.ts'
 

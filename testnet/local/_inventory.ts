@@ -5,9 +5,9 @@
  */
 import { existsSync, globSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { runIn } from '../../node/machine/privileged/command.ts'
+import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { leftovers } from '../../node/machine/privileged/_leftovers.ts'
-import { allPids, commandLine, identify } from '../../node/machine/privileged/process-table.ts'
+import { allPids, commandLine, identify } from '../../node/machine/privileged/host/process-table.ts'
 import { ownerName, jobName } from '../../node/lease/work/names.ts'
 import type { NodePlan } from './plan.ts'
 

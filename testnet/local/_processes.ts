@@ -8,7 +8,7 @@ import {
   isAlive,
   type ProcessId,
   signalProcess
-} from '../../node/machine/privileged/process-table.ts'
+} from '../../node/machine/privileged/host/process-table.ts'
 import { jobName, ownerName } from '../../node/lease/work/names.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { until } from './process.ts'

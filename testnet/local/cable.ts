@@ -1,7 +1,7 @@
 /** The cable between a namespace and a bridge, with a delay if one is wanted. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/command.ts'
+import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/host/command.ts'
 import { command, TestnetError } from './command.ts'
 import { inNamespace } from './process.ts'
 

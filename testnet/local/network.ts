@@ -3,7 +3,7 @@
  * node has its own address, ports and firewall. The host's network is not touched, and nodes cannot reach it. Nodes are
  * either all on the bridge, or some of them are at homes, behind routers.
  */
-import { identify } from '../../node/machine/privileged/process-table.ts'
+import { identify } from '../../node/machine/privileged/host/process-table.ts'
 import { connectCable, type Delays } from './cable.ts'
 import { command, ipBatch } from './command.ts'
 import { killProcess } from './process.ts'

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { identify, isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/process-table.ts'
+import { identify, isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 import type { NodePlan } from './plan.ts'
 

@@ -1,5 +1,5 @@
 /** The router of a home in a testnet: a network namespace that translates addresses and lets no stranger in. */
-import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/command.ts'
+import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/host/command.ts'
 import { command } from './command.ts'
 
 /**

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../node/core/config/paths.ts'
-import type { ProcessId } from '../../node/machine/privileged/process-table.ts'
+import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 import type { TestnetPlan } from './plan.ts'
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { identify } from '../../node/machine/privileged/process-table.ts'
+import { identify } from '../../node/machine/privileged/host/process-table.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
 import { Testnet } from './testnet.ts'
 

@@ -14,7 +14,7 @@ import {
   isStopped,
   type ProcessId,
   signalProcess
-} from '../../node/machine/privileged/process-table.ts'
+} from '../../node/machine/privileged/host/process-table.ts'
 import { command, TestnetError } from './command.ts'
 import { nextAddress } from './homes-plan.ts'
 import { createNetwork, destroyNetwork, routerOf, setConnected, setLine } from './network.ts'

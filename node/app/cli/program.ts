@@ -2,13 +2,13 @@
 import { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
-import { below, HELP_COMMAND } from './command.ts'
-import { EXIT_CODES } from './exit-codes.ts'
+import { below, HELP_COMMAND } from './command/command.ts'
+import { EXIT_CODES } from './command/exit-codes.ts'
 import { addJobCommands } from './job/commands.ts'
 import { addKeeperCommands } from './keeper/commands.ts'
 import { addMapCommands } from './map/commands.ts'
-import { addPeopleCommands } from './people-commands.ts'
-import { addFlags, addRunFlags, several } from './run/flags.ts'
+import { addPeopleCommands } from './people/commands.ts'
+import { addFlags, addRunFlags, several } from './run/submission/flags.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
 import { addStepsCommands } from './step-runs/commands.ts'
@@ -27,14 +27,14 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   const add = below(program)
   await addStartCommand(program, argv)
   add('stop', 'stop the node on this machine')
-    .runs(() => import('./stop.ts'), 'stopNode')
+    .runs(() => import('./own-node/stop.ts'), 'stopNode')
     .addOption(
       new Option('--force', 'even if jobs of others run here, which are then ended').conflicts(['whenIdle', 'deadline'])
     )
     .option('--when-idle', 'take no new jobs of others, and stop when those that run here have ended')
     .option(DEADLINE[0], `with --when-idle: ${DEADLINE[1]}`)
   add('drain', 'take no new jobs of others, and wait until those that run here have ended')
-    .runs(() => import('./drain.ts'), 'drainNode')
+    .runs(() => import('./own-node/drain.ts'), 'drainNode')
     .option(...DEADLINE)
   addRunFlags(add('run', 'run a program on other machines'))
     .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
@@ -48,13 +48,13 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     )
   addNotebookCommand(program)
   add('dashboard', 'open a page in your browser that shows this machine, its jobs and the network')
-    .runs(() => import('./dashboard.ts'), 'openDashboard')
+    .runs(() => import('./own-node/dashboard.ts'), 'openDashboard')
     .option('--no-browser', 'only print the address')
     .option('--listen [ADDRESS]', 'let phones and other machines open it, which may look, pause and stop')
     .option('--no-listen', 'let only this machine open it again')
-  add('status', 'show what this node is, offers and does').runs(() => import('./status.ts'), 'showStatus')
+  add('status', 'show what this node is, offers and does').runs(() => import('./own-node/status.ts'), 'showStatus')
   add('peers', 'list the peers of this node')
-    .runs(() => import('./peers.ts'), 'showPeers')
+    .runs(() => import('./own-node/peers.ts'), 'showPeers')
     .option('-a, --all', 'also list remembered peers that are not connected')
   addNetworkCommands(program)
   addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)
@@ -81,7 +81,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   addReceiptsCommands(program)
   await addServiceCommands(program, argv)
   add('setup', 'install what this machine needs to run jobs')
-    .runs(() => import('./setup.ts'), 'setup')
+    .runs(() => import('./own-node/setup.ts'), 'setup')
     .option('--remove', 'remove what was installed; identity, settings and results stay')
     .option('--data', 'with --remove: remove those too')
   add('update', 'bring Swarm to another version, and say what changed')
@@ -90,15 +90,15 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     .option('-y, --yes', 'start the running node again at once; jobs of others that run there are ended')
     .option('--drain', 'start the running node again when the jobs of others there have ended')
   add('doctor', 'check this machine, with the command that fixes each fault')
-    .runs(() => import('./doctor.ts'), 'showDoctor')
+    .runs(() => import('./own-node/doctor.ts'), 'showDoctor')
     .option('--gpu', 'test each GPU in a sandbox, and print a report that can be shown to others')
   add('config', 'list all settings, their values, and where these come from').runs(
-    () => import('./config.ts'),
+    () => import('./own-node/config.ts'),
     'showConfig'
   )
-  const key = add('key', 'show whose key this node has').runs(() => import('./key.ts'), 'showKey')
+  const key = add('key', 'show whose key this node has').runs(() => import('./own-node/key.ts'), 'showKey')
   below(key)('new', 'give this node another key, as a copied data folder needs it; everything else stays').runs(
-    () => import('./key.ts'),
+    () => import('./own-node/key.ts'),
     'newKey'
   )
   add('completion', 'print a script that completes commands, flags and jobs in your shell')
@@ -157,8 +157,8 @@ function addNetworkCommands(program: Command): void {
 }
 
 function addProviderCommands(program: Command): void {
-  const load = () => import('./provider.ts')
-  const pause = () => import('./pause.ts')
+  const load = () => import('./provider/provider.ts')
+  const pause = () => import('./provider/pause.ts')
   const provider = below(program)('provider', 'show or change what this machine offers, and to whom')
   const add = below(provider.runs(load, 'showProvider'))
   add('set', 'change what this machine offers')
@@ -183,11 +183,11 @@ function addProviderCommands(program: Command): void {
     .option('--now', 'also end the jobs that run here; they may save their work first')
   add('resume', 'take jobs again, after a pause or `swarm drain`').runs(pause, 'resumeProvider')
   add('history', 'list what has run here: whose it was, when, and how much it took')
-    .runs(() => import('./hosted.ts'), 'showHosted')
+    .runs(() => import('./provider/hosted.ts'), 'showHosted')
     .option('--month <MONTH>', 'like 2026-12 (default: this month)')
     .option('--csv', 'print it as CSV')
   add('price', 'show what others ask for such a machine, and how many jobs passed this one by for its price').runs(
-    () => import('./price.ts'),
+    () => import('./provider/price.ts'),
     'showPrice'
   )
   add('end', 'end one job of somebody else that runs here; it may save its work first')
@@ -224,7 +224,7 @@ function addReceiptsCommands(program: Command): void {
 }
 
 async function addServiceCommands(program: Command, argv: readonly string[]): Promise<void> {
-  const load = () => import('./service.ts')
+  const load = () => import('./own-node/service.ts')
   const add = below(below(program)('service', 'start the node at boot and after a crash'))
   const install = add('install', 'start the node at boot and after a crash, with the settings that it has now')
     .runs(load, 'installService')

@@ -1,17 +1,17 @@
 /** `swarm providers`: searches the network, and prints the providers that match the flags. */
 import type { ProviderListing } from '../../jobs/node.ts'
 import { answer } from '../http/client.ts'
-import type { Invocation } from './command.ts'
-import { connect } from './connect.ts'
+import type { Invocation } from './command/command.ts'
+import { connect } from './connection/connect.ts'
 import { coresAndMemory, units } from './format/gpus.ts'
 import { type ColumnOf, printTable } from './format/table.ts'
-import { refusalLines } from './run/refusals.ts'
+import { refusalLines } from './run/progress/refusals.ts'
 import { plain } from './format/text.ts'
 import { ago, bytes, count, credits, duration, hours, shortPeer } from './format/units.ts'
-import { printJson, type Sink } from './output.ts'
+import { printJson, type Sink } from './terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
-import { MINIMA, readNeeds } from './run/needs.ts'
-import { whole } from './run/values.ts'
+import { MINIMA, readNeeds } from './run/submission/needs.ts'
+import { whole } from './run/submission/values.ts'
 
 export interface ProvidersFlags extends FieldFlags {
   limit?: string

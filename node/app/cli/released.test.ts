@@ -1,7 +1,7 @@
 /** Compares commands, flags, exit codes and the fields of job and study files with those of all releases so far. */
 import test from 'ava'
 import { commandsOf, fieldsOf, holdsGolden } from '../../core/_golden.ts'
-import { EXIT_CODES } from './exit-codes.ts'
+import { EXIT_CODES } from './command/exit-codes.ts'
 import { createProgram } from './program.ts'
 import { jobJsonSchema } from './run/job-schema.ts'
 import { studyJsonSchema } from './tune/study-schema.ts'

@@ -1,8 +1,8 @@
 /** `swarm run`: one program, or the steps of a file. */
 import { withShipped } from '../../core/installation.ts'
-import type { Invocation } from './command.ts'
+import type { Invocation } from './command/command.ts'
 import { isYamlFile } from './run/after-file.ts'
-import type { RunFlags } from './run/submission.ts'
+import type { RunFlags } from './run/submission/submission.ts'
 
 export async function runProgramOrSteps(given: Invocation<RunFlags>): Promise<number> {
   const [first = ''] = given.args

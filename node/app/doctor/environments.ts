@@ -9,7 +9,7 @@ export const environments = checkOf('environments', 'environments', 'provider', 
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return warn('not checked: only root on Linux can install what jobs need (--requirements)', asRoot('doctor'))
   const { environmentOfNode } = await import('../../lease/environment/environment.ts')
-  const { attachProblem } = await import('../../machine/privileged/attach.ts')
+  const { attachProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const environment = await environmentOfNode(config)
   const attachMissing = await attachProblem()
   const why = whyNoBuilds(config, { environment, missing: [], ...given({ attachMissing }) })

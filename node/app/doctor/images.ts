@@ -12,7 +12,7 @@ export const images = checkOf('images', 'container images', 'provider', async ({
     return fine('none; jobs with an image are refused, as the settings say (--images off)')
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return warn('not checked: only root on Linux can run jobs in images', asRoot('doctor'))
-  const { mountProblem } = await import('../../machine/privileged/attach.ts')
+  const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const why = await mountProblem('image', await nearestFolder(dataDir)).catch(({ message }: Error) => message)
   if (why !== undefined) {
     const fix = why.includes('apt-get') ? why.split(': ')[1] : undefined

@@ -31,7 +31,7 @@ export const system = checkOf('system', 'system', 'provider', async ({ config })
 
 /** Jobs with many files begin later where each gets a copy of them. */
 async function whyCopied(dataDir: string): Promise<string> {
-  const { mountProblem } = await import('../../machine/privileged/attach.ts')
+  const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   // Before the first start there is no data folder.
   const problem = await mountProblem('overlay', dataDir).catch(() => undefined)
   return problem === undefined ? '' : `; each job copies its files, since there are no overlays here (${problem})`

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { noteOtherVersion } from '../cli/other-version.ts'
+import { noteOtherVersion } from '../cli/connection/other-version.ts'
 import { swarmVersion, versionLine } from '../../core/installation.ts'
 import { createNodeDouble } from './_node-double.ts'
 import { createApi } from './app.ts'

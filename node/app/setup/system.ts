@@ -1,7 +1,7 @@
 /** Finds, installs and removes the system's programs that a provider needs. */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
-import { findTool } from '../../machine/privileged/command.ts'
+import { findTool } from '../../machine/privileged/host/command.ts'
 import { quietly, say, SetupError, step } from './progress.mjs'
 
 /** On Debian, `python3 -m venv` does not work without another package. So this asks Python itself whether it can. */

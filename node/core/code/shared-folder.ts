@@ -13,7 +13,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isAlive as isPidAlive, withFileLock } from '../disk/file-lock.ts'
-import { identify, isAlive } from '../../machine/privileged/process-table.ts'
+import { identify, isAlive } from '../../machine/privileged/host/process-table.ts'
 
 /** What is kept in the folders of one place. */
 export interface Content {

@@ -135,7 +135,7 @@ export class CachedBlob implements Holding, ChunkTarget {
     const path = this.filePath(file)
     const { sizeBytes } = this.sealed.files[file]!
     const found = statSync(path, { throwIfNoEntry: false })
-    // A file with its full size may be held by a gate (`privileged/gate.py`), and must not be opened by this thread.
+    // A file with its full size may be held by a gate (`privileged/mounts/gate.py`), and must not be opened by this thread.
     if (found?.size !== sizeBytes) {
       const handle = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644)
       ftruncateSync(handle, sizeBytes)

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { CachedBlob } from '../blob/cached-blob.ts'
 import { isNoLink } from '../../core/disk/hard-link.ts'
-import type { FileGate } from '../../machine/privileged/gate.ts'
+import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
 import { COMPLETE_MARK } from './scan.ts'
 
 /** How long names are made before the node does something else. */

@@ -2,7 +2,7 @@
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
-import { seenRun } from '../../../protocol/requester/seen-run.ts'
+import { seenRun } from '../../../protocol/requester/running/seen-run.ts'
 import type { History } from './history.ts'
 
 /** So many runs are enough to learn from, and are learned from within milliseconds. */

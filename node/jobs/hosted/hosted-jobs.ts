@@ -7,7 +7,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
-import type { Taken } from '../../lease/work/lease-usage.ts'
+import type { Taken } from '../../lease/work/parts/usage.ts'
 import { Queue } from '../../core/turns.ts'
 
 /** One lease of somebody else's job, or of this node's own. */

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { PeerId, UnitId } from '../../../protocol/messages/messages.ts'
-import { isWelcome } from '../../../protocol/provider/offer.ts'
+import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { type MeasuredUnit, type RunProgram, serveMeter } from '../../lease/cards/meter.ts'
 

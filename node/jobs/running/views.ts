@@ -1,6 +1,6 @@
 /** Shows jobs and leases of the peer's state as people see them, without IO. */
 import type { PeerState } from '../../../protocol/peer.ts'
-import { systemOf } from '../../../protocol/requester/plan.ts'
+import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf } from '../../../protocol/requester/state.ts'
 import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'

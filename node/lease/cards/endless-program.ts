@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { WSL_FOLDER } from '../../machine/privileged/gpu/smi.ts'
-import { findTool } from '../../machine/privileged/command.ts'
+import { findTool } from '../../machine/privileged/host/command.ts'
 import { within } from '../../core/waiting.ts'
 
 const FIRST_PAUSE_MS = 1000

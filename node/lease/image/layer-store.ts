@@ -16,7 +16,7 @@ import { Semaphore } from '../../core/semaphore.ts'
 import { SharedWork } from '../../core/shared-work.ts'
 import { readJson } from '../../core/text/json.ts'
 import { Queue } from '../../core/turns.ts'
-import { emptyTrash, removeFolder } from '../../machine/privileged/remove-folder.ts'
+import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { type PackedLayer, type PackedPackages, unpackLayer } from './unpack.ts'
 

@@ -10,7 +10,7 @@ import { namesOf } from '../../machine/privileged/names.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import { ownAddresses } from '../../network/wireguard/endpoints.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
-import { LeaseNetwork } from './lease-network.ts'
+import { LeaseNetwork } from './parts/network.ts'
 import { jobName } from './names.ts'
 
 /** How a member is made. */

@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava'
 import type { Endpoint, PathHints } from '../../../protocol/messages/messages.ts'
 import type { CandidateKind, PairView } from '../../network/paths/view.ts'
 import { Member, ownerName, tempFolder } from '../../machine/privileged/_lab.ts'
-import { run, runAny } from '../../machine/privileged/command.ts'
+import { run, runAny } from '../../machine/privileged/host/command.ts'
 import { NETNS_FOLDER } from '../../machine/privileged/names.ts'
 import type { MemberOptions } from './_home-member.ts'
 

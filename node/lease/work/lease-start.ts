@@ -1,7 +1,7 @@
 /** Gets a member ready for its job's program: starts Ray, and lets the program start before Ray is up where that is safe. */
 import type { Effect } from '../../../protocol/machine.ts'
 import { canWaitForRay } from '../runtime/driver.ts'
-import type { LeaseParts, LeaseWorkOptions } from './lease-parts.ts'
+import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 
 export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>

@@ -4,8 +4,8 @@ import { EndCause } from '../../../protocol/messages/messages.ts'
 import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
 import { type DiskWatch, watchDisk } from './disk-watch.ts'
-import { preparingCause } from './lease-environment.ts'
-import { connectLeaseParts, type LeaseParts, type LeaseWorkOptions } from './lease-parts.ts'
+import { preparingCause } from './parts/environment.ts'
+import { connectLeaseParts, type LeaseParts, type LeaseWorkOptions } from './parts/parts.ts'
 import { LeaseStart } from './lease-start.ts'
 
 /**

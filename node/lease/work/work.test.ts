@@ -6,7 +6,7 @@ import { systemClock } from '../../core/clock.ts'
 import { MAX_LOG_BYTES } from '../runtime/driver.ts'
 import { RayError, RayErrorCode } from '../runtime/errors.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
-import { LeaseFiles } from './lease-files.ts'
+import { LeaseFiles } from './parts/files.ts'
 import { jobName, memberAddresses, overlayPrefix } from './names.ts'
 
 const gate = () => Promise.withResolvers<void>()

@@ -9,7 +9,7 @@ import type { WorkEffect, WorkHandler } from '../../network/interpreter/world.ts
 import type { LocalLease } from '../../files/transfer/local.ts'
 import { LeaseWork } from './lease-work.ts'
 import { jobName } from './names.ts'
-import type { LeaseInfo, WorkOptions } from './options.ts'
+import type { LeaseInfo, WorkOptions } from './parts/options.ts'
 
 /** The work on this host. */
 export interface WorkRuntime extends WorkHandler {

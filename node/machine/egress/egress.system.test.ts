@@ -9,11 +9,11 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, Underlay, whyNot } from '../privileged/_lab.ts'
-import { run, runIn } from '../privileged/command.ts'
+import { run, runIn } from '../privileged/host/command.ts'
 import { namesOf } from '../privileged/names.ts'
 import type { EgressLink } from '../privileged/egress/egress.ts'
 import { hostRules } from '../privileged/egress/egress-rules.ts'
-import { until } from '../privileged/wait.ts'
+import { until } from '../privileged/host/wait.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 
 const reason = (await whyNot()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')

@@ -10,11 +10,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Cgroups } from './cgroup.ts'
 import { probe } from './capabilities.ts'
-import { run, runAny } from './command.ts'
+import { run, runAny } from './host/command.ts'
 import { NETNS_FOLDER } from './names.ts'
-import { allPids, commandLine } from './process-table.ts'
+import { allPids, commandLine } from './host/process-table.ts'
 import type { SandboxSpec } from './verbs.ts'
-import { until } from './wait.ts'
+import { until } from './host/wait.ts'
 
 /** Why tests that need root and the host's tools cannot run here. Empty if they can. */
 export async function whyNot(): Promise<string> {

@@ -5,11 +5,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { detectLayout } from './cgroup.ts'
-import { findTool, runAny } from './command.ts'
+import { findTool, runAny } from './host/command.ts'
 import { FIRST_UID, type JobName, NETNS_FOLDER, UAPI_FOLDER, UID_COUNT, uidOf } from './names.ts'
-import { allPids, commandLine, identify } from './process-table.ts'
+import { allPids, commandLine, identify } from './host/process-table.ts'
 import { relayTable } from './network/relay.ts'
-import { namesIn, readText } from './read.ts'
+import { namesIn, readText } from './host/read.ts'
 
 /** Which resources to list. An empty filter means all of Swarm's on this host. */
 export interface LeftoverFilter {

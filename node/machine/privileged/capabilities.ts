@@ -1,9 +1,9 @@
 /** Finds out what this host can do, by trying it, and how to get what is missing. */
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
-import { attachProblem, mountProblem } from './attach.ts'
+import { attachProblem, mountProblem } from './mounts/attach.ts'
 import { type CgroupLayout, memoryVersion } from './cgroup.ts'
-import { findTool, lastLines, missingTools, runAny, tool } from './command.ts'
-import { gateProblem } from './gate.ts'
+import { findTool, lastLines, missingTools, runAny, tool } from './host/command.ts'
+import { gateProblem } from './mounts/gate.ts'
 import { hasKernelWireguard } from './network/device.ts'
 import type { Capabilities } from './verbs.ts'
 

@@ -6,11 +6,11 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { PrivilegedError } from './error.ts'
-import { signalProcess, identify } from './process-table.ts'
+import { signalProcess, identify } from './host/process-table.ts'
 import type { Limits } from './verbs.ts'
 import type { JobName } from './names.ts'
-import { until } from './wait.ts'
-import { namesIn, readText } from './read.ts'
+import { until } from './host/wait.ts'
+import { namesIn, readText } from './host/read.ts'
 
 /**
  * Controllers that the limits need, and `cpuacct`, by which programs read their use. `devices` and `cpuacct` exist as

@@ -5,13 +5,13 @@ import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, whyNot } from './_lab.ts'
 import { Cgroups } from './cgroup.ts'
-import { runIn } from './command.ts'
+import { runIn } from './host/command.ts'
 import { leftovers } from './_leftovers.ts'
 import { type Names, namesOf, TUNNEL_LINK } from './names.ts'
 import { createPrivileged } from './privileged.ts'
-import { allPids, commandLine, identify, isAlive } from './process-table.ts'
+import { allPids, commandLine, identify, isAlive } from './host/process-table.ts'
 import type { Privileged, TunnelPeer } from './verbs.ts'
-import { until } from './wait.ts'
+import { until } from './host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import test from 'ava'
 import { whyNot } from './_lab.ts'
 import { Sandboxes } from './_sandboxes.ts'
-import { mountProblem } from './attach.ts'
+import { mountProblem } from './mounts/attach.ts'
 
 const sandboxes = new Sandboxes('i')
 const { privileged } = sandboxes

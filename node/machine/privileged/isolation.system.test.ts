@@ -5,7 +5,7 @@ import { jobName, probeTcp, listeningPorts, Member, ownerName, tempFolder, Under
 import { leftovers } from './_leftovers.ts'
 import { namesOf } from './names.ts'
 import type { PeerStats } from './verbs.ts'
-import { until } from './wait.ts'
+import { until } from './host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

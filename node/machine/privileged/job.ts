@@ -1,8 +1,8 @@
 /** What this process holds of one job that it made: network, connection to the internet, sandbox and open sockets. */
 import { statSync } from 'node:fs'
-import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './attach.ts'
+import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
 import type { Cgroups } from './cgroup.ts'
-import { runAny } from './command.ts'
+import { runAny } from './host/command.ts'
 import { Connector } from './network/connect.ts'
 import {
   type EgressLink,
@@ -15,7 +15,7 @@ import {
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
 import { highestFirst, OWN_ID, sharedPlaces } from './image.ts'
-import { type FileGate, type GateEvents, makeGate } from './gate.ts'
+import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import type { Names } from './names.ts'
 import { type JobUsage, readTraffic, readUsage } from './usage.ts'
@@ -26,7 +26,7 @@ import type { JobRecord, Records } from './record.ts'
 import type { Queue } from './turns.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, PackagesSpec, SandboxProcess, SandboxSpec } from './verbs.ts'
-import { fillWork } from './work-folder.ts'
+import { fillWork } from './sandbox/work-folder.ts'
 
 /** What all jobs of a node share. */
 export interface JobHost {

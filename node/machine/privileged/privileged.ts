@@ -1,7 +1,7 @@
 /** Implements the verbs of `verbs.ts`, as root on Linux. */
 import { probe } from './capabilities.ts'
 import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkPort, checkRelay } from './check.ts'
-import { run } from './command.ts'
+import { run } from './host/command.ts'
 import { egressProblem } from './egress/egress.ts'
 import { gpuProblem } from './gpu/gpu.ts'
 import { PowerLimits, type Smi } from './gpu/power.ts'

@@ -5,8 +5,8 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type JobName, NAME_PATTERN } from './names.ts'
-import { replaceFile } from './replace-file.ts'
-import type { ProcessId } from './process-table.ts'
+import { replaceFile } from './host/replace-file.ts'
+import type { ProcessId } from './host/process-table.ts'
 
 /** Version of the file's format. A sweep needs only `name`, so it also handles records of newer versions. */
 const RECORD_VERSION = 1

@@ -6,17 +6,17 @@
  */
 import { basename, dirname, join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
-import { findTool, runAny } from './command.ts'
+import { findTool, runAny } from './host/command.ts'
 import { deleteUnmovedDevice } from './network/device.ts'
 import { PrivilegedError } from './error.ts'
 import { type JobName, NAME_PATTERN, type Names } from './names.ts'
 import { deleteNamespace, namespacesOf } from './network/netns.ts'
-import { allPids, commandLine, identifyAll, type ProcessId, signalProcess } from './process-table.ts'
+import { allPids, commandLine, identifyAll, type ProcessId, signalProcess } from './host/process-table.ts'
 import type { Records } from './record.ts'
-import { removeFolder } from './remove-folder.ts'
-import { until } from './wait.ts'
+import { removeFolder } from './host/remove-folder.ts'
+import { until } from './host/wait.ts'
 import { reapDaemon } from './network/wireguard-go.ts'
-import { namesIn } from './read.ts'
+import { namesIn } from './host/read.ts'
 
 /** What a teardown needs besides the job's names. */
 export interface Teardown {

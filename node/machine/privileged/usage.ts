@@ -1,7 +1,7 @@
 /** What the processes of a job use, from the counters of its cgroup. */
 import { join } from 'node:path'
 import type { CgroupLayout } from './cgroup.ts'
-import { readText } from './read.ts'
+import { readText } from './host/read.ts'
 
 const MIB = 2 ** 20
 

@@ -9,7 +9,7 @@
 import type { Readable, Writable } from 'node:stream'
 import type { Server, Socket } from 'node:net'
 import type { EgressLink, EgressUsage } from './egress/egress.ts'
-import type { FileGate, GateEvents } from './gate.ts'
+import type { FileGate, GateEvents } from './mounts/gate.ts'
 import type { HostNames } from './hosts.ts'
 import type { JobName } from './names.ts'
 import type { JobUsage } from './usage.ts'

@@ -7,7 +7,7 @@ import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.
 import type { JobOffer, Message, ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import { advertBody, needs } from '../../../protocol/advert/_adverts.ts'
 import { createAddressRules } from './addresses.ts'
-import { createBans } from './bans.ts'
+import { createBans } from './peers/bans.ts'
 import { createP2p } from './create-p2p.ts'
 import type { P2pOptions } from './options.ts'
 import { createIdentity, createVerify, type Identity } from './identity.ts'

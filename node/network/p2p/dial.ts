@@ -7,7 +7,7 @@ import { withoutPeer } from './addresses.ts'
 import type { Direct } from './direct/direct.ts'
 import { reasonOf, UnreachableError } from './errors.ts'
 import type { SwarmLibp2p } from './swarm-libp2p.ts'
-import type { PeerMemory } from './peer-memory.ts'
+import type { PeerMemory } from './peers/memory.ts'
 
 /** Limit for finding a peer, dialling it and negotiating the protocol. */
 const DIAL_MS = 10_000

@@ -4,7 +4,7 @@ import type { Stream } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import test, { type ExecutionContext } from 'ava'
 import { chunks, readFrames, sendAll, sendFrame, WINDOW_BYTES } from './frames.ts'
-import { quietYamux } from './quiet-yamux.ts'
+import { quietYamux } from './connections/quiet-yamux.ts'
 
 const BLOCK = new Uint8Array(65_536)
 const BLOCKS = 256

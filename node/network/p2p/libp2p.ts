@@ -9,16 +9,16 @@ import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import type { Registry } from 'prom-client'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type AddressRules, dialRank, isRelayed } from './addresses.ts'
-import type { Bans } from './bans.ts'
+import type { Bans } from './peers/bans.ts'
 import { WINDOW_BYTES } from './frames.ts'
 import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
 import type { Identity } from './identity.ts'
 import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
-import { packedTcp } from './packed-tcp.ts'
-import { cachePeers } from './peer-cache.ts'
+import { packedTcp } from './connections/packed-tcp.ts'
+import { cachePeers } from './peers/cache.ts'
 import type { Profile } from './profile.ts'
-import { quickNoise, noiseCrypto } from './quick-noise.ts'
-import { quietYamux } from './quiet-yamux.ts'
+import { quickNoise, noiseCrypto } from './connections/quick-noise.ts'
+import { quietYamux } from './connections/quiet-yamux.ts'
 import { RELAYED_LISTEN_ADDRESS } from './relay/relay-transport.ts'
 import {
   type Datastore,
@@ -76,7 +76,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       announceFilter: rules.announce
     },
     ...(options.datastore === undefined ? {} : { datastore: options.datastore }),
-    // `joiner-memory.ts` decides who is forgotten. libp2p goes by the time when it first heard of an address. So it would
+    // `joining/memory.ts` decides who is forgotten. libp2p goes by the time when it first heard of an address. So it would
     // forget those of peers that are met every day, and all of them if the clock is once wrong.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     transports: [

@@ -1,6 +1,6 @@
 import test from 'ava'
 import fc from 'fast-check'
-import { createBans } from './bans.ts'
+import { createBans } from './peers/bans.ts'
 import { createLimiter } from './limiter.ts'
 
 test('of 2,000 bad messages a second, at most 50 are checked in any second', (t) => {

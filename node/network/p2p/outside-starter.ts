@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readlinkSync, realpathSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
-import { commandLine, parentOf } from '../../machine/privileged/process-table.ts'
+import { commandLine, parentOf } from '../../machine/privileged/host/process-table.ts'
 
 /** The programs of Swarm that people start, by their path in a clone or in the npm package. Everything else there is a tool. */
 const FOR_PEOPLE = /^((dist\/)?node\/app\/cli\/main\.[jt]s|scripts\/bootstrap\.mjs)$/

@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram'
 import test from 'ava'
-import { runAny } from '../../machine/privileged/command.ts'
+import { runAny } from '../../machine/privileged/host/command.ts'
 import { ownAddresses, vetEndpoints } from './endpoints.ts'
 import { generateWireguardKeys } from './keys.ts'
 import { MeshPortError, MeshPorts } from './ports.ts'

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { table } from '../../../node/app/cli/format/table.ts'
-import type { Output, Sink } from '../../../node/app/cli/output.ts'
+import type { Output, Sink } from '../../../node/app/cli/terminal/output.ts'
 import type { LevelFigure } from '../../sim/validate/levels.ts'
 import { runAction, FOUND_EXIT_CODE } from './action.ts'
 import {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { UsageError } from '../../../node/app/cli/errors.ts'
+import { UsageError } from '../../../node/app/cli/command/errors.ts'
 import { table } from '../../../node/app/cli/format/table.ts'
 import { formatNumber } from '../../experiment/format.ts'
 import type { Scenario } from '../../sim/scenario/scenario.ts'

@@ -1,7 +1,7 @@
 /**
  * Announces providers in the directory. A provider to which nobody has talked is not run as a machine, but the times of
  * its adverts follow from its start: at once, every 5 s for 30 s, then every 5 min, as in
- * `protocol/provider/advert.ts`.
+ * `protocol/provider/bidding/advert.ts`.
  */
 import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../../protocol/limits.ts'
 import type { ResourceAdvert } from '../../../protocol/messages/messages.ts'

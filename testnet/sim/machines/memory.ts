@@ -9,7 +9,7 @@ const TABLES_BYTES = 5e6
 const MODEL_BYTES = 200
 /**
  * Memory of a machine with its checker, log and bids. Measured with 500 equal nodes in their first 10 minutes; with
- * 10,000 nodes it is 15 kB (`scripts/bench/sim-machines.ts`).
+ * 10,000 nodes it is 15 kB (`scripts/bench/sim/machines.ts`).
  */
 const MACHINE_BYTES = 20_000
 /**

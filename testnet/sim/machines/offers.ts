@@ -5,7 +5,7 @@
 import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
 import { udpNotes, type UdpWord } from '../../../protocol/fit/udp.ts'
-import { needsProblem } from '../../../protocol/provider/offer.ts'
+import { needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { Requirements, ResourceAdvert, UdpReach, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { REGIONS } from '../net/latency.ts'

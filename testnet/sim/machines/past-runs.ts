@@ -1,7 +1,7 @@
 /** What each requester's jobs have shown about the speed of providers. Real nodes read it from their history of jobs. */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import { seenRun } from '../../../protocol/requester/seen-run.ts'
+import { seenRun } from '../../../protocol/requester/running/seen-run.ts'
 import type { MachineNode } from './node.ts'
 
 /** As many as real nodes learn from (`node/jobs/running/past-runs.ts`). */

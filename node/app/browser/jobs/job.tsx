@@ -1,10 +1,10 @@
 /** One job: what became of it, and what it does. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { outcomeText } from '../../cli/run/outcome.ts'
+import { outcomeText } from '../../cli/run/progress/outcome.ts'
 import { idleText } from '../../cli/format/usage.ts'
 import { ago, dateTime, duration } from '../../cli/format/units.ts'
-import { nameOf } from '../../cli/run/progress-text.ts'
+import { nameOf } from '../../cli/run/progress/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Button, Confirm, Field, flagsIn } from '../parts/controls.tsx'

@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { JobView } from '../../../jobs/job.ts'
 import { plain } from '../../cli/format/text.ts'
 import { count } from '../../cli/format/units.ts'
-import { labelLine } from '../../cli/run/labels.ts'
+import { labelLine } from '../../cli/run/progress/labels.ts'
 import { Card, Empty } from '../parts/layout.tsx'
 import { LogLines } from './log-lines.ts'
 

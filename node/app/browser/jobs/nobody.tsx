@@ -1,6 +1,6 @@
 /** Why no provider takes a job, and what would change that. */
 import type { JSX } from 'preact'
-import { funnelAdvice, refusalLines } from '../../cli/run/refusals.ts'
+import { funnelAdvice, refusalLines } from '../../cli/run/progress/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, ONLY_LOOKS } from '../parts/layout.tsx'

@@ -4,7 +4,7 @@ import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { capitalised } from '../../cli/format/text.ts'
 import { count, duration, elapsed, listed } from '../../cli/format/units.ts'
-import { again, memberLost, nameOf, reason } from '../../cli/run/progress-text.ts'
+import { again, memberLost, nameOf, reason } from '../../cli/run/progress/text.ts'
 import { Card, Numbers } from '../parts/layout.tsx'
 import type { RoadView } from './job-api.ts'
 

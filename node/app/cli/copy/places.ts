@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { posix } from 'node:path'
 import { PROGRAM_NAME } from '../../../jobs/entries/entry-folder.ts'
-import { UsageError } from '../errors.ts'
+import { UsageError } from '../command/errors.ts'
 
 /** What is copied where. */
 export interface CopyPlaces {

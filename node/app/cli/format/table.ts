@@ -3,7 +3,7 @@
  * are wrapped or cut, then less important ones are left out.
  */
 import { stripVTControlCharacters } from 'node:util'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** A column. The last three say what may happen to it in a narrow terminal. */
 export interface Column {

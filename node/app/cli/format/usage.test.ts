@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { UsageMeter } from '../../../core/usage/view.ts'
-import { processOutput } from '../output.ts'
+import { processOutput } from '../terminal/output.ts'
 import { hasUtf8, sparkLine } from './spark-line.ts'
 import { idleText, usageTable } from './usage.ts'
 

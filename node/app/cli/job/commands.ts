@@ -1,7 +1,7 @@
 /** `swarm job` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { below } from '../command.ts'
-import { addRunFlags } from '../run/flags.ts'
+import { below } from '../command/command.ts'
+import { addRunFlags } from '../run/submission/flags.ts'
 
 const JOB = new Argument('<job>', "the job's id, its first characters, or its name")
 const RANK = new Option('--rank <N>', 'on the provider with this rank (default: where the program runs)')

@@ -1,12 +1,12 @@
 /** `swarm job exec JOB -- PROGRAM`: runs a program, or a shell, in the sandbox of a running job. */
 import { attach } from '../../http/attach-client.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command.ts'
-import { placeFlags } from '../connect.ts'
-import { ExitCode } from '../exit-codes.ts'
+import type { Invocation } from '../command/command.ts'
+import { placeFlags } from '../connection/connect.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { connectToJob } from './resolve.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { runSession } from '../attach/shell-session.ts'
 

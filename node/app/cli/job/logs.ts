@@ -1,9 +1,9 @@
 /** `swarm job logs JOB`: prints the log of a job. */
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
-import type { Invocation } from '../command.ts'
-import { UsageError } from '../errors.ts'
-import type { Sink } from '../output.ts'
-import { type LogForm, logPrinter } from '../run/labels.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import type { Sink } from '../terminal/output.ts'
+import { type LogForm, logPrinter } from '../run/progress/labels.ts'
 import { connectToJob } from './resolve.ts'
 
 export interface LogsFlags {

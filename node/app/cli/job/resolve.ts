@@ -1,8 +1,8 @@
 /** Finds the job that a user means by its id, the first characters of its id, or its name. */
 import { answer, type ApiClient } from '../../http/client.ts'
-import type { Invocation } from '../command.ts'
-import { connectTo } from '../connect.ts'
-import { UsageError } from '../errors.ts'
+import type { Invocation } from '../command/command.ts'
+import { connectTo } from '../connection/connect.ts'
+import { UsageError } from '../command/errors.ts'
 
 /** The first characters of an id must be at least `j-` and two digits. */
 const MIN_PREFIX = 4

@@ -3,7 +3,7 @@ import type { JobDataView, SetProgress } from '../../../files/data/progress.ts'
 import { tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { bytes } from '../format/units.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** A table with a row for each data set and provider. Empty for a job without data sets. */
 export function dataTable(sink: Sink, data: readonly JobDataView[]): string {

@@ -4,7 +4,7 @@ import { type CandidateView, pairWords, relayWord } from '../../../network/paths
 import { table } from '../format/table.ts'
 import { placed, plain } from '../format/text.ts'
 import { shortPeer } from '../format/units.ts'
-import type { Output, Sink } from '../output.ts'
+import type { Output, Sink } from '../terminal/output.ts'
 
 type Path = JobNetwork['paths'][number]
 

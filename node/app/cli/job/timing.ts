@@ -2,7 +2,7 @@
 import type { Span } from '../../../jobs/job.ts'
 import { tableOf } from '../format/table.ts'
 import { duration } from '../format/units.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** Width of the table in characters. The chart gets the rest of the terminal, within these limits. */
 const TABLE_WIDTH = 48

@@ -1,7 +1,7 @@
 /** Defines `swarm keeper`: for the people who look after an open network. */
 import type { Command } from 'commander'
-import { below } from '../command.ts'
-import { several } from '../run/flags.ts'
+import { below } from '../command/command.ts'
+import { several } from '../run/submission/flags.ts'
 
 export function addKeeperCommands(program: Command): void {
   const add = below(below(program)('keeper', 'look after an open network, together with other keepers'))

@@ -6,10 +6,10 @@ import type { FileParcel } from '../../../../protocol/network/file-wire.ts'
 import { problemText } from '../../../network/keepers/errors.ts'
 import { viewExclusion } from '../../../network/keepers/keepers.ts'
 import { createVerify } from '../../../network/p2p/identity.ts'
-import type { Invocation } from '../command.ts'
+import type { Invocation } from '../command/command.ts'
 import { printFields } from '../format/table.ts'
 import { plain } from '../format/text.ts'
-import { type Output, printJson } from '../output.ts'
+import { type Output, printJson } from '../terminal/output.ts'
 import { givenFile } from './files.ts'
 
 export async function checkFile(invocation: Invocation<object>): Promise<void> {

@@ -8,11 +8,11 @@ import { notFinished } from '../../../network/keepers/errors.ts'
 import { readNetworkFile } from '../../../network/keepers/read-file.ts'
 import { createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { answer } from '../../http/client.ts'
-import type { Invocation } from '../command.ts'
-import { connect } from '../connect.ts'
-import { UsageError } from '../errors.ts'
+import type { Invocation } from '../command/command.ts'
+import { connect } from '../connection/connect.ts'
+import { UsageError } from '../command/errors.ts'
 import { shellWord } from '../format/text.ts'
-import { printJson } from '../output.ts'
+import { printJson } from '../terminal/output.ts'
 import { write, writeNew } from './files.ts'
 import { KEY_FILE } from './key.ts'
 import { fileJson, showFile } from './show.ts'
@@ -30,7 +30,7 @@ export async function signNetworkFile(
   if (flags.replace !== true) checkSignedBefore(key, parcel)
   if (!output.json && flags.yes !== true && output.err.isTerminal && process.stdin.isTTY) {
     showFile(output, parcel)
-    const { askYesNo } = await import('../run/confirm.ts')
+    const { askYesNo } = await import('../run/progress/confirm.ts')
     if (!(await askYesNo(output.err, 'Sign this?', false, new AbortController().signal)))
       return output.err.line('nothing was signed')
   }

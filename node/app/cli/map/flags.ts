@@ -1,10 +1,10 @@
 /** The flags of `swarm map`, which are also accepted after the inputs. */
 import { Command } from 'commander'
 import { MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
-import { type CommonFlags, withCommonFlags } from '../command.ts'
-import { UsageError } from '../errors.ts'
-import { addFlags } from '../run/flags.ts'
-import type { RunFlags } from '../run/submission.ts'
+import { type CommonFlags, withCommonFlags } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { addFlags } from '../run/submission/flags.ts'
+import type { RunFlags } from '../run/submission/submission.ts'
 
 export interface MapFlags extends RunFlags, CommonFlags {
   chunk?: string

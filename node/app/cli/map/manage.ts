@@ -1,5 +1,5 @@
 /** `swarm map list`, `show`, `stop` and `remove`. */
-import { asking } from '../connect.ts'
+import { asking } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'

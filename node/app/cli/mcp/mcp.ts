@@ -2,9 +2,9 @@
 import { McpServer } from '@modelcontextprotocol/server'
 import { serveStdio } from '@modelcontextprotocol/server/stdio'
 import { swarmVersion } from '../../../core/installation.ts'
-import type { Invocation } from '../command.ts'
-import { ExitCode } from '../exit-codes.ts'
-import { price } from '../run/values.ts'
+import type { Invocation } from '../command/command.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { price } from '../run/submission/values.ts'
 import { openSession } from './session.ts'
 import { registerTools } from './tools.ts'
 

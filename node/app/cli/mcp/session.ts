@@ -1,10 +1,10 @@
 /** What the tools of `swarm mcp` share: the node, and what agents may spend. */
 import { join } from 'node:path'
-import { until } from '../../../machine/privileged/wait.ts'
+import { until } from '../../../machine/privileged/host/wait.ts'
 import type { ApiClient } from '../../http/client.ts'
-import { ensureNode } from '../background.ts'
-import type { Invocation } from '../command.ts'
-import { findNode, type NodePlace } from '../connect.ts'
+import { ensureNode } from '../connection/background.ts'
+import type { Invocation } from '../command/command.ts'
+import { findNode, type NodePlace } from '../connection/connect.ts'
 import { costsOf } from './costs.ts'
 import { Spending } from './spending.ts'
 

@@ -5,8 +5,8 @@
 import { randomUUID } from 'node:crypto'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { readLists, saveLists } from '../../../jobs/people/lists-file.ts'
-import { CliError } from '../errors.ts'
-import { ExitCode } from '../exit-codes.ts'
+import { CliError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { credits, DAY_MS, HOUR_MS } from '../format/units.ts'
 
 /** The limit is for this time, and begins anew with each moment. */

@@ -1,5 +1,5 @@
 /** The command line's advice, in the words of the tools. */
-import { flagLabel, type LabelOf } from '../run/needs.ts'
+import { flagLabel, type LabelOf } from '../run/submission/needs.ts'
 
 /** Arguments of tools that are called differently than the flags of `swarm run`. */
 const LABELS: Readonly<Record<string, string>> = {

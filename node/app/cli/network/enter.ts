@@ -10,13 +10,13 @@ import {
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
-import { ensureNode } from '../background.ts'
-import type { Invocation } from '../command.ts'
-import { backgroundLog, findNode, placeFlags } from '../connect.ts'
-import { internalError, UsageError } from '../errors.ts'
+import { ensureNode } from '../connection/background.ts'
+import type { Invocation } from '../command/command.ts'
+import { backgroundLog, findNode, placeFlags } from '../connection/connect.ts'
+import { internalError, UsageError } from '../command/errors.ts'
 import { listed } from '../format/units.ts'
-import { newStatus } from '../node-process.ts'
-import type { Sink } from '../output.ts'
+import { newStatus } from '../connection/node-process.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** A network to enter. Without `closed`, the secret counts that the node has for this name, if it has one. */
 export interface Target {

@@ -1,12 +1,12 @@
 /** Stays with a notebook: opens its page once it runs, and asks after Ctrl+C whether it shall end. */
 import { answer } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { printHowToReturn } from '../background-work.ts'
-import { ExitCode } from '../exit-codes.ts'
+import { printHowToReturn } from '../connection/background-work.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
-import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../interrupt.ts'
-import { askYesNo } from '../run/confirm.ts'
-import { watchJob, type WatchOptions } from '../run/watch.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
+import { askYesNo } from '../run/progress/confirm.ts'
+import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { showPage } from './page.ts'
 
 export interface NotebookOptions {

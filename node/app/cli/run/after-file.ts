@@ -1,8 +1,8 @@
 /** Job and service files as arguments, and the flags after them: commander stops looking for flags at the first argument. */
 import { Command } from 'commander'
 import { ALL_FIELDS, isRepeated } from '../../../jobs/fields/parts.ts'
-import { withCommonFlags } from '../command.ts'
-import type { RunFlags } from './submission.ts'
+import { withCommonFlags } from '../command/command.ts'
+import type { RunFlags } from './submission/submission.ts'
 
 /** Whether the first word after `swarm run` or `swarm serve` names a file, and not a program. */
 export function isYamlFile(word = ''): boolean {

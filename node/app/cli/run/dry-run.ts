@@ -2,16 +2,16 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
-import { ExitCode, exitCodeName } from '../exit-codes.ts'
-import { type Output, printJson } from '../output.ts'
+import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
+import { type Output, printJson } from '../terminal/output.ts'
 
-import { exitCodeOf, outcomeText } from './outcome.ts'
-import { relaxedText } from './packages.ts'
-import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from './plan.ts'
-import { funnelLine } from './refusals.ts'
-import type { Steps } from '../steps.ts'
-import type { Submission } from './submission.ts'
-import { printJobFailure } from './summary.ts'
+import { exitCodeOf, outcomeText } from './progress/outcome.ts'
+import { relaxedText } from './submission/packages.ts'
+import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from './progress/plan.ts'
+import { funnelLine } from './progress/refusals.ts'
+import type { Steps } from '../format/steps.ts'
+import type { Submission } from './submission/submission.ts'
+import { printJobFailure } from './progress/summary.ts'
 
 /** Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan. */
 export async function printDryRun(options: {

@@ -2,12 +2,12 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { readExtras } from './extras.ts'
-import { UsageError } from '../errors.ts'
+import { readExtras } from './submission/extras.ts'
+import { UsageError } from '../command/errors.ts'
 import { withFlags, readJobFile } from './job-file.ts'
 import { jobJsonSchema } from './job-schema.ts'
-import { recipeOf } from './recipe.ts'
-import { readSubmission } from './submission.ts'
+import { recipeOf } from './submission/recipe.ts'
+import { readSubmission } from './submission/submission.ts'
 
 const ROOT = join(import.meta.dirname, '../../../..')
 

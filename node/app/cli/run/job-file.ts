@@ -2,15 +2,15 @@
 import { dirname, resolve } from 'node:path'
 import { ALL_FIELDS, type FieldName, type JobFile } from '../../../jobs/fields/parts.ts'
 import { type Field, JOB_FIELDS } from '../../../jobs/fields/table.ts'
-import { UsageError } from '../errors.ts'
+import { UsageError } from '../command/errors.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
-import { readYamlFile } from '../yaml-file.ts'
+import { readYamlFile } from '../command/yaml-file.ts'
 import { commandWords } from './command-words.ts'
-import { readEnvironment } from './environment.ts'
-import { readExtras } from './extras.ts'
+import { readEnvironment } from './submission/environment.ts'
+import { readExtras } from './submission/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
-import { type LabelOf, flagLabel, readNeeds } from './needs.ts'
-import type { RunFlags } from './submission.ts'
+import { type LabelOf, flagLabel, readNeeds } from './submission/needs.ts'
+import type { RunFlags } from './submission/submission.ts'
 
 /** The content of a job file. */
 export interface JobFileParts {

@@ -1,7 +1,7 @@
 /** `swarm serve` and its subcommands. */
 import { Argument, type Command } from 'commander'
-import { below } from '../command.ts'
-import { several } from '../run/flags.ts'
+import { below } from '../command/command.ts'
+import { several } from '../run/submission/flags.ts'
 import { addServeFlags } from './flags.ts'
 
 const SERVICE = new Argument('<service>', 'name of a service')

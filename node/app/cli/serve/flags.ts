@@ -2,8 +2,8 @@
 import type { Command } from 'commander'
 import type { AsFlags } from '../../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS, PROGRAM_FIELDS, SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
-import { addFlags } from '../run/flags.ts'
-import type { RunFlags } from '../run/submission.ts'
+import { addFlags } from '../run/submission/flags.ts'
+import type { RunFlags } from '../run/submission/submission.ts'
 
 /** The flags as commander returns them. They replace fields of the file. */
 export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {

@@ -2,8 +2,8 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { ServiceView } from '../../../jobs/serving/setup.ts'
 import { plain } from '../format/text.ts'
-import type { Sink } from '../output.ts'
-import { askYesNo } from '../run/confirm.ts'
+import type { Sink } from '../terminal/output.ts'
+import { askYesNo } from '../run/progress/confirm.ts'
 
 export class PauseQuestion {
   readonly #client: Pick<ApiClient, 'services'>

@@ -2,7 +2,7 @@
 import type { BatchView, ReplicaView, ServiceView } from '../../../jobs/serving/setup.ts'
 import { plain } from '../format/text.ts'
 import { duration, roughly } from '../format/units.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** Whether all replicas have the newest program and take requests, or that program does not run. */
 export function isSettled({ state, replicas, generation, wanted, takenBack }: ServiceView): boolean {

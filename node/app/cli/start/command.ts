@@ -1,7 +1,7 @@
 /** Defines `swarm start`. A node makes no other command, since all of them together take a tenth of its start. */
 import { Command } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
-import { below, withCommonFlags } from '../command.ts'
+import { below, withCommonFlags } from '../command/command.ts'
 
 /** The program without its commands. */
 export function swarm(argv: readonly string[]): Command {

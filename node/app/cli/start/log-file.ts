@@ -3,7 +3,7 @@
  * error of a node in the background is this file. One whose terminal is closed continues there.
  */
 import { copyFileSync, fstatSync, openSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
-import { plainSink, type Sink } from '../output.ts'
+import { plainSink, type Sink } from '../terminal/output.ts'
 
 /** A new file is begun at this size. */
 const MAX_BYTES = 8 * 2 ** 20

@@ -2,7 +2,7 @@
 import type { Config } from '../../../core/config/index.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { plain } from '../format/text.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 
 /** The levels of pino that are used here. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'

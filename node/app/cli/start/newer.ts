@@ -1,7 +1,7 @@
 /** Says in the node's log when its folder has another version. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import { newerVersion } from '../status.ts'
+import { newerVersion } from '../own-node/status.ts'
 import type { NodeLog } from './log.ts'
 
 const INTERVAL_MS = 10 * 60_000

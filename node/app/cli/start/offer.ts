@@ -8,8 +8,8 @@ import type { LoadedConfig } from '../../../core/config/index.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { printFields } from '../format/table.ts'
 import { credits } from '../format/units.ts'
-import { type Output, printJson } from '../output.ts'
-import { allowText } from '../status.ts'
+import { type Output, printJson } from '../terminal/output.ts'
+import { allowText } from '../own-node/status.ts'
 
 export interface OfferPreview {
   units: UnitOffer[]

@@ -1,6 +1,6 @@
 /** `swarm steps` and its subcommands. */
 import { Argument, type Command } from 'commander'
-import { below } from '../command.ts'
+import { below } from '../command/command.ts'
 
 const STEPS = new Argument('<steps>', 'name of the steps of a file')
 

@@ -1,6 +1,6 @@
 /** `swarm steps list`, `show`, `stop` and `remove`. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { asking } from '../connect.ts'
+import { asking } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'

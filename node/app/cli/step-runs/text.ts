@@ -4,8 +4,8 @@ import { StepsState, type StepsView, type StepView } from '../../../jobs/steps/s
 import { tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { duration } from '../format/units.ts'
-import type { Sink } from '../output.ts'
-import { shortPath } from '../run/summary.ts'
+import type { Sink } from '../terminal/output.ts'
+import { shortPath } from '../run/progress/summary.ts'
 
 /** All steps in a table, in the order of their file. */
 export function stepTable(sink: Sink, { steps }: StepsView, now: number): string {

@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { StudyView, TrialView } from '../../../jobs/tune/view.ts'
-import type { Sink } from '../output.ts'
+import type { Sink } from '../terminal/output.ts'
 import { changes, createBoard } from './board.ts'
 import { headline, studySummary } from './table.ts'
 

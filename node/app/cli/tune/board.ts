@@ -2,8 +2,8 @@
 import { shortNumber } from '../../../jobs/tune/tables.ts'
 import type { StudyView, TrialView } from '../../../jobs/tune/view.ts'
 import { plain } from '../format/text.ts'
-import { liveLines } from '../live-lines.ts'
-import type { Sink } from '../output.ts'
+import { liveLines } from '../terminal/live-lines.ts'
+import type { Sink } from '../terminal/output.ts'
 import { headline, trialTable } from './table.ts'
 
 export interface Board {

@@ -1,6 +1,6 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { below } from '../command.ts'
+import { below } from '../command/command.ts'
 
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study continues in the node')

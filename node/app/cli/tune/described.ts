@@ -1,8 +1,8 @@
 /** Studies that programs describe over the API. */
 import { join } from 'node:path'
 import type { StudyFileContent } from '../../../jobs/fields/study-file.ts'
-import { withProject } from '../run/packages.ts'
-import { keepOutOfArchives, outputFolder } from '../run/result-folder.ts'
+import { withProject } from '../run/submission/packages.ts'
+import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
 import { type StudyBody, studyBody } from './study-file.ts'
 
 /** The study that a file in `folder` would describe. Results go where `swarm tune` puts them. @throws UsageError */

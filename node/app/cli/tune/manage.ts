@@ -2,13 +2,13 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import { shortNumber } from '../../../jobs/tune/tables.ts'
 import type { StudyView } from '../../../jobs/tune/view.ts'
-import type { Invocation } from '../command.ts'
-import { asking, connect } from '../connect.ts'
+import type { Invocation } from '../command/command.ts'
+import { asking, connect } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'
-import { type Output, printJson } from '../output.ts'
-import { missingOutputs, printMissingOutputs } from '../run/summary.ts'
+import { type Output, printJson } from '../terminal/output.ts'
+import { missingOutputs, printMissingOutputs } from '../run/progress/summary.ts'
 import { studySummary } from './table.ts'
 
 export const listStudies = asking((client) => client.studies.$get()).telling(({ studies }, output) => {

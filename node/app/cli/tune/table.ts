@@ -5,8 +5,8 @@ import type { StudyView, TrialView } from '../../../jobs/tune/view.ts'
 import { fieldList, tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { duration } from '../format/units.ts'
-import type { Sink } from '../output.ts'
-import { shortPath } from '../run/summary.ts'
+import type { Sink } from '../terminal/output.ts'
+import { shortPath } from '../run/progress/summary.ts'
 
 /** @param nowAt the current time, for trials that run */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {

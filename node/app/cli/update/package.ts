@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { asRoot } from '../../../core/installation.ts'
 import { quietly, step } from '../../setup/progress.mjs'
-import { internalError, UsageError } from '../errors.ts'
+import { internalError, UsageError } from '../command/errors.ts'
 import { shellWord } from '../format/text.ts'
 
 /**

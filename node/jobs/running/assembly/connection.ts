@@ -14,7 +14,7 @@ import { relayJoiner } from '../../../network/relay/client.ts'
 import { ReachWatch } from '../reach-watch.ts'
 import { createTunnelRelays } from '../tunnel-relays.ts'
 import { TwinWatch } from '../../../network/twin.ts'
-import type { MeetingPoints } from '../../../lease/work/lease-network.ts'
+import type { MeetingPoints } from '../../../lease/work/parts/network.ts'
 import type { InterpreterLink } from './interpreter.ts'
 import type { Foundation } from './foundation.ts'
 

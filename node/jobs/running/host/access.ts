@@ -7,7 +7,7 @@ import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { hasOwnSystem } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
-import type { LeaseInfo } from '../../../lease/work/options.ts'
+import type { LeaseInfo } from '../../../lease/work/parts/options.ts'
 
 /**
  * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Those of release 0.2.0 do not, and call

@@ -97,7 +97,7 @@ export function workFolder(dataDir: string): string {
  */
 export async function sweepLeftovers(privileged: Privileged, dataDir: string): Promise<string[]> {
   const swept = await privileged.sweep([])
-  const { removeFolder } = await import('../../../machine/privileged/remove-folder.ts')
+  const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   await removeFolder(workFolder(dataDir), join(dataDir, 'host', 'removed'))
   return swept
 }

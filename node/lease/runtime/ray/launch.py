@@ -155,7 +155,7 @@ class DashboardSkipped(BaseException):
 
 
 def has_work():
-    """Whether the job's files are here. Until then the folder has the sticky bit, see `privileged/work-folder.ts`."""
+    """Whether the job's files are here. Until then the folder has the sticky bit, see `privileged/sandbox/work-folder.ts`."""
     return not os.stat("/work").st_mode & stat.S_ISVTX
 
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { jobName, probeTcp, Member, ownerName, tempFolder, Underlay, whyNot } from '../_lab.ts'
-import { run, runIn } from '../command.ts'
+import { run, runIn } from '../host/command.ts'
 import { namesOf } from '../names.ts'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 

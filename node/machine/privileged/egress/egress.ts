@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { run, runAny, runIn } from '../command.ts'
+import { run, runAny, runIn } from '../host/command.ts'
 import {
   COUNT_RULES,
   GUARD_TABLE,

@@ -4,9 +4,9 @@
  */
 import { realpathSync } from 'node:fs'
 import { join } from 'node:path'
-import { findTool, run, runAny } from '../command.ts'
+import { findTool, run, runAny } from '../host/command.ts'
 import { bindArguments } from '../system-files.ts'
-import { namesIn } from '../read.ts'
+import { namesIn } from '../host/read.ts'
 
 /** Libraries of the drivers for NVIDIA's cards on Linux and in WSL. */
 const DRIVER_LIBRARY = /^lib(?:cuda|cudadebugger|nvidia-[a-z0-9-]+|nvcuvid|dxcore|d3d12|d3d12core)\.so/

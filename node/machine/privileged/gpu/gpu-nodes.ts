@@ -5,7 +5,7 @@
  */
 import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { findTool, runAny } from '../command.ts'
+import { findTool, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { capabilityFile, cardAddress } from './gpu-proc.ts'
 import type { GpuDevice } from '../verbs.ts'

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { GpuDevice } from '../verbs.ts'
-import { namesIn, readText } from '../read.ts'
+import { namesIn, readText } from '../host/read.ts'
 
 const FOLDER = '/proc/driver'
 const CARDS = `${FOLDER}/nvidia/gpus`

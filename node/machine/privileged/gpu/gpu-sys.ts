@@ -9,7 +9,7 @@
 import { existsSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { bindArguments, folderArguments } from '../system-files.ts'
-import { namesIn } from '../read.ts'
+import { namesIn } from '../host/read.ts'
 
 const PCI_DEVICES = '/sys/bus/pci/devices'
 const DEVICE_LINKS = '/sys/dev/char'

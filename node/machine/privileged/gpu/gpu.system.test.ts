@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { GpuHost } from '../_gpu-host.ts'
 import { tempFolder, whyNot } from '../_lab.ts'
-import { findTool, run } from '../command.ts'
+import { findTool, run } from '../host/command.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

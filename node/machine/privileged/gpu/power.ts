@@ -4,9 +4,9 @@
  */
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { TOOL_ENVIRONMENT } from '../command.ts'
+import { TOOL_ENVIRONMENT } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
-import { replaceFile } from '../replace-file.ts'
+import { replaceFile } from '../host/replace-file.ts'
 import { Queue } from '../turns.ts'
 import { runSmi } from './smi.ts'
 import type { PowerLimit } from '../verbs.ts'

@@ -6,7 +6,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Server, Socket } from 'node:net'
-import { tool } from '../command.ts'
+import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 

@@ -1,5 +1,5 @@
 /** A job's WireGuard device. The kernel makes it if it can, and wireguard-go otherwise. */
-import { runAny } from '../command.ts'
+import { runAny } from '../host/command.ts'
 import { kernelSet, kernelStats } from './kernel-wireguard.ts'
 import type { Names } from '../names.ts'
 import { type UapiLines, uapiSet, uapiStats } from './uapi.ts'

@@ -2,7 +2,7 @@
  * Runs scripts of nft in the node's own namespace. A provider has a shell that waits for them: a path of a tunnel is often
  * set while a mesh forms, and starting nft from the node itself would stop the node meanwhile (see `helper.ts`).
  */
-import { run } from '../command.ts'
+import { run } from '../host/command.ts'
 import { NetShell } from './net-shell.ts'
 
 /** A path of the namespace that `nsenter` is in already. */

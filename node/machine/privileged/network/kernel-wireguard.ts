@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { run, runIn } from '../command.ts'
+import { run, runIn } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
 import type { UapiLines } from './uapi.ts'

@@ -2,9 +2,9 @@
  * A shell inside a job's network namespace. It is started when the namespace is made, and runs the host tools that it
  * reads on its standard input: it took six of them to join a job's mesh, and starting each from the node would stop that.
  */
-import { tool } from '../command.ts'
+import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
-import { Helper } from '../helper.ts'
+import { Helper } from '../host/helper.ts'
 
 /** A tool with its arguments and its input. */
 export interface ShellCommand {

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { readdir, unlink } from 'node:fs/promises'
-import { runAny } from '../command.ts'
+import { runAny } from '../host/command.ts'
 import { type JobName, type Names, namespacePrefix, NETNS_FOLDER, TUNNEL_LINK } from '../names.ts'
 import type { ShellCommand } from './net-shell.ts'
 

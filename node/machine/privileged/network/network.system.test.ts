@@ -2,7 +2,7 @@ import test from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
 import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../_lab.ts'
-import { run } from '../command.ts'
+import { run } from '../host/command.ts'
 import { statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
 import { kernelSet, kernelStats } from './kernel-wireguard.ts'
@@ -10,7 +10,7 @@ import { leftovers } from '../_leftovers.ts'
 import { namesOf } from '../names.ts'
 import { createPrivileged } from '../privileged.ts'
 import { peerLines } from './peers.ts'
-import { until } from '../wait.ts'
+import { until } from '../host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

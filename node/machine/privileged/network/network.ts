@@ -4,13 +4,13 @@
  * ms. Nothing in the namespace is named after the job, so the second step does not have to spawn a process.
  */
 import { mkdir } from 'node:fs/promises'
-import { run } from '../command.ts'
+import { run } from '../host/command.ts'
 import { configure, type DeviceKind } from './device.ts'
 import { createKernelDevice } from './kernel-wireguard.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
 import { NetShell } from './net-shell.ts'
 import { hexKey } from './peers.ts'
-import type { ProcessId } from '../process-table.ts'
+import type { ProcessId } from '../host/process-table.ts'
 import type { NetworkSpec } from '../verbs.ts'
 import { enlargeBuffers, startDaemon } from './wireguard-go.ts'
 

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { jobName, Member, openDatagrams, ownerName, probeTcp, tempFolder, whyNot } from '../_lab.ts'
-import { run, runAny, runIn } from '../command.ts'
+import { run, runAny, runIn } from '../host/command.ts'
 import { leftovers } from '../_leftovers.ts'
 import { namesOf, NETNS_FOLDER, TUNNEL_LINK } from '../names.ts'
 import type { TunnelPath, TunnelPeer } from '../verbs.ts'
-import { until } from '../wait.ts'
+import { until } from '../host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

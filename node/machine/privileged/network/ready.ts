@@ -9,7 +9,7 @@ import type { DeviceKind } from './device.ts'
 import type { Names } from '../names.ts'
 import type { NetShell } from './net-shell.ts'
 import { buildNetwork } from './network.ts'
-import { isAlive } from '../process-table.ts'
+import { isAlive } from '../host/process-table.ts'
 import type { JobRecord, Records } from '../record.ts'
 import { Queue } from '../turns.ts'
 

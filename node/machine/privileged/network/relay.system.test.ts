@@ -1,9 +1,9 @@
 import test from 'ava'
 import { type Datagrams, Member, openDatagrams, ownerName, tempFolder, Underlay, whyNot } from '../_lab.ts'
-import { runIn } from '../command.ts'
+import { runIn } from '../host/command.ts'
 import { RELAY_BIND } from './relay.ts'
 import type { RelayPair } from '../verbs.ts'
-import { until } from '../wait.ts'
+import { until } from '../host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

@@ -3,7 +3,7 @@
  * routing and the firewall, and sent on at once. So this host forwards nothing else, `net.ipv4.ip_forward` can stay off,
  * and connection tracking has no part in it.
  */
-import { findTool, run, runAny } from '../command.ts'
+import { findTool, run, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { HostShell } from './host-shell.ts'
 import type { RelayPair, RelaySide } from '../verbs.ts'

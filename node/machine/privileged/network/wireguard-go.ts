@@ -8,12 +8,12 @@ import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import { findTool, runAny, tool } from '../command.ts'
+import { findTool, runAny, tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
-import { allPids, commandLine, identify, isAlive, type ProcessId, signalProcess } from '../process-table.ts'
+import { allPids, commandLine, identify, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { uapiAnswers } from './uapi.ts'
-import { until } from '../wait.ts'
+import { until } from '../host/wait.ts'
 
 /** Node cannot make the system calls that this takes. */
 const BUFFERS_PROGRAM = fileURLToPath(new URL('./buffers.py', import.meta.url))

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { jobName, ownerName, tempFolder, whyNot } from '../_lab.ts'
-import { run } from '../command.ts'
+import { run } from '../host/command.ts'
 
 const reason = await whyNot()
 const it = reason === '' ? test : test.skip

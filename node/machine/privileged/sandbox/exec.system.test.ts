@@ -4,8 +4,8 @@ import { jobName, whyNot } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { Cgroups } from '../cgroup.ts'
 import { leftovers } from '../_leftovers.ts'
-import { allPids, childrenOf, identify, isAlive, type ProcessId, signalProcess } from '../process-table.ts'
-import { until } from '../wait.ts'
+import { allPids, childrenOf, identify, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { until } from '../host/wait.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

@@ -4,13 +4,13 @@
  * nsenter only enters the PID namespace, for which it takes a new process.
  */
 import { fileURLToPath } from 'node:url'
-import { IMAGE_ROOT } from '../attach.ts'
+import { IMAGE_ROOT } from '../mounts/attach.ts'
 import type { Cgroups } from '../cgroup.ts'
 import { sandboxProcess, start, variableBlock } from './child.ts'
-import { tool } from '../command.ts'
+import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
-import { isEnding } from '../process-table.ts'
+import { isEnding } from '../host/process-table.ts'
 import type { Sandbox } from './sandbox.ts'
 import { seccompProgram } from './seccomp.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'

@@ -5,21 +5,21 @@
  */
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { ATTACHABLE, IMAGE_ROOT } from '../attach.ts'
+import { ATTACHABLE, IMAGE_ROOT } from '../mounts/attach.ts'
 import type { Cgroups } from '../cgroup.ts'
 import { checkExists } from '../check.ts'
 import { asJobUser, sandboxProcess, shellText, start } from './child.ts'
-import { tool } from '../command.ts'
+import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuAccess } from '../gpu/gpu.ts'
 import type { Names } from '../names.ts'
-import { identify, type ProcessId } from '../process-table.ts'
+import { identify, type ProcessId } from '../host/process-table.ts'
 import { seccompProgram } from './seccomp.ts'
 import { APART, bindArguments, etcArguments, folderArguments, makeRayFolder, systemArguments } from '../system-files.ts'
 import { newClocks, unnamedArguments } from './unnamed.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
 import type { SandboxProcess, SandboxSpec } from '../verbs.ts'
-import { workArguments } from '../work-folder.ts'
+import { workArguments } from './work-folder.ts'
 
 /**
  * Descriptors of bwrap. It reads its arguments from the first, so that none is in its command line, and the filter of

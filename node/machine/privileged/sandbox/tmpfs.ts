@@ -1,5 +1,5 @@
 /** Arguments of bwrap for a sandbox's folders in memory. */
-import { runAny } from '../command.ts'
+import { runAny } from '../host/command.ts'
 
 /**
  * Whether bubblewrap knows the option `--size`. It does from 0.7 on. Ubuntu 22.04 has 0.6.1.

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { randomUUID } from 'node:crypto'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
-import { tool } from '../command.ts'
+import { tool } from '../host/command.ts'
 import type { Names } from '../names.ts'
 
 /** What a sandbox reads in the place of the host's files. */

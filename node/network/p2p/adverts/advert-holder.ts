@@ -12,7 +12,7 @@ import {
   encodeReply,
   MAX_REQUEST_BYTES
 } from './advert-wire.ts'
-import type { Bans } from '../bans.ts'
+import type { Bans } from '../peers/bans.ts'
 import { sendFrame, serveFrames } from '../frames.ts'
 import type { Limiter } from '../limiter.ts'
 

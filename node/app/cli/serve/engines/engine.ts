@@ -2,9 +2,9 @@
 import { join } from 'node:path'
 import { type KnownModel, objectIn } from '../../../../files/models/known-model.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
-import { UsageError } from '../../errors.ts'
-import { flagLabel } from '../../run/needs.ts'
-import { memoryMib } from '../../run/values.ts'
+import { UsageError } from '../../command/errors.ts'
+import { flagLabel } from '../../run/submission/needs.ts'
+import { memoryMib } from '../../run/submission/values.ts'
 import type { ServeFlags } from '../flags.ts'
 
 /** The data set with the model's files, and where programs find it. */

@@ -1,7 +1,7 @@
 /** llama.cpp on several providers, each of which computes a part of the model's layers. */
 import { join } from 'node:path'
-import { flagLabel } from '../../run/needs.ts'
-import { whole } from '../../run/values.ts'
+import { flagLabel } from '../../run/submission/needs.ts'
+import { whole } from '../../run/submission/values.ts'
 import { type Engine, isSpread, PROGRAMS, refuseGpus } from './engine.ts'
 import { hasGguf, LLAMA_TAKES } from './llama.ts'
 import { memoryFor } from './memory.ts'

@@ -1,7 +1,7 @@
 /** llama.cpp, for models in GGUF files. */
 import { join } from 'node:path'
-import { flagLabel } from '../../run/needs.ts'
-import { memoryMib } from '../../run/values.ts'
+import { flagLabel } from '../../run/submission/needs.ts'
+import { memoryMib } from '../../run/submission/values.ts'
 import {
   cacheMib,
   type Engine,

@@ -2,9 +2,9 @@
 import { formatGpuRequest } from '../../../../../protocol/fit/gpu-grammar.ts'
 import { marketedSizes } from '../../../../../protocol/fit/gpu-models.ts'
 import { sizeOfModel } from '../../../../files/models/known-model.ts'
-import { UsageError } from '../../errors.ts'
-import { flagLabel } from '../../run/needs.ts'
-import { gpus, memoryMib } from '../../run/values.ts'
+import { UsageError } from '../../command/errors.ts'
+import { flagLabel } from '../../run/submission/needs.ts'
+import { gpus, memoryMib } from '../../run/submission/values.ts'
 import { CACHE_SHARE, configOf, type Wanted } from './engine.ts'
 
 const GB = 1e9

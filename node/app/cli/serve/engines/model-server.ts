@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { hubAddressText, parseHubAddress } from '../../../../files/models/address.ts'
 import { chooseFiles } from '../../../../files/models/choice.ts'
 import { sizeOfModel } from '../../../../files/models/known-model.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../../command/errors.ts'
 import { isSpread, MODEL_SET, PROGRAMS, type Service, type Wanted } from './engine.ts'
 import { memoryFor } from './memory.ts'
 

@@ -1,5 +1,5 @@
 /** Speech to text with Whisper's models, and text to speech with the voices of Piper and Kokoro. */
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../../command/errors.ts'
 import { configOf, type Engine, refuseGpus, type Wanted } from './engine.ts'
 import { hasFile, modelServer, withFiles } from './model-server.ts'
 

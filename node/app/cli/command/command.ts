@@ -1,0 +1,108 @@
+/** Makes commands with what all of them share: common flags, printed errors, and modules that load only when they run. */
+import { Command, CommanderError } from 'commander'
+import { takeDotEnv } from '../../../core/config/dot-env.ts'
+import { printFailure, UsageError } from './errors.ts'
+import { ExitCode } from './exit-codes.ts'
+import { type Output, processOutput } from '../terminal/output.ts'
+
+/** Flags that every command has. */
+export interface CommonFlags {
+  json?: true
+  dataDir?: string
+  apiSocket?: string
+}
+
+/** The arguments of a command's action. */
+export interface Invocation<F> {
+  flags: F & CommonFlags
+  args: string[]
+  output: Output
+  env: NodeJS.ProcessEnv
+  /** The parsed command, which knows whether a value is a default. */
+  command: Command
+}
+
+/** Runs a command and resolves with its exit code. Without one the exit code is 0. */
+export type Action<F> = (invocation: Invocation<F>) => Promise<number | void>
+
+/** Name and description of the `help` below commands that have subcommands. */
+export const HELP_COMMAND = ['help [command]', 'show help for a command'] as const
+
+/** A command whose action is imported when it runs, since most of Swarm is not needed for any one of them. */
+class LazyCommand extends Command {
+  /** @param load imports the module with the action @param name of the action in it */
+  runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
+    return this.helpCommand(false).action(async () => {
+      const { [name]: action } = await load()
+      const flags = this.optsWithGlobals<CommonFlags>()
+      const output = processOutput(flags.json === true)
+      const common = { args: this.args, output, env: process.env, command: this }
+      process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok
+    })
+  }
+}
+
+/** Returns a function that adds subcommands to a command, each with the common flags. */
+export function below(parent: Command): (name: string, summary: string) => LazyCommand {
+  return (name, summary) => {
+    const made = withCommonFlags(new LazyCommand(name)).description(summary).summary(summary)
+    parent.addCommand(made.helpCommand(...HELP_COMMAND))
+    return made
+  }
+}
+
+/** Adds the common flags, and makes the command throw instead of ending the process. */
+export function withCommonFlags<C extends Command>(command: C): C {
+  return command
+    .option('--json', 'print the result as JSON on stdout')
+    .option('--data-dir <PATH>', 'folder of the node to talk to (SWARM_DATA_DIR)')
+    .option('--api-socket <PATH>', "that node's socket, if it is not in its folder (SWARM_API_SOCKET)")
+    .exitOverride()
+    .configureOutput({ writeErr: () => {}, outputError: () => {} })
+    .helpOption('-h, --help', 'show this help')
+    .configureHelp({ sortSubcommands: false, showGlobalOptions: false })
+}
+
+/** Runs a program to its end, prints any error, and returns the exit code. */
+export async function execute(program: Command, argv: string[]): Promise<number> {
+  try {
+    takeDotEnv(process.env)
+    await program.parseAsync(argv, { from: 'user' })
+    return Number(process.exitCode ?? ExitCode.ok)
+  } catch (error) {
+    if (error instanceof CommanderError && error.exitCode === 0) return ExitCode.ok
+    if (error instanceof CommanderError && error.code === 'commander.help') {
+      const writeErr = (text: string): void => void process.stderr.write(text)
+      findCommand(program, argv).configureOutput({ writeErr }).outputHelp({ error: true })
+      return ExitCode.usage
+    }
+    const json = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined).includes('--json')
+    return printFailure(
+      toUsageError(error, findCommand(program, argv)),
+      processOutput(json),
+      (process.env['DEBUG'] ?? '').includes('swarm')
+    )
+  }
+}
+
+/** Turns an error of commander into a UsageError. Other errors stay as they are. */
+function toUsageError(error: unknown, command: Command): unknown {
+  if (!(error instanceof CommanderError)) return error
+  const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
+  return new UsageError(text, `see \`${pathOf(command)} --help\``, { cause: error })
+}
+
+/** The command that the first words name, such as `job show`. */
+function findCommand(program: Command, argv: string[]): Command {
+  let found = program
+  for (const word of argv) {
+    const next = found.commands.find((one) => one.name() === word || one.aliases().includes(word))
+    if (next !== undefined) found = next
+    else if (!word.startsWith('-')) break
+  }
+  return found
+}
+
+function pathOf(command: Command): string {
+  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+}

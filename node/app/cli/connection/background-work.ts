@@ -1,0 +1,60 @@
+/** Work that goes on in the node without its command, such as maps and studies: how it is followed, and how one returns to it. */
+import { ExitCode } from '../command/exit-codes.ts'
+import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
+import { type Output, printJson, type Sink } from '../terminal/output.ts'
+
+/** What the words after `swarm` do with it, such as `map stop`. */
+export type Commands = Readonly<Record<string, string>>
+
+export interface Following<View> {
+  isDetached: boolean
+  /** What `--json` prints if the command ends at once. Default: the first view */
+  brief?: object
+  /** Says that it goes on, such as `the map continues in the background`. */
+  goesOn: string
+  commands: Commands
+  /** Resolves with the next view. */
+  next: (view: View, signal: AbortSignal) => Promise<View>
+  /** Shows each view, also the last one. */
+  show: (view: View) => void
+  /** Ends what `show` has drawn. */
+  close: () => void
+  /** Prints how it has ended, and returns the exit code. */
+  end: (view: View) => Promise<number>
+}
+
+/** Follows work to its end, or until the user leaves, and returns the exit code. */
+export async function followWork<View extends { name: string; state: string }>(
+  output: Output,
+  first: View,
+  { isDetached, brief = first, goesOn, commands, next, show, close, end }: Following<View>
+): Promise<number> {
+  const { err, out } = output
+  if (isDetached) {
+    if (output.json) printJson(output, brief)
+    else out.line(first.name)
+    printHowToReturn(err, goesOn, first.name, commands)
+    return ExitCode.ok
+  }
+  using interrupt = listenForInterrupt()
+  let view = first
+  try {
+    for (show(view); view.state === 'running'; show(view)) view = await next(view, interrupt.signal)
+  } catch (error) {
+    close()
+    if (!interrupt.signal.aborted) throw error
+    err.line()
+    printHowToReturn(err, goesOn, view.name, commands)
+    if (output.json) printJson(output, view)
+    return INTERRUPT_EXIT_CODE
+  }
+  close()
+  return await end(view)
+}
+
+export function printHowToReturn({ line }: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
+  const width = Math.max(...Object.keys(commands).map(({ length }) => length))
+  line(`${goesOn}:`)
+  for (const [words, meaning] of Object.entries(commands))
+    line(`  swarm ${words} ${name}    ${' '.repeat(width - words.length)}${meaning}`)
+}

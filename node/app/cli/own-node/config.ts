@@ -1,0 +1,45 @@
+/** `swarm config`: prints all settings, their values, and where each value comes from. */
+import { listConfig, loadConfig } from '../../../core/config/index.ts'
+import type { ConfigRow } from '../../../core/config/options.ts'
+import { answer, apiClient } from '../../http/client.ts'
+import { isAlive } from '../../http/socket.ts'
+import type { Invocation } from '../command/command.ts'
+import { configuredSocket } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { printJson } from '../terminal/output.ts'
+
+/** Prints the settings of the running node, or those that a node would have if it were started now. */
+export async function showConfig({ flags, env, output }: Invocation<unknown>): Promise<void> {
+  const { dataDir, apiSocket } = flags as { dataDir?: string; apiSocket?: string }
+  const loaded = loadConfig({ dataDir, apiSocket }, env)
+  const rows = await withRunning(listConfig(loaded), configuredSocket(loaded.config))
+  const { file } = loaded
+  if (output.json) return printJson(output, { file, settings: rows, warnings: loaded.warnings })
+  const { out, err } = output
+  const { dim, bold } = out.colors
+  printTable(out, rows, [
+    { head: 'SETTING', cell: ({ key }) => key },
+    { head: 'VALUE', least: 14, cell: ({ source, value }) => (source === 'default' ? value : bold(value)) },
+    { head: 'FROM', leaveOut: 2, cell: ({ source }) => (source === 'default' ? dim(source) : source) },
+    { head: 'VARIABLE', leaveOut: 3, cell: ({ variable }) => variable },
+    { head: 'FLAG OF start', leaveOut: 1, cell: ({ flag }) => flag }
+  ])
+  err.line(
+    err.colors.dim(
+      `flags take precedence over variables, these over ${file}, and that over defaults; \`swarm start --help\` explains each setting`
+    )
+  )
+  for (const warning of loaded.warnings) err.line(`${err.colors.yellow('warning:')} ${warning}`)
+}
+
+/** The flags and variables of the running node count for as long as it runs. */
+async function withRunning(rows: ConfigRow[], socket: string): Promise<ConfigRow[]> {
+  if (!(await isAlive(socket))) return rows
+  // A node of version 0.2.0 does not know this request.
+  const running = await answer(apiClient(socket).settings.$get()).catch(() => ({ settings: [] }))
+  const given = new Map(running.settings.map((row) => [row.key, row]))
+  return rows.map((row) => {
+    const own = given.get(row.key)
+    return own === undefined || own.source === 'default' || own.source === 'file' ? row : own
+  })
+}

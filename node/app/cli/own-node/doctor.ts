@@ -1,0 +1,103 @@
+/** `swarm doctor`: checks this machine, and prints the command that mends each fault. */
+import { loadConfig } from '../../../core/config/index.ts'
+import { CHECKS, isReady, type Report, runCheck } from '../../doctor/doctor.ts'
+import { type CheckContext, Severity } from '../../doctor/check.ts'
+import { answer, apiClient } from '../../http/client.ts'
+import { isAlive } from '../../http/socket.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
+import type { Invocation } from '../command/command.ts'
+import { ANSWER_MS, configuredSocket } from '../connection/connect.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { type Output, printJson, type Sink } from '../terminal/output.ts'
+
+export interface DoctorFlags {
+  gpu?: true
+}
+
+/** Runs all checks. The exit code is 120 only if this machine cannot even request jobs. What a provider lacks is printed. */
+export async function showDoctor({ flags, env, output }: Invocation<DoctorFlags>): Promise<number> {
+  const { dataDir, apiSocket } = flags
+  const loaded = loadConfig({ dataDir, apiSocket }, env)
+  const socket = configuredSocket(loaded.config)
+  const nodeRuns = await isAlive(socket)
+  const status = nodeRuns ? await statusAt(socket) : undefined
+  const context = { ...loaded, env, nodeRuns, ...(status === undefined ? {} : { status }) }
+  if (flags.gpu === true) return await showGpus(context, output)
+  const reports = await withProgress(output.err, output.json, (check) => runCheck(check, context))
+  const can = { request: isReady(reports, 'requester'), provide: isReady(reports, 'provider') }
+  if (output.json) printJson(output, { can, checks: reports })
+  else {
+    printReports(output.out, reports)
+    printVerdict(output.out, { 'can request jobs': can.request, 'can run jobs of others': can.provide })
+  }
+  return can.request ? ExitCode.ok : ExitCode.internal
+}
+
+/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works. */
+async function showGpus(context: CheckContext, output: Output): Promise<number> {
+  const { examineGpus } = await import('../../doctor/gpu.ts')
+  const { err, out, json } = output
+  const shows = err.isTerminal && !json
+  const report = await examineGpus(context, (title) => {
+    if (shows) err.write(`\r\x1b[2K  … ${title}`)
+  })
+  if (shows) err.write('\r\x1b[2K')
+  if (json) printJson(output, report)
+  else {
+    for (const [name, text] of Object.entries(report.about)) out.line(`${name}: ${text}`)
+    out.line()
+    printReports(out, report.checks)
+    printVerdict(out, { 'GPUs work in sandboxes': report.works })
+  }
+  return report.works ? ExitCode.ok : ExitCode.internal
+}
+
+/** What the running node says of itself. Undefined if it hangs or is just stopping: it still has its socket then. */
+async function statusAt(socket: string): Promise<NodeStatus | undefined> {
+  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
+  return await answer(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
+}
+
+/** Runs the checks. On a terminal, those that are still running are shown. */
+async function withProgress(
+  sink: Sink,
+  quiet: boolean,
+  run: (check: (typeof CHECKS)[number]) => Promise<Report>
+): Promise<Report[]> {
+  if (quiet || !sink.isTerminal) return await Promise.all(CHECKS.map(run))
+  const { Listr } = await import('listr2')
+  const found = new Map<string, Report>()
+  const tasks = CHECKS.map((check) => ({
+    title: check.title,
+    task: async () => {
+      found.set(check.id, await run(check))
+    }
+  }))
+  await new Listr(tasks, {
+    concurrent: true,
+    rendererOptions: { clearOutput: true },
+    registerSignalListeners: false
+  }).run()
+  return CHECKS.flatMap(({ id }) => found.get(id) ?? [])
+}
+
+function printReports({ colors, line }: Sink, reports: readonly Report[]): void {
+  const width = Math.max(...reports.map(({ title }) => title.length))
+  const marks = {
+    [Severity.ok]: colors.green('✓'),
+    [Severity.warning]: colors.yellow('!'),
+    [Severity.error]: colors.red('✗')
+  }
+  for (const { title, findings } of reports) {
+    findings.forEach(({ severity, text, fix }, at) => {
+      line(`${marks[severity]} ${(at === 0 ? title : '').padEnd(width)}  ${text}`)
+      if (fix !== '') line(`${' '.repeat(width + 4)}${colors.dim('→')} ${colors.bold(fix)}`)
+    })
+  }
+}
+
+function printVerdict({ colors, line }: Sink, verdict: Record<string, boolean>): void {
+  const answer = (yes: boolean): string => (yes ? colors.green('yes') : colors.red('no'))
+  const answers = Object.entries(verdict).map(([question, yes]) => `${question}: ${answer(yes)}`)
+  line(`\n${answers.join('   ')}`)
+}

@@ -1,0 +1,44 @@
+/** `swarm key`: shows whose key this node has. `swarm key new` gives it another one and keeps everything else. */
+import { existsSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { isAlive } from '../../http/socket.ts'
+import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
+import { sweepHost } from '../../../jobs/running/host/sweep.ts'
+import type { Invocation } from '../command/command.ts'
+import { findNode, placeFlags } from '../connection/connect.ts'
+import { internalError } from '../command/errors.ts'
+import { printJson } from '../terminal/output.ts'
+
+/** The file of the key in the data folder. */
+const KEY_FILE = 'identity.key'
+
+export async function showKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
+  const file = join((await findNode(flags, env)).dataDir, KEY_FILE)
+  if (!existsSync(file))
+    throw internalError('ERR_NO_KEY', `there is no key in ${file} yet`, 'it is made by: swarm start')
+  const { peer } = loadOrCreateIdentity(file)
+  if (output.json) return printJson(output, { peer, file })
+  output.out.line(`${peer}  ${file}`)
+}
+
+/** Jobs, data sets, settings and receipts stay. Others know this node by its key, so its owner may have to tell them. */
+export async function newKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
+  const { dataDir, socket } = await findNode(flags, env)
+  if (await isAlive(socket))
+    throw internalError('ERR_NODE_RUNNING', 'the node is running and uses its key', `swarm stop${placeFlags(flags)}`)
+  const file = join(dataDir, KEY_FILE)
+  const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
+  // What jobs left on this host is named after the old key.
+  if (before !== undefined && process.platform === 'linux' && process.getuid?.() === 0)
+    await sweepHost(dataDir).catch((error: Error) =>
+      output.err.line(`what jobs left on this host was not removed: ${error.message}`)
+    )
+  const kept = before === undefined ? undefined : join(dataDir, `identity-${before.slice(-8)}.key`)
+  if (kept !== undefined) renameSync(file, kept)
+  const { peer } = loadOrCreateIdentity(file)
+  if (output.json) return printJson(output, { peer, before, kept })
+  output.out.line(`this node is now ${peer}`)
+  if (kept === undefined) return
+  output.out.line(`the key of ${before} is kept in ${kept}; jobs, data sets and settings stay as they are`)
+  output.out.line('providers that run jobs of certain peers only have to allow the new one')
+}

@@ -1,0 +1,61 @@
+/** `swarm setup`: installs what a provider needs, or removes it. */
+import { join } from 'node:path'
+import { isAlive } from '../../http/socket.ts'
+import { IS_PACKAGE, TYPED } from '../../../core/installation.ts'
+import { sweepHost } from '../../../jobs/running/host/sweep.ts'
+import { removeData } from '../../setup/data.ts'
+import { removeSetUp, setUp } from '../../setup/setup.ts'
+import type { Invocation } from '../command/command.ts'
+import { findNode } from '../connection/connect.ts'
+import { internalError, UsageError } from '../command/errors.ts'
+import { printJson } from '../terminal/output.ts'
+
+export interface SetupFlags {
+  remove?: true
+  data?: true
+}
+
+export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
+  const { flags, env, output } = invocation
+  if (flags.remove === true) return await remove(invocation)
+  if (flags.data === true) throw new UsageError('--data goes with --remove', 'swarm setup --remove --data')
+  const { config } = await findNode(flags, env)
+  const { installed, python } = await setUp(config.python)
+  if (output.json) return printJson(output, { installed, python })
+  if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)
+  const what = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`
+  const missing = await stillMissing(config.dataDir)
+  output.out.line(missing.length === 0 ? `ready to run jobs: ${what}` : `installed: ${what}`)
+  for (const problem of missing) output.err.line(`jobs of others cannot run here yet: ${problem}`)
+}
+
+/** What no installation can bring, such as the rights of root, or those of a container. */
+async function stillMissing(dataDir: string): Promise<string[]> {
+  if (process.getuid?.() !== 0) return [`only root can run them: sudo ${TYPED.start}`]
+  const { createPrivileged } = await import('../../../machine/privileged/privileged.ts')
+  const { missing } = await createPrivileged({ owner: 'setup', stateDir: join(dataDir, 'host') }).capabilities()
+  return missing
+}
+
+async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
+  const { dataDir, socket } = await findNode(flags, env)
+  if (await isAlive(socket))
+    throw internalError('ERR_NODE_RUNNING', 'the node is running and needs what would be removed', 'swarm stop')
+  const { paths, packages, staying } = await removeSetUp()
+  if (flags.data === true) {
+    // Must come before the data folder goes: the identity in it tells which network links and cgroups the node's jobs left.
+    if (process.platform === 'linux' && process.getuid?.() === 0)
+      await sweepHost(dataDir).catch((error: Error) =>
+        output.err.line(`what jobs left on this host was not removed: ${error.message}`)
+      )
+    paths.push(...(await removeData(dataDir)))
+  }
+  if (output.json) return printJson(output, { removed: paths, packages, staying })
+  const { line } = output.out
+  for (const path of paths) line(`removed ${path}`)
+  if (packages.length > 0) line(`removed ${packages.join(', ')}; \`apt-get autoremove\` takes what only they needed`)
+  if (staying.length > 0) line(`kept ${staying.join(', ')}: other packages need them`)
+  if (flags.data !== true)
+    line(`kept ${dataDir}: identity, settings and results (\`swarm setup --remove --data\` removes them too)`)
+  if (IS_PACKAGE) line('`npm uninstall --global swarm` removes Swarm itself')
+}

@@ -1,0 +1,65 @@
+import test from 'ava'
+import { statusOf } from '../../http/_samples.ts'
+import { processOutput } from '../terminal/output.ts'
+import { identity, offer, work } from './status.ts'
+
+const { out } = processOutput(false)
+
+test('a node that nobody can dial says so, and prints no command to join through it', (t) => {
+  const fields = identity(out, statusOf({ addrs: [], joinLine: '' }))
+  t.regex(fields['addresses'] ?? '', /none that others can dial.*--listen/)
+  t.is(fields['join through'], '')
+})
+
+test('a node that relays for others says how much', (t) => {
+  const fields = (more = {}) => work(statusOf(more))
+  t.is(fields()['relays'], '')
+  t.is(
+    fields({ relaying: { pairs: 1, bytes: 2_500_000 } })['relays'],
+    'the tunnels of 1 pair in jobs of others; 2.5 MB since the start'
+  )
+})
+
+test('standing is said in hours, and only by those who have some', (t) => {
+  const HOUR_MS = 3_600_000
+  const text = (gave: number, room: number, providers: number) =>
+    work(statusOf({ standing: { gaveMs: gave * HOUR_MS, roomMs: room * HOUR_MS, providers } }))['standing']
+  t.is(text(40, 65, 12), 'you gave 40 h, you can take 65 h at 12 providers')
+  t.is(text(1.25, 0, 0), 'you gave 1.3 h, you can take nothing before strangers')
+  t.is(text(0, 0, 0), '')
+})
+
+test('a GPU that its owner uses is named with the program, and hours with their end', (t) => {
+  const status = statusOf()
+  status.provider.settings = {
+    ...{ ...status.provider.settings, offering: true, leasesEndAt: new Date().setHours(23, 59) },
+    withheld: [{ unit: 'GPU-a', model: 'rtx4090', reason: 'its owner uses it', ownUse: 'blender, pid 7' }]
+  }
+  const fields = offer(out, status)
+  t.is(fields['not offered'], 'rtx4090: its owner uses it (blender, pid 7)')
+  t.is(fields['until'], '23:59; jobs have to end by then')
+})
+
+test('a node says through whom it came in, and what a person can do while nobody answers', (t) => {
+  const fields = (joining = {}) => identity(out, statusOf({ joining }))
+  const through = (source = '') => fields({ through: { peer: 'P', source } })['came in']
+  t.is(through('the public DHT'), 'through P (the public DHT)')
+  t.is(through(), 'through P, which has connected to this node')
+  const alone = (forMs = 0, unanswered = 0) => fields({ alone: { forMs, unanswered } })['alone'] ?? ''
+  t.is(alone(3000), '')
+  t.regex(alone(60_000, 34), /none of 34 known nodes answers.*\n.*doctor\n.*"join through"/)
+  t.regex(alone(60_000), /knows nobody in the network test yet\n.*"join through"/)
+})
+
+test('a machine says which container images it runs, and how much disk they take', (t) => {
+  const imagesOf = (images: string[], imageSpace?: { usedBytes: number; maxBytes: number }) => {
+    const status = statusOf()
+    Object.assign(status.provider.settings, { offering: true, images, heldImages: ['a'] })
+    return offer(out, imageSpace ? { ...status, provider: { ...status.provider, imageSpace } } : status)['images']
+  }
+  const space = { usedBytes: 2e9, maxBytes: 50e9 }
+  t.is(imagesOf(['on'], space), 'from everywhere; 1 ready, 2.0 GB of 50.0 GB')
+  t.regex(imagesOf(['docker.io', 'ghcr.io'], space) ?? '', /^only from docker\.io, ghcr\.io/)
+  t.regex(imagesOf(['off'], space) ?? '', /^none; .*--images off/)
+  t.regex(imagesOf(['on']) ?? '', /doctor/)
+})

@@ -1,0 +1,205 @@
+/** `swarm status`: shows what the running node is, offers and does. */
+import { ANY_IMAGE, NO_IMAGE } from '../../../../protocol/fit/image.ts'
+import { withheldText } from '../../../lease/cards/withheld.ts'
+import type { NodeStatus } from '../../../jobs/node.ts'
+import { isDirect } from '../../../network/direct.ts'
+import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
+import { TYPED } from '../../../core/installation.ts'
+import { asking } from '../connection/connect.ts'
+import { coresAndMemory, units } from '../format/gpus.ts'
+import { ownerOf } from './drain.ts'
+import { type Fields, printFields } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { usageTable } from '../format/usage.ts'
+import { bytes, count, credits, duration, hours } from '../format/units.ts'
+import { ReachKind } from '../../../network/reach.ts'
+import { momentText } from '../../../core/offering/moment.ts'
+import { howToMeet } from '../network/open.ts'
+import type { Sink } from '../terminal/output.ts'
+
+export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
+  printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
+  const leases = status.provider.leases.map(({ job, usage = [] }) => ({ name: job, meters: usage }))
+  const usage = usageTable(output.out, 'LEASE', leases)
+  if (usage !== '') output.out.line(`\n${usage}`)
+  for (const warning of status.warnings) output.err.line(`${output.err.colors.yellow('warning:')} ${plain(warning)}`)
+  for (const { severity, text, fix } of status.alerts ?? [])
+    output.err.line(
+      `${output.err.colors.yellow(`${severity}:`)} ${plain(text)}${fix === '' ? '' : `; see: ${plain(fix)}`}`
+    )
+})
+
+const NO_STANDING = { gaveMs: 0, roomMs: 0, providers: 0 }
+
+/** Who this node is, and how others can reach it. */
+export function identity(sink: Sink, status: NodeStatus): Fields {
+  return {
+    node: `${plain(status.name)}  ${status.peer}`,
+    version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', closed'}`,
+    'newer version': newerVersion(status),
+    process: `pid ${status.pid}, up ${duration(Math.max(0, Date.now() - status.startedAt))}, data in ${status.dataDir}`,
+    addresses: addresses(status),
+    reachable: reachability(sink, status),
+    peers: `${status.connectedPeers} connected`,
+    'came in': cameIn(status),
+    alone: alone(status),
+    'may use': limits(status),
+    'not joined': status.joinFailures.map(({ address, reason }) => `${address}: ${plain(reason)}`).join('\n'),
+    'join through': status.networkMark === undefined ? status.joinLine : 'the invitation that `swarm network` prints',
+    keepers: keepersText(status),
+    excluded: excludedText(status)
+  }
+}
+
+/** A node that has just started or lost its peers is not called alone yet. */
+const ALONE_MS = 10_000
+
+/** Through whom this node got into its network. */
+function cameIn({ joining: { through } = {} }: NodeStatus): string {
+  if (through === undefined) return ''
+  const { peer, source } = through
+  return source === '' ? `through ${peer}, which has connected to this node` : `through ${peer} (${plain(source)})`
+}
+
+/** What a person can do if nobody is there. */
+function alone(status: NodeStatus): string {
+  const { joining = {}, network } = status
+  const { forMs = 0, unanswered = 0 } = joining.alone ?? {}
+  if (forMs < ALONE_MS) return ''
+  if (unanswered === 0)
+    return `for ${duration(forMs)}: it knows nobody in the network ${plain(network)} yet\nto join others: ${howToMeet(status)}`
+  return [
+    `for ${duration(forMs)}: none of ${count(unanswered, 'known node', 'known nodes')} answers; it goes on trying`,
+    `is this machine online? See: ${TYPED.swarm} doctor`,
+    `if it is, all whom it knows have gone: ${howToMeet(status)}`
+  ].join('\n')
+}
+
+/** Who decides about the seeds and rules of an open network. Empty in other networks. */
+function keepersText({ networkFile: file }: NodeStatus): string {
+  if (file === undefined) return ''
+  const { version, keepers, threshold, seeds, endsAt } = file
+  const dates = `version ${version}, good until ${momentText(endsAt, Date.now())}`
+  return `${keepers.length}, of whom ${threshold} sign for ${count(seeds.length, 'seed')}; ${dates}`
+}
+
+/** Who may not take part, as the keepers have signed it. */
+function excludedText({ networkFile: file }: NodeStatus): string {
+  const rows = file?.exclusions.map(
+    ({ peer, why, untilAt }) => `${peer} until ${momentText(untilAt, Date.now())}: ${plain(why)}`
+  )
+  return rows?.join('\n') ?? ''
+}
+
+/** Empty if the node runs what is installed. */
+export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
+  if (installed?.newer === undefined) return ''
+  return `${plain(installed.newer)} is in ${installed.folder}; this node runs it after: ${TYPED.swarm} update`
+}
+
+/** What the owner lends besides the GPUs and cores of the offer. */
+function limits({ limits: of, provider }: NodeStatus): string {
+  if (of === undefined || !provider.settings.offering) return ''
+  const { relayMbps, leaveFreeBytes, trafficBytes, trafficUsedBytes, powerLimit } = of
+  return [
+    relayMbps === 0 ? 'nothing for relaying' : `${relayMbps} Mbit/s for relaying`,
+    trafficBytes === 0 ? 'any traffic' : `${bytes(trafficBytes)} a month, of which ${bytes(trafficUsedBytes)} are used`,
+    ...(leaveFreeBytes === 0 ? [] : [`the disk but for ${bytes(leaveFreeBytes)}`]),
+    ...(powerLimit === '' ? [] : [`${powerLimit} of power`])
+  ].join(', ')
+}
+
+/** Addresses at which others can dial this node. Those over relays are long, and only counted. */
+function addresses({ addrs }: NodeStatus): string {
+  const direct = addrs.filter(isDirect)
+  const relayed = addrs.length - direct.length
+  const rest = relayed === 0 ? [] : [`${count(relayed, 'address', 'addresses')} over relays`]
+  return [...direct, ...rest].join('\n') || 'none that others can dial; set one with --listen or --announce'
+}
+
+function reachability({ colors }: Sink, { reach, reachability: { reachable, evidence } }: NodeStatus): string {
+  // A node of version 0.1.0 may still run while its command line is newer.
+  if (reach === undefined) return [reachable, ...evidence.map(plain)].join('\n')
+  const paint = {
+    [ReachKind.public]: colors.green,
+    [ReachKind.punched]: colors.green,
+    [ReachKind.unreached]: colors.red
+  }
+  return (paint[reach.kind as keyof typeof paint] ?? colors.yellow)(plain(reach.text))
+}
+
+/** What this node offers, and to whom. */
+export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields {
+  const { settings, notOffered } = provider
+  const why = notOffered ?? settings.runtimeMissing
+  if (why !== '') return { offers: `${colors.yellow('nothing')}: ${plain(why)}` }
+  // A node of version 0.1.0 gives no reason.
+  if (!settings.offering) return { offers: 'nothing (switched off; switch it on with: swarm provider set --offer)' }
+  const region = settings.region === '' ? '' : `, region ${settings.region}`
+  return {
+    offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})`,
+    'not offered': (settings.withheld ?? []).map((unit) => plain(withheldText(unit))).join('\n'),
+    until:
+      settings.leasesEndAt === undefined
+        ? ''
+        : `${momentText(settings.leasesEndAt, Date.now())}; jobs have to end by then`,
+    price: `${credits(settings.priceMicroPerGpuHour)} credits an hour${region}`,
+    runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}`,
+    environments:
+      settings.builds === true
+        ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
+        : 'none; jobs with requirements are refused',
+    images: imagesText(provider),
+    internet: settings.egress === 'internet' ? 'public addresses only, for jobs that ask for it' : '',
+    'running jobs': settings.attach === false ? 'closed: requesters cannot look into them (--no-attach)' : '',
+    'runs jobs of': allowText(settings.allow, peer, settings.friends?.length),
+    'never of': (settings.banned ?? []).join('\n')
+  }
+}
+
+/** Which container images jobs may bring. Empty for a node of an older version. */
+function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: NodeStatus['provider']): string {
+  if (images.length === 0) return ''
+  if (images.includes(NO_IMAGE)) return 'none; jobs with a container image are refused (--images off)'
+  if (imageSpace === undefined) return 'none; `swarm doctor` says why this machine cannot run them'
+  const from = images.includes(ANY_IMAGE) ? 'from everywhere' : `only from ${images.map(plain).join(', ')}`
+  const { usedBytes, maxBytes } = imageSpace
+  return `${from}; ${heldImages.length} ready, ${bytes(usedBytes)} of ${bytes(maxBytes)}`
+}
+
+/** The allow list in words. `self` is this node's own peer id, and `machines` how many friends have. */
+export function allowText(allow: readonly string[], self: string, machines = 0): string {
+  if (allow.includes(EVERYBODY)) return 'everybody'
+  const friends = machines === 0 ? [] : [`friends, on ${count(machines, 'machine')}: see \`swarm friends\``]
+  const others = [...friends, ...allow.filter((entry) => entry !== self && entry !== ME && entry !== FRIENDS)]
+  if (others.length === 0)
+    return servesFriends(allow)
+      ? 'this node only; let a friend in with: swarm invite NAME'
+      : `this node only, and not of friends; to let them in: ${LET_FRIENDS_IN}`
+  return ['this node itself', ...others].join('\n')
+}
+
+/** Empty as long as this machine has done nothing for others. */
+function standingText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO_STANDING): string {
+  if (gaveMs === 0 && providers === 0) return ''
+  const room = providers === 0 ? 'nothing before strangers' : `${hours(roomMs)} at ${count(providers, 'provider')}`
+  return `you gave ${hours(gaveMs)}, you can take ${room}`
+}
+
+export function work({ provider: { leases }, relaying, activeJobs, standing }: NodeStatus): Fields {
+  return {
+    leases:
+      leases
+        .map(
+          ({ job, name, phase, units: leased, ...lease }) =>
+            `${job} ${plain(name)} (${phase}, ${units(leased)}) of ${ownerOf(lease)}`
+        )
+        .join('\n') || 'none',
+    standing: standingText(standing),
+    relays:
+      relaying === undefined
+        ? ''
+        : `the tunnels of ${count(relaying.pairs, 'pair')} in jobs of others; ${bytes(relaying.bytes)} since the start`,
+    'own jobs': activeJobs.length === 0 ? 'none' : `${count(activeJobs.length, 'job')}: ${activeJobs.join(', ')}`
+  }
+}

@@ -1,0 +1,84 @@
+/** `swarm stop`: stops the node, with `--when-idle` after the jobs of others have ended. */
+import type { LogEvent } from '../../../core/events/events.ts'
+import { answer, type ApiClient, apiClient, serverEvents } from '../../http/client.ts'
+import { isAlive } from '../../http/socket.ts'
+import { until } from '../../../machine/privileged/host/wait.ts'
+import { holderOf } from '../../../core/store/holder.ts'
+import type { Invocation } from '../command/command.ts'
+import { ANSWER_MS, backgroundLog, findNode, notRunning, placeFlags } from '../connection/connect.ts'
+import { deadlineOf, drain, type DrainFlags, interrupted, offersAgain } from './drain.ts'
+import { type CliError, internalError } from '../command/errors.ts'
+import { END_MS, isRunning } from '../connection/node-process.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { plain } from '../format/text.ts'
+import { printJson } from '../terminal/output.ts'
+
+export interface StopFlags extends DrainFlags {
+  force?: true
+  whenIdle?: true
+}
+
+/** How often to check whether the node still runs. After its socket is closed there is no other way to learn it. */
+const POLL_MS = 50
+
+/** Asks the node to stop, and waits until its process has ended. */
+export async function stopNode({ flags, env, output }: Invocation<StopFlags>): Promise<number> {
+  const deadlineMs = deadlineOf(flags)
+  const askedAt = Date.now()
+  const place = await findNode(flags, env)
+  if (!(await isAlive(place.socket))) throw notRunning(place, flags)
+  const client = apiClient(place.socket)
+  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
+  const { pid, activeJobs, warnings } = await answer(client.status.$get({}, { init })).catch((error: unknown) => {
+    throw init.signal.aborted ? hangs(place.dataDir, 'does not answer', holderOf(place.dataDir)) : error
+  })
+  const unwritten = new Set(warnings.filter((warning) => warning.includes('cannot be written')))
+  const leaving = new AbortController()
+  const told = collectFailures(client, unwritten, askedAt, leaving.signal)
+  try {
+    if (flags.whenIdle === true || deadlineMs !== undefined) {
+      const { result } = await drain(client, { deadlineMs, stop: true, err: output.err })
+      if (result === 'interrupted') return interrupted(output.err, placeFlags(flags), true)
+      if (result === 'offering') throw offersAgain()
+    } else await answer(client.shutdown.$post({ json: { force: flags.force === true } }))
+    if (!(await until(() => !isRunning(pid), END_MS, POLL_MS)))
+      throw hangs(place.dataDir, 'was asked to stop and still runs', pid)
+    await told
+  } finally {
+    // If the node goes on, the open stream would keep this command.
+    leaving.abort()
+  }
+  if (output.json) {
+    printJson(output, { stopped: true, pid, activeJobs, unwritten: [...unwritten] })
+    return ExitCode.ok
+  }
+  output.err.line(`stopped the node (pid ${pid})`)
+  for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
+  if (activeJobs.length > 0)
+    output.err.line(
+      `its jobs continue at their providers: ${activeJobs.join(', ')}; their results are fetched when the node runs again`
+    )
+  return ExitCode.ok
+}
+
+function hangs(dataDir: string, what: string, pid: number | undefined): CliError {
+  const message = `the node${pid === undefined ? '' : ` (pid ${pid})`} ${what}; its log: ${backgroundLog(dataDir)}`
+  const hint = `end it: kill -9 ${pid ?? 'PID'}   (the next start removes what its jobs left)`
+  return internalError('ERR_NODE_HANGS', message, hint)
+}
+
+/** Adds what the node could not write while it was stopping, for example because its disk is full. Resolves when it has ended. */
+async function collectFailures(
+  client: ApiClient,
+  found: Set<string>,
+  sinceAt: number,
+  signal: AbortSignal
+): Promise<void> {
+  try {
+    const query = { sinceAt: String(sinceAt) }
+    for await (const { event, reason } of serverEvents<LogEvent>(client.events.$get({ query }, { init: { signal } })))
+      if ((event === 'disk:unwritten' || event === 'node:failed') && typeof reason === 'string') found.add(reason)
+  } catch {
+    // The connection ends with the node.
+  }
+}

@@ -1,0 +1,191 @@
+/** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: whose jobs run on this machine. */
+import { LET_FRIENDS_IN, servesFriends } from '../../../core/offering/allowed.ts'
+import type { Friend } from '../../../jobs/people/people.ts'
+import { isDirect } from '../../../network/direct.ts'
+import { answer, type ApiClient, apiClient } from '../../http/client.ts'
+import { isAlive } from '../../http/socket.ts'
+import type { Invocation } from '../command/command.ts'
+import { asking, connect, findNode, type NodePlace } from '../connection/connect.ts'
+import { UsageError } from '../command/errors.ts'
+import { table } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { count, DAY_MS, dateTime } from '../format/units.ts'
+import type { Target } from '../network/enter.ts'
+import { printJson, type Sink } from '../terminal/output.ts'
+import { printInvitation } from '../terminal/print-invitation.ts'
+import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import { time } from '../run/submission/values.ts'
+
+interface JoinFlags {
+  name?: string
+  yes?: true
+}
+
+const USUAL_TERM_MS = 7 * DAY_MS
+
+export async function inviteFriend(invocation: Invocation<{ expires?: string }>): Promise<void> {
+  const { flags, args, output } = invocation
+  const [name = ''] = args
+  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const expiresAt = Date.now() + termMs
+  const client = await ownNode(invocation)
+  const { invitation } = await answer(client.people.invitations.$post({ json: { name, expiresAt } }))
+  if (output.json) return printJson(output, { name, invitation, expiresAt })
+  const { err } = output
+  await printInvitation(output, invitation)
+  err.line(`send this to ${plain(name)}, who types: swarm join INVITATION`)
+  const { network, networkMark, provider } = await answer(client.status.$get())
+  if (networkMark !== undefined)
+    err.line(`it also lets ${plain(name)} into the closed network ${network}, in which this node is`)
+  if (!servesFriends(provider.settings.allow))
+    err.line(
+      `jobs of friends do not run here yet, because this machine serves only you; let them in: ${LET_FRIENDS_IN}`
+    )
+  err.line(
+    `it is for one machine, and good until ${dateTime(expiresAt)}; for another machine of ${plain(name)}, invite again`
+  )
+}
+
+/** Takes invitations of friends, to a closed network and to a service, and names of networks. */
+export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
+  const { flags, args, output } = invocation
+  // A chat may have broken the text into lines.
+  const invitation = args.join('')
+  if (invitation.startsWith('swarm-invitation-')) {
+    const { join: joinService } = await import('../serve/share.ts')
+    return await joinService({ ...invocation, args: [invitation] })
+  }
+  if (invitation.startsWith('/'))
+    throw new UsageError('this is an address, and no invitation', 'join through it: swarm start --bootstrap ADDRESS')
+  const { isForNetwork, joinNetwork } = await import('../network/join.ts')
+  if (isForNetwork(invitation)) return await joinNetwork(invocation, invitation)
+  const client = await nodeFor(invitation, invocation)
+  const json = { invitation, ...(flags.name === undefined ? {} : { name: flags.name }) }
+  const friend = (await answer(client.people.friends.$post({ json }))) as Friend
+  if (output.json) return printJson(output, friend)
+  const { provider } = await answer(client.status.$get())
+  const name = plain(friend.name)
+  output.err.line(`you and ${name} are friends now: your jobs may run on the machine of ${name}`)
+  const { offering, allow } = provider.settings
+  const reason = offering
+    ? `this machine serves only you; let friends in: ${LET_FRIENDS_IN}`
+    : plain(provider.notOffered ?? 'start the node as root with: sudo swarm start')
+  output.err.line(
+    offering && servesFriends(allow)
+      ? `jobs of ${name} may run here; to change that: swarm friend remove ${name}`
+      : `jobs of ${name} do not run here yet: ${reason}`
+  )
+}
+
+/** The node of this machine, in the network of the friend if its owner agrees. */
+async function nodeFor(invitation: string, invocation: Invocation<JoinFlags>): Promise<ApiClient> {
+  const { readFriendText } = await import('../../../jobs/people/friend-text.ts')
+  const { network: name, secret, addrs } = readFriendText(invitation)
+  const place = await findNode(invocation.flags, invocation.env)
+  const direct = addrs.filter(isDirect)
+  const target = { name, closed: secret && { secret, addresses: direct } }
+  if (await isThere(place, target)) return await ownNode(invocation)
+  const wasNeverTold = place.sources.network === 'default' && !(await isAlive(place.socket))
+  // Otherwise the node refuses the invitation, and says what to type.
+  if (!wasNeverTold && !(await mayMove(invocation, place, target))) return await ownNode(invocation)
+  const { enterNetwork } = await import('../network/enter.ts')
+  await enterNetwork(invocation, target)
+  return await ownNode(invocation)
+}
+
+async function isThere({ socket, dataDir, config }: NodePlace, target: Target): Promise<boolean> {
+  const { isIn } = await import('../network/enter.ts')
+  if (await isAlive(socket)) return isIn(await answer(apiClient(socket).status.$get()), dataDir, target)
+  return config.network === target.name && target.closed === undefined
+}
+
+async function mayMove(
+  { flags, output }: Invocation<JoinFlags>,
+  { config }: NodePlace,
+  { name }: Target
+): Promise<boolean> {
+  if (flags.yes === true) return true
+  if (!canAsk(output)) return false
+  const question = `Your friend's node is in the network ${name}, and this one in ${config.network}. A node is in one at a time. Take this one there? [y/N]`
+  return (await askConsent(output.err, question, YES_NO, false, new AbortController().signal)) ?? false
+}
+
+/**
+ * The running node, or a new one, once it knows how others reach it. Root's can also run the jobs of friends, which is what both
+ * sides are here for.
+ */
+async function ownNode(invocation: Invocation<object>) {
+  const { ensureNode, waitForAddresses } = await import('../connection/background.ts')
+  const place = await findNode(invocation.flags, invocation.env)
+  const offers = process.platform === 'linux' && process.getuid?.() === 0
+  const client = await ensureNode(place, invocation, { offers })
+  await waitForAddresses(client, place, invocation.output.err)
+  return client
+}
+
+export const listFriends = asking((client) => client.people.$get()).telling(
+  ({ friends, bans, invitations }, output) => {
+    if (friends.length + bans.length + invitations.length === 0)
+      return output.err.line('no friends yet; invite one: swarm invite NAME')
+    const banned = new Set(bans.map(({ name }) => name))
+    const strangers = bans.filter(({ name }) => !friends.some((friend) => friend.name === name))
+    const rows = [
+      ...friends.map(({ name, machines, sinceAt }) => [
+        plain(name),
+        banned.has(name) ? 'banned' : 'friend',
+        dateTime(sinceAt),
+        machines.map(({ peer }) => peer).join(' ')
+      ]),
+      ...strangers.map(({ name, peers, sinceAt }) => [plain(name), 'banned', dateTime(sinceAt), peers.join(' ')]),
+      ...invitations.map(({ name, createdAt, expiresAt }) => [
+        plain(name),
+        'invited',
+        dateTime(createdAt),
+        `until ${dateTime(expiresAt)}`
+      ])
+    ]
+    const columns = [
+      { head: 'NAME', least: 8 },
+      { head: 'STATE' },
+      { head: 'SINCE' },
+      { head: 'MACHINES', leaveOut: 1 }
+    ]
+    output.out.line(table(output.out, columns, rows))
+  }
+)
+
+export const removeFriend = asking((client, who) => client.people.friends[':who'].$delete({ param: { who } })).telling(
+  (friend, { err }) => err.line(`jobs of ${plain(friend.name)} are no longer taken; those that run go on`)
+)
+
+export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promise<void> {
+  const { flags, args, output } = invocation
+  const [who = ''] = args
+  const client = await connect(invocation)
+  const asked = await answer(client.people.bans.$post({ json: { who, endJobs: flags.endJobs === true } }))
+  const { running } = asked
+  const name = plain(asked.ban.name)
+  const isEnded = flags.endJobs === true || (running.length > 0 && (await mayEnd(output.err, name, running, flags)))
+  if (isEnded && flags.endJobs !== true) await answer(client.people.bans.$post({ json: { who, endJobs: true } }))
+  if (output.json) return printJson(output, { ...asked, ended: isEnded ? running : [] })
+  output.err.line(`jobs of ${name} no longer run here, also after a restart; to end that: swarm unban ${name}`)
+  if (running.length > 0)
+    output.err.line(
+      isEnded ? `${count(running.length, 'job')} may save their work and then end` : `${running.join(', ')} go on`
+    )
+  for (const key of asked.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
+  const { allow } = (await answer(client.provider.$get())).settings
+  if (allow.includes('*'))
+    output.err.line('everybody may run jobs here, so somebody who makes a new key gets in again; see --allow')
+}
+
+async function mayEnd(err: Sink, name: string, jobs: string[], { endJobs }: { endJobs?: boolean }): Promise<boolean> {
+  if (endJobs === false || !err.isTerminal || !process.stdin.isTTY) return false
+  const { askYesNo } = await import('../run/progress/confirm.ts')
+  const question = `${count(jobs.length, 'job')} of ${name} run here. End them? They may save their work first.`
+  return await askYesNo(err, question, false, new AbortController().signal)
+}
+
+export const unban = asking((client, who) => client.people.bans[':who'].$delete({ param: { who } })).telling(
+  (ended, { err }) => err.line(`${plain(ended.name)} is no longer banned`)
+)

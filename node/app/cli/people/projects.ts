@@ -1,0 +1,54 @@
+/** `swarm project add`, `list` and `remove`: keys with which fresh machines, such as those of a CI, use those of friends. */
+import { answer } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { asking, connect } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { count, DAY_MS, dateTime, HOUR_MS, hours } from '../format/units.ts'
+import { printJson } from '../terminal/output.ts'
+import { readAs, time } from '../run/submission/values.ts'
+import { amount } from '../../../jobs/fields/kinds.ts'
+
+const USUAL_TERM_MS = 90 * DAY_MS
+const USUAL_HOURS = '10'
+
+export async function addProject(invocation: Invocation<{ hours?: string; expires?: string }>): Promise<void> {
+  const { flags, args, output } = invocation
+  const [name = ''] = args
+  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const unitMs = Math.round(readAs(amount(10_000), '--hours', flags.hours ?? USUAL_HOURS) * HOUR_MS)
+  const endsAt = Date.now() + termMs
+  const client = await connect(invocation)
+  const { key } = await answer(client.people.projects.$post({ json: { name, unitMs, endsAt } }))
+  const { projects } = await answer(client.people.projects.$get())
+  const machines = projects.find((project) => project.name === name)?.machines ?? []
+  if (output.json) return printJson(output, { name, key, unitMs, endsAt, machines })
+  const { err, out } = output
+  out.line(key)
+  err.line(`keep this as a secret of your CI with the name SWARM_PROJECT_KEY; \`swarm run\` there needs nothing else`)
+  err.line(
+    `until ${dateTime(endsAt)}, jobs with it may have GPUs for ${hours(unitMs)} on each of ${count(machines.length, 'machine')}, so whoever steals it can take ${hours(unitMs * machines.length)} at most`
+  )
+  err.line(`to withdraw it: swarm project remove ${plain(name)}`)
+}
+
+export const listProjects = asking((client) => client.people.projects.$get()).telling(({ projects }, output) => {
+  if (projects.length === 0) return output.err.line('no projects yet; make a key for one: swarm project add NAME')
+  printTable(output.out, projects, [
+    { head: 'PROJECT', least: 8, cell: ({ name }) => plain(name) },
+    { head: 'HOURS', cell: ({ unitMs }) => `${hours(unitMs)} each` },
+    { head: 'MACHINES', right: true, cell: ({ machines }) => machines.length },
+    { head: 'UNTIL', cell: ({ endsAt }) => dateTime(endsAt) }
+  ])
+})
+
+export const removeProject = asking((client, who) =>
+  client.people.projects[':who'].$delete({ param: { who } })
+).telling(({ project, untold }, output) => {
+  const told = project.machines.length - untold.length
+  output.err.line(
+    `the key of ${plain(project.name)} is withdrawn: ${count(told, 'machine')} of ${project.machines.length} know it`
+  )
+  if (untold.length > 0)
+    output.err.line('this node tells the others as soon as it reaches them; until then they still take the key')
+})

@@ -1,0 +1,130 @@
+/** `swarm provider history`: what has run on this machine, by month and person. */
+import { csvLine } from '../../../core/text/csv.ts'
+import type { HostedView } from '../../../jobs/node.ts'
+import { answer } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { connect } from '../connection/connect.ts'
+import { UsageError } from '../command/errors.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { bytes, count, credits, dateTime, duration, HOUR_MS, shortPeer } from '../format/units.ts'
+import { printJson } from '../terminal/output.ts'
+
+const GB = 1e9
+
+/** What one person has run here in a month. */
+interface Share {
+  who: string
+  jobs: number
+  hours: number
+  gpuHours: number
+  cpuHours: number
+  trafficGb: number
+  credits: number
+}
+
+export async function showHosted(invocation: Invocation<{ month?: string; csv?: true }>): Promise<void> {
+  const { flags, output } = invocation
+  const month = monthOf(flags.month, new Date())
+  const client = await connect(invocation)
+  const { peer } = await answer(client.status.$get())
+  const query = { fromAt: String(month.fromAt), toAt: String(month.toAt) }
+  const { jobs } = await answer(client.provider.history.$get({ query }))
+  const rows = jobs.map((job) => ({ ...job, who: whoOf(job, peer) }))
+  const people = sharesOf(rows)
+  if (output.json) return printJson(output, { month: month.name, people, jobs: rows.map(inUnits) })
+  const { out, err } = output
+  if (flags.csv === true) {
+    out.line(csvLine(Object.keys(IN_UNITS)))
+    for (const row of rows.map(inUnits))
+      out.line(csvLine(Object.values(row).map((value) => (typeof value === 'string' ? plain(value) : value))))
+    return
+  }
+  if (rows.length === 0) return err.line(`nothing has run here in ${month.name}`)
+  const sizeOf = (size: number | undefined): string => (size === undefined ? '' : bytes(size))
+  printTable(out, rows, [
+    { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
+    { head: 'WHO', least: 6, cell: ({ who, requester }) => plain(who === requester ? shortPeer(who) : who) },
+    { head: 'JOB', least: 6, cell: ({ name }) => plain(name) },
+    { head: 'TIME', right: true, cell: ({ ranMs }) => duration(ranMs) },
+    { head: 'GPUS', leaveOut: 4, cell: ({ gpus }) => gpus.map(plain).join(', ') },
+    { head: 'CORES', right: true, leaveOut: 3, cell: ({ cpuMs }) => (cpuMs === undefined ? '' : duration(cpuMs)) },
+    { head: 'TRAFFIC', right: true, leaveOut: 2, cell: (row) => sizeOf(trafficOf(row)) },
+    { head: 'DISK', right: true, leaveOut: 1, cell: (row) => sizeOf(diskOf(row)) },
+    { head: 'CREDITS', right: true, cell: ({ amountMicro }) => credits(amountMicro) }
+  ])
+  err.line()
+  for (const { who, jobs: number, hours, credits: earned } of people)
+    err.line(`${plain(who)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${earned} credits`)
+}
+
+type Row = HostedView & { who: string }
+
+/** The name of a friend, or else the peer id. */
+function whoOf({ friend, requester }: HostedView, self: string): string {
+  return friend ?? (requester === self ? 'this node' : requester)
+}
+
+/** The columns of the CSV, with names, hours and credits, as a spreadsheet adds them up. */
+const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefined>> = {
+  who: ({ who }) => who,
+  job: ({ name }) => name,
+  started: ({ startedAt }) => new Date(startedAt).toISOString(),
+  ended: ({ endedAt }) => new Date(endedAt).toISOString(),
+  hours: ({ ranMs }) => rounded(ranMs / HOUR_MS),
+  gpus: ({ gpus }) => gpus.join(' '),
+  cpuHours: ({ cpuMs }) => cpuMs && rounded(cpuMs / HOUR_MS),
+  trafficGb: (row) => inGb(trafficOf(row)),
+  diskGb: (row) => inGb(diskOf(row)),
+  credits: ({ amountMicro }) => rounded(amountMicro / 1e6),
+  end: ({ cause }) => cause
+}
+
+function inUnits(row: Row): Record<string, string | number | undefined> {
+  return Object.fromEntries(Object.entries(IN_UNITS).map(([name, valueOf]) => [name, valueOf(row)]))
+}
+
+function sharesOf(rows: readonly Row[]): Share[] {
+  const byPerson = Map.groupBy(rows, ({ who }) => who)
+  return [...byPerson]
+    .map(([who, theirs]) => {
+      const sum = (value: (row: Row) => number): number => rounded(theirs.reduce((total, row) => total + value(row), 0))
+      const hoursOf = ({ ranMs }: Row): number => ranMs / HOUR_MS
+      return {
+        who,
+        jobs: new Set(theirs.map(({ job }) => job)).size,
+        hours: sum(hoursOf),
+        gpuHours: sum((row) => hoursOf(row) * row.gpus.length),
+        cpuHours: sum(({ cpuMs = 0 }) => cpuMs / HOUR_MS),
+        trafficGb: sum((row) => (trafficOf(row) ?? 0) / GB),
+        credits: sum(({ amountMicro }) => amountMicro / 1e6)
+      }
+    })
+    .sort((a, b) => b.hours - a.hours)
+}
+
+function trafficOf({ receivedBytes, sentBytes }: HostedView): number | undefined {
+  return receivedBytes === undefined ? undefined : receivedBytes + (sentBytes ?? 0)
+}
+
+function diskOf({ diskMib }: HostedView): number | undefined {
+  return diskMib && diskMib * 2 ** 20
+}
+
+function inGb(size: number | undefined): number | undefined {
+  return size && rounded(size / GB)
+}
+
+function rounded(value: number): number {
+  return Number(value.toFixed(6))
+}
+
+/** From the first moment of a month to that of the next, in local time. @throws UsageError */
+export function monthOf(typed: string | undefined, now: Date): { name: string; fromAt: number; toAt: number } {
+  const [, year = '', number = ''] = /^(\d{4})-(\d{1,2})$/.exec(typed ?? '') ?? []
+  if (typed !== undefined && (year === '' || Number(number) < 1 || Number(number) > 12))
+    throw new UsageError(`--month: '${typed}' is no month; use one like 2026-12`)
+  const [ofYear, at] = typed === undefined ? [now.getFullYear(), now.getMonth()] : [Number(year), Number(number) - 1]
+  const name = `${ofYear}-${String(at + 1).padStart(2, '0')}`
+  return { name, fromAt: new Date(ofYear, at).getTime(), toAt: new Date(ofYear, at + 1).getTime() }
+}

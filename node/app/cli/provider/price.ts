@@ -1,0 +1,65 @@
+/** `swarm provider price`: what others ask for such a machine, and what this one's price has cost. */
+import type { ProviderListing } from '../../../jobs/node.ts'
+import { answer } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { connect } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { count, credits } from '../format/units.ts'
+import { printJson } from '../terminal/output.ts'
+import { readNeeds } from '../run/submission/needs.ts'
+
+const DAYS = 30
+const MOST_PROVIDERS = 1024
+
+/** What others ask for a GPU hour, in millionths of a credit. */
+interface Market {
+  model: string
+  providers: number
+  lowMicro: number
+  middleMicro: number
+  highMicro: number
+}
+
+export async function showPrice(invocation: Invocation<object>): Promise<void> {
+  const { output } = invocation
+  const client = await connect(invocation)
+  const { settings } = await answer(client.provider.$get())
+  const models = [...new Set(settings.units.map(({ model }) => model))]
+  const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
+  const needs = { ...readNeeds(hasGpus ? { gpus: '1' } : {}), cpus: 0, memoryMib: 0, termMs: 1 }
+  const found = await answer(client.providers.search.$post({ json: { needs, limit: MOST_PROVIDERS } }))
+  const others = found.providers.filter(({ self }) => !self)
+  const markets = models.flatMap((model) => marketOf(model, others))
+  const missed = await answer(client.provider.missed.$get({ query: { days: String(DAYS) } }))
+  const priceMicro = settings.priceMicroPerGpuHour
+  if (output.json) return printJson(output, { priceMicro, markets, missed: { days: DAYS, ...missed } })
+  const { out, err } = output
+  out.line(`this machine asks for ${credits(priceMicro)} credits an hour`)
+  if (markets.length > 0)
+    printTable(out, markets, [
+      { head: 'OTHERS WITH', least: 8, cell: ({ model }) => plain(model) },
+      { head: 'PROVIDERS', right: true, cell: ({ providers }) => providers },
+      { head: 'LOWEST', right: true, cell: ({ lowMicro }) => credits(lowMicro) },
+      { head: 'MIDDLE', right: true, cell: ({ middleMicro }) => credits(middleMicro) },
+      { head: 'HIGHEST', right: true, cell: ({ highMicro }) => credits(highMicro) }
+    ])
+  else err.line('no other provider with such a machine is there now')
+  const { jobs, bestMicro } = missed
+  err.line(
+    jobs === 0
+      ? `no job passed this machine by for its price in the last ${DAYS} days`
+      : `${count(jobs, 'job')} passed it by for its price in the last ${DAYS} days; they would have paid up to ${credits(bestMicro)}`
+  )
+  err.line('to change it: swarm provider set --price CREDITS')
+}
+
+function marketOf(model: string, others: readonly ProviderListing[]): Market[] {
+  const prices = others
+    .filter(({ advert }) => advert.units.some((unit) => unit.model === model))
+    .map(({ advert }) => advert.priceMicroPerGpuHour)
+    .sort((a, b) => a - b)
+  const at = (share: number): number => prices[Math.floor(share * (prices.length - 1))] ?? 0
+  if (prices.length === 0) return []
+  return [{ model, providers: prices.length, lowMicro: at(0), middleMicro: at(0.5), highMicro: at(1) }]
+}

@@ -1,0 +1,128 @@
+/** `swarm provider` and `swarm provider set`: show and change what this machine offers, to whom, and at which price. */
+import type { InferRequestType } from 'hono/client'
+import { commaList } from '../../../core/text/comma-list.ts'
+import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
+import { savedOffer } from '../../../jobs/saved-offer.ts'
+import { answer, type ApiClient, apiClient } from '../../http/client.ts'
+import { isAlive } from '../../http/socket.ts'
+import type { Invocation } from '../command/command.ts'
+import { connect, findNode } from '../connection/connect.ts'
+import { internalError, UsageError } from '../command/errors.ts'
+import { printFields } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { printJson } from '../terminal/output.ts'
+import { ifGiven, hours, images, price, region, time, whole } from '../run/submission/values.ts'
+import { allowText, offer } from '../own-node/status.ts'
+
+export interface ProviderFlags {
+  allow?: string[]
+  disallow?: string[]
+  price?: string
+  region?: string
+  name?: string
+  maxTerm?: string
+  hours?: string
+  powerLimit?: string
+  images?: string
+  maxArchive?: string
+  attach?: boolean
+  offer?: boolean
+}
+
+type Patch = InferRequestType<ApiClient['provider']['$patch']>['json']
+
+export async function showProvider(invocation: Invocation<unknown>): Promise<void> {
+  const { output } = invocation
+  const client = await connect(invocation)
+  if (output.json) return printJson(output, await answer(client.provider.$get()))
+  printFields(output.out, offer(output.out, await answer(client.status.$get())))
+}
+
+/** Changes the running node, if there is one, and config.json for later starts. */
+export async function setProvider(invocation: Invocation<ProviderFlags>): Promise<void> {
+  const { flags, env, output } = invocation
+  const { ConfigError, configFileOf, loadConfig, patchConfigFile } = await import('../../../core/config/index.ts')
+  const place = await findNode(flags, env)
+  const client = (await isAlive(place.socket)) ? apiClient(place.socket) : undefined
+  const before = client === undefined ? undefined : await answer(client.status.$get())
+  // Peers that a flag of the running node allows are not allowed at later starts.
+  const later = readPatch(flags, loadConfig({ dataDir: place.dataDir }, env).config.allow, before?.peer)
+  const patch = before === undefined ? later : readPatch(flags, before.provider.settings.allow, before.peer)
+  const file = configFileOf(place.dataDir)
+  const view = client === undefined ? undefined : await answer(client.provider.$patch({ json: patch }))
+  try {
+    patchConfigFile(file, savedOffer(later))
+  } catch (cause) {
+    if (view === undefined || cause instanceof ConfigError) throw cause
+    const message = `changed for the running node, and not for later starts: ${file} cannot be written (${(cause as Error).message})`
+    throw internalError('ERR_CONFIG_FILE', message, 'free some space there, then repeat the command', { cause })
+  }
+  if (patch.offering === true && view?.settings.offering === false && view.closed === undefined)
+    throw internalError(
+      'ERR_NOT_OFFERED',
+      `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
+      'see `swarm doctor`; the node looks again every few minutes'
+    )
+  if (output.json) return printJson(output, { patch, applied: client !== undefined, file })
+  const { err } = output
+  if (patch.allow !== undefined)
+    err.line(`runs jobs of: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length)}`)
+  if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
+  err.line(
+    client === undefined
+      ? `saved for the next start (${file}); no node is running`
+      : `changed for the running node and for later starts (${file})`
+  )
+}
+
+function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Patch {
+  const isAboutPeople = flags.allow !== undefined || flags.disallow !== undefined
+  const read = {
+    priceMicroPerGpuHour: ifGiven(flags.price, (value) => price('--price', value)),
+    region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
+    name: flags.name,
+    maxTermMs: ifGiven(flags.maxTerm, (value) => time('--max-term', value)),
+    hours: ifGiven(flags.hours, (value) => hours('--hours', value)),
+    powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
+    images: ifGiven(flags.images, (value) => images('--images', value)),
+    maxArchiveBytes: ifGiven(flags.maxArchive, (value) => whole('--max-archive', value, 1, 65_536) * 2 ** 20),
+    attach: flags.attach,
+    offering: flags.offer,
+    allow: isAboutPeople ? changeAllow(self === undefined ? allow : [self, ...allow], flags) : undefined
+  }
+  const patch: Patch = Object.fromEntries(Object.entries(read).filter(([, value]) => value !== undefined))
+  if (Object.keys(patch).length === 0)
+    throw new UsageError(
+      'nothing to set',
+      'name what to change, as in: swarm provider set --allow 12D3KooW… --price 0.5'
+    )
+  return patch
+}
+
+/** `--allow` adds and `--disallow` removes, so that a printed command need not list everybody. */
+function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
+  const { allow: added = [], disallow: removed = [] } = flags
+  const [more, less] = [readAllowed('--allow', added), readAllowed('--disallow', removed)]
+  if (less.includes(ME))
+    throw new UsageError(
+      '--disallow: your own jobs always may run here',
+      'to offer nothing: swarm provider set --no-offer'
+    )
+  const allowed = changeAllowed(allow, more, less)
+  if (less.length > 0 && allowed.includes(EVERYBODY))
+    throw new UsageError(
+      `--disallow: everybody is allowed, and so is ${less.join(', ')}`,
+      less.includes(FRIENDS)
+        ? 'to serve nobody else: swarm provider set --allow me'
+        : `to keep out only these: swarm ban ${less[0] ?? 'PEER'}`
+    )
+  return allowed
+}
+
+function readAllowed(flag: string, typed: readonly string[]): string[] {
+  return commaList(typed.join(',')).map((word) => {
+    const entry = allowedEntry(word)
+    if (entry === undefined) throw new UsageError(`${flag}: '${word}' is not accepted`, `use ${ALLOWED}`)
+    return entry
+  })
+}

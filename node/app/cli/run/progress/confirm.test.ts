@@ -1,0 +1,64 @@
+import test from 'ava'
+import type { ApiClient } from '../../../http/client.ts'
+import type { JobView } from '../../../../jobs/job.ts'
+import { createConfirmer } from './confirm.ts'
+
+/** A job whose plans cost `prices`, one each attempt. While the user thinks about the first, the last one replaces it. */
+async function answersOf(reply: boolean, ...prices: number[]) {
+  let attempt = 1
+  const asked: number[] = []
+  const sent: Array<{ attempt: number; accept: boolean }> = []
+  const view = () => ({ phase: 'planned', attempt }) as JobView
+  const client = {
+    jobs: {
+      ':job': {
+        $get: async () => Response.json(view()),
+        confirm: {
+          $post: async ({ json: { accept } }: { json: { accept: boolean } }) => {
+            sent.push({ attempt, accept })
+            return Response.json(view())
+          }
+        }
+      }
+    }
+  } as unknown as ApiClient
+  const confirm = createConfirmer(client, { line: () => {} } as never, 'j-1', async () => {
+    asked.push(attempt)
+    attempt = prices.length
+    return reply
+  })
+  for (const [at, priceMicroPerGpuHour] of prices.entries()) {
+    const event = { event: 'job:planned', attempt: at + 1, plan: [{ role: 'member', priceMicroPerGpuHour }] }
+    await confirm(event as never, view(), new AbortController().signal)
+  }
+  return { asked, sent }
+}
+
+test('a yes counts for the plan that was shown, and a dearer one that has replaced it is asked about', async (t) => {
+  t.deepEqual(await answersOf(true, 100), { asked: [1], sent: [{ attempt: 1, accept: true }] })
+  t.deepEqual(await answersOf(true, 100, 9_000), { asked: [1, 2], sent: [{ attempt: 2, accept: true }] })
+  t.deepEqual(await answersOf(true, 100, 9_000, 90), { asked: [1], sent: [{ attempt: 3, accept: true }] })
+})
+
+test('who agrees while the providers are busy is not asked again when one of them calls', async (t) => {
+  for (const reply of [true, false]) {
+    const questions: string[] = []
+    const view = { phase: 'waiting', attempt: 1, waiting: { busy: 1, calls: 1, why: '' } } as JobView
+    const planned = { ...view, phase: 'planned', attempt: 2 } as JobView
+    const $post = async () => Response.json(planned)
+    const job = { $get: async () => Response.json(planned), confirm: { $post } }
+    const client = { jobs: { ':job': job } } as unknown as ApiClient
+    const confirm = createConfirmer(client, { line: () => {} } as never, 'j-1', async (_, question) => {
+      questions.push(question)
+      return reply
+    })
+    const { signal } = new AbortController()
+    for (let round = 0; round < 2; round++) await confirm({ event: 'job:waiting', attempt: 1 } as never, view, signal)
+    await confirm({ event: 'job:planned', attempt: 2, plan: [] } as never, planned, signal)
+    t.is(questions.length, reply ? 1 : 2)
+  }
+})
+
+test('a no ends the job, whichever plan it has by now', async (t) => {
+  t.deepEqual((await answersOf(false, 100, 90)).sent[0], { attempt: 2, accept: false })
+})

@@ -1,0 +1,63 @@
+/** Asks at the terminal whether a plan shall be committed. Later attempts that cost no more are not asked about again. */
+import type { LogEvent } from '../../../../core/events/events.ts'
+import { answer, type ApiClient } from '../../../http/client.ts'
+import type { JobView } from '../../../../jobs/job.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { askWord, YES_NO } from '../../terminal/question.ts'
+import type { PlanRow } from './plan.ts'
+
+const EXPIRED = 'the bids have expired in the meantime; the providers are asked again'
+
+/** Asked before the wait: a provider keeps its units for 2 s for who has waited, which is too short for a question. */
+const MAY_START = 'Start the job then, without asking again?'
+
+/** Handles one `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
+export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>
+
+/** @param ask asks the user; replaced in tests */
+export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask = askYesNo): Confirmer {
+  /** The highest price of a plan that the user accepted. */
+  let acceptedMicro: number | undefined
+  /** Whether the job may start as soon as a busy provider calls. Undefined: not asked yet. */
+  let mayStart: boolean | undefined
+  return async (event, view, over) => {
+    if (event.event === 'job:waiting') {
+      if (view.waiting !== undefined) mayStart ??= await ask(sink, MAY_START, true, over)
+      return
+    }
+    // If the user took long to answer, there may be a newer plan by now, which has its own event.
+    if (view.phase !== 'planned' || event.attempt !== view.attempt) return
+    const price = highestPrice((event['plan'] ?? []) as PlanRow[])
+    const accept =
+      mayStart === true ||
+      (acceptedMicro !== undefined && price <= acceptedMicro) ||
+      (await ask(sink, 'Run the job with this plan?', true, over))
+    if (over.aborted) return
+    const param = { job }
+    if (accept) {
+      acceptedMicro = Math.max(price, acceptedMicro ?? 0)
+      // Plans expire. The node would take the answer for its newest plan, which the user has not seen yet.
+      const { attempt } = await answer(client.jobs[':job'].$get({ param }))
+      if (attempt !== event.attempt) return sink.line(EXPIRED)
+    }
+    try {
+      await answer(client.jobs[':job'].confirm.$post({ param, json: { accept } }))
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== 'ERR_NOT_CONFIRMABLE') throw error
+      sink.line(EXPIRED)
+    }
+  }
+}
+
+function highestPrice(rows: readonly PlanRow[]): number {
+  return Math.max(0, ...rows.filter(({ role }) => role === 'member').map((row) => row.priceMicroPerGpuHour))
+}
+
+/**
+ * Asks a yes-or-no question. Ctrl+C and Ctrl+D mean no.
+ * @param fallback the answer if the user only presses Enter
+ * @param over withdraws the question; the answer is a no then, and has no meaning
+ */
+export async function askYesNo(sink: Sink, question: string, fallback: boolean, over: AbortSignal): Promise<boolean> {
+  return (await askWord(sink, `${question} [${fallback ? 'Y/n' : 'y/N'}]`, YES_NO, fallback, over)) ?? false
+}

@@ -1,0 +1,89 @@
+/** What helps against errors that many programs end with, found in the last lines that they printed. */
+import { packageWith } from '../../../../files/debian/known-packages.ts'
+import { packageOf } from '../../../../lease/environment/project/python-modules.ts'
+import { reasonIn } from '../../../../core/text/last-words.ts'
+
+/** How an image gets what it lacks. */
+const IN_DOCKERFILE = 'install it in its Dockerfile, and let `--image .` build that'
+
+/** How a job gets a program or a library that is no package of Python. */
+function fromDebian(file: string): string {
+  const name = packageWith(file)
+  return name === undefined
+    ? 'add the package of Debian 12 that has it with `--apt NAME`, or run in a container image that has it, with `--image`'
+    : `add \`--apt ${name}\``
+}
+
+type Advice = string | ((found: string) => string)
+/** For programs in a container image `inImage` is said instead. */
+const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
+  [
+    /^ModuleNotFoundError: No module named '(\w+)/,
+    (module) =>
+      `\`${module}\` is not on the providers: add \`--requirements FILE\` with the line \`${packageOf(module)}\`. If it is a file of yours, it was not packed: see \`.gitignore\` and \`--working-dir\``,
+    (module) => `the image has no \`${module}\`: ${IN_DOCKERFILE}`
+  ],
+  [
+    /^FileNotFoundError: \[Errno 2\] No such file or directory: '([\w.+-]+)'$/,
+    (name) =>
+      packageWith(name) === undefined
+        ? `if \`${name}\` is a program, providers do not have it: ${fromDebian(name)}. If it is a file, it was not packed: see \`.gitignore\` and \`--working-dir\``
+        : `providers have no \`${name}\`: ${fromDebian(name)}`,
+    (name) =>
+      `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not packed: see \`.gitignore\` and \`--working-dir\``
+  ],
+  [
+    /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,
+    (name) => `providers have no \`${name}\`: ${fromDebian(name)}`,
+    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+  ],
+  [
+    /\b(lib[\w.+-]+\.so[\d.]*): cannot open shared object file: No such file or directory/,
+    (library) => `providers have no \`${library}\`: ${fromDebian(library)}`,
+    (library) => `the image has no \`${library}\`: ${IN_DOCKERFILE}`
+  ],
+  [
+    /^EOFError: EOF when reading a line/,
+    'the program asked a question, and a job has no keyboard: give it the answer as an argument or with `--env`. To type in a job, start a shell with `swarm job exec JOB`'
+  ],
+  [
+    /No module named swarm\._notebook$/,
+    'the provider has an older version of Swarm, which knows no notebooks: try again, or its owner has to update it'
+  ],
+  [/^the image has no program \S+$/, `name one that it has, or ${IN_DOCKERFILE}`],
+  [
+    /No module named jupyterlab$/,
+    `a notebook runs the JupyterLab of its image, and this one has none: name another, like \`quay.io/jupyter/pytorch-notebook\`, or ${IN_DOCKERFILE}`
+  ],
+  [
+    /^ImportError: Can't import ray\.(\w+) as some dependencies are missing/,
+    (part) => `add \`--requirements FILE\` with the line \`ray[${part}]\``
+  ],
+  [
+    /^ValueError: When connecting to an existing cluster, .*must not be provided/,
+    'Ray already runs with all that was leased: write `ray.init()` without resources, and ask for machines with `--cpus`, `--gpus` and `--memory`'
+  ],
+  [
+    /^Check that all nodes in the cluster have read\/write access to the configured storage path/,
+    'the machines of a job have no folder in common: keep checkpoints in the storage of the run, with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`'
+  ],
+  [
+    /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,
+    'Ray has another address in a job: write `ray.init()` without one, and it is found'
+  ]
+]
+
+/**
+ * What to do about the error that ended a program. Undefined if it is none of the common ones.
+ * @param hasImage whether it ran in a container image
+ */
+export function programAdvice(lastLines: readonly string[], hasImage = false): string | undefined {
+  for (const line of [reasonIn(lastLines) ?? '', ...lastLines.toReversed()])
+    for (const [error, text, inImage] of ADVICE) {
+      const match = error.exec(line)
+      if (match === null) continue
+      const advice = (hasImage ? inImage : undefined) ?? text
+      return typeof advice === 'string' ? advice : advice(match[1] ?? '')
+    }
+  return undefined
+}

@@ -1,0 +1,231 @@
+/** Turns the events of a job into numbered steps. The event says when something happened, the job's state says to whom. */
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import type { LogEvent } from '../../../../core/events/events.ts'
+import type { JobView, ProgressView } from '../../../../jobs/job.ts'
+import { busyText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
+import { preparingText } from '../../../../core/preparing.ts'
+import type { Idle } from '../../../../core/usage/idle.ts'
+import { heldUpText } from '../../format/held-up.ts'
+import { plain } from '../../format/text.ts'
+import { idleText } from '../../format/usage.ts'
+import { bytes, count, duration, listed, metricsText } from '../../format/units.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { heldLines } from './held.ts'
+import { outcomeText } from './outcome.ts'
+import { relaxedText } from '../submission/packages.ts'
+import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine } from './plan.ts'
+import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles } from './text.ts'
+import { funnelLine } from './refusals.ts'
+import type { Steps } from '../../format/steps.ts'
+
+/** Without a terminal, reports of the program are printed at most this often. */
+const REPORT_INTERVAL_MS = 10_000
+
+export interface ProgressContext {
+  steps: Steps
+  sink: Sink
+  /** Whether to print the plan's table too. */
+  showPlan: boolean
+  /** Whether the job may start again after a loss. */
+  isElastic?: boolean
+  /** Whether the user is asked before the job starts. */
+  asks?: boolean | undefined
+}
+
+interface EventContext extends ProgressContext {
+  /** The latest plan. */
+  plan: readonly PlanRow[]
+  /** By pair of providers, the relay between them, or '' if they reach each other directly. */
+  relayed: ReadonlyMap<string, string>
+}
+
+/** Returns a function that shows one event after the other. Its `view` is the job's current state. */
+export function createProgress(context: ProgressContext): (event: LogEvent, view: JobView) => void {
+  let plan: readonly PlanRow[] = []
+  const report = createReporter(context.steps, context.sink)
+  let relaxedWhy: unknown
+  let trouble = ''
+  let waits = ''
+  const relayed = new Map<string, string>()
+  return (event, view) => {
+    if (event.event === 'job:progress') return report(event)
+    if (event.event === 'network:path') {
+      const pair = [String(event.peer), String(event['other'])].sort().join(' ')
+      if (event.attempt === view.attempt) relayed.set(pair, relayOf(event, view))
+      return
+    }
+    if (event.event === 'job:committed') relayed.clear()
+    if (event.event === 'job:preparing' && / does not answer/.test(String(event['line']))) {
+      // A provider repeats what it is doing every few seconds.
+      const line = plain(String(event['line']))
+      if (line !== trouble) context.steps.note(context.sink.colors.yellow((trouble = line)))
+    }
+    if (event.event === 'job:relaxed') {
+      relaxedWhy = event['why']
+      return context.steps.note(context.sink.colors.yellow(relaxedText(event)))
+    }
+    // It was just told why the packages cannot be had.
+    if (event.event === 'job:attempt-failed' && event['detail'] === relaxedWhy) return context.steps.now('')
+    if (event.event === 'job:waiting') {
+      const text = waitingText(event as unknown as WaitingForBusy & { untilAt?: number }, event.t)
+      const isNews = waits === ''
+      waits = text
+      if (!isNews || (context.sink.isTerminal && context.asks !== true)) return context.steps.now(text)
+      // A question follows on a terminal, over which nothing may be drawn.
+      context.steps.now('')
+      return context.steps.note(text)
+    }
+    // The same providers are asked again, which is nothing new.
+    if (event.event === 'job:offered' && waits !== '') return
+    if (event.event === 'job:planned' || event.event === 'job:awarded') waits = ''
+    const lastKey = planKey(plan)
+    if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
+    showEvent({ ...context, plan, relayed, showPlan: context.showPlan && planKey(plan) !== lastKey }, event, view)
+  }
+}
+
+/** `all 7 providers are busy; you are called when one is free (waits 10 min at most)` */
+export function waitingText(waiting: WaitingForBusy & { untilAt?: number }, nowAt: number): string {
+  const { untilAt } = waiting
+  return `${busyText(waiting)}${untilAt === undefined ? '' : ` (waits ${duration(Math.max(0, untilAt - nowAt))} at most)`}`
+}
+
+/** Shows what the program reports: on a terminal as the current activity, elsewhere as a line now and then. */
+export function createReporter(steps: Steps, sink: Sink): (event: LogEvent) => void {
+  let lineAt = -Infinity
+  return (event) => {
+    const text = metricsText(event as unknown as ProgressView)
+    if (sink.isTerminal) return steps.now(text)
+    if (event.t - lineAt < REPORT_INTERVAL_MS) return
+    lineAt = event.t
+    steps.note(text)
+  }
+}
+
+/** Identifies a plan by its providers, their roles and their prices, so that the same plan is not printed twice. */
+function planKey(plan: readonly PlanRow[]): string {
+  return plan.map(({ peer, role, priceMicroPerGpuHour }) => `${peer} ${role} ${priceMicroPerGpuHour}`).join('\n')
+}
+
+function showEvent(context: EventContext, event: LogEvent, view: JobView): void {
+  const { steps, sink, plan, relayed } = context
+  const warn = (text: string): void => steps.note(sink.colors.yellow(text))
+  switch (event.event) {
+    case 'job:offered':
+      steps.done(
+        'offer',
+        `asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`,
+        event.t
+      )
+      return steps.now('collecting bids')
+    case 'job:planned':
+      return showPlan(context, event, view)
+    case 'job:awarded':
+      return steps.now(`asking ${names(view)} for their units`)
+    case 'job:granted':
+    case 'job:committed':
+      return steps.now(`committing with ${names(view)}`)
+    case 'job:leased':
+      steps.done(
+        'lease',
+        `leased ${view.members.length} of ${count(view.funnel.bids, 'bidder')}: ${leased(view, plan)}`,
+        event.t
+      )
+      return steps.now(
+        view.nodes > 1 ? 'connecting the providers and preparing the sandboxes' : 'preparing the sandbox'
+      )
+    case 'job:preparing':
+      return steps.now(preparingText(plain(String(event['line']))))
+    case 'job:started':
+      steps.now('')
+      return steps.done(
+        'start',
+        `${view.nodes > 1 ? `the providers are connected${connection(relayed)}` : 'the sandbox is ready'}; the program runs on ${roles(view)}`,
+        event.t
+      )
+    case 'job:refused':
+      if (event['of'] === 'award')
+        steps.note(`${nameOf(view, event.peer)} refused after all: ${plain(event['code'] as string)}`)
+      return
+    case 'job:withdrawing':
+      return steps.now('giving up this attempt')
+    case 'job:attempt-failed':
+      steps.now('')
+      return warn(`attempt ${event.attempt} failed: ${reason(event)}${again(event)}`)
+    case 'job:member-lost':
+      return warn(memberLost(event))
+    case 'job:held-up':
+      return warn(heldUpText(event))
+    case 'job:replacing':
+      return steps.note(`another provider takes the place of ${nameOf(view, event.peer)}`)
+    case 'job:not-replaced':
+      return warn(
+        `${nameOf(view, event.peer)} stays: the last restarts got no further, so the job would end instead of starting again`
+      )
+    case 'job:attempt-lost':
+      return steps.now('waiting for the other providers to end, then starting again')
+    case 'job:driver-lost':
+      if (event['again'] === true) return steps.now('waiting for the other providers to end, then starting again')
+      return showOutcome({ steps, sink }, event, view)
+    case 'job:held': {
+      const [failure = '', ...commands] = heldLines(view, event.t)
+      steps.note(sink.colors.red(failure))
+      for (const command of commands) steps.note(command)
+      return steps.now('the program failed; its sandbox is kept')
+    }
+    case 'job:not-held':
+      return warn(
+        `${nameOf(view, event.peer)} does not keep the sandboxes of programs that fail: it lets nobody into its jobs, or has an older version of Swarm`
+      )
+    case 'job:finishing':
+      return showOutcome({ steps, sink }, event, view)
+    case 'job:gpus-idle':
+      if (view.held !== undefined) return
+      return warn(idleText(event as unknown as Idle, (peer) => nameOf(view, peer)))
+    case 'job:fetching':
+      return steps.now(
+        `fetching the result: ${bytes(Number(event['haveBytes']))} of ${bytes(Number(event['sizeBytes']))} from ${plain(String(event['name']))}`
+      )
+    case 'job:result-awaited':
+      return steps.now(
+        `waiting for the files of ${listed((event['names'] as string[]).map(plain))}, which cannot be reached now`
+      )
+    default:
+      return
+  }
+}
+
+function showOutcome({ steps, sink }: Pick<ProgressContext, 'steps' | 'sink'>, event: LogEvent, view: JobView): void {
+  if (view.outcome !== undefined) steps.done('end', paintOutcome(sink, view, event.t), event.t)
+  const mayBeSaving = view.outcome?.cause === EndCause.stopped || view.outcome?.cause === EndCause.termOver
+  steps.now(mayBeSaving ? 'waiting for the program to save its work, then fetching the result' : 'fetching the result')
+}
+
+function showPlan(
+  { steps, sink, showPlan: isShown, isElastic, asks, plan: rows }: EventContext,
+  event: LogEvent,
+  view: JobView
+): void {
+  const chosen = rows.filter(({ role }) => role === 'member').map(({ name }) => plain(name))
+  steps.now('')
+  steps.done(
+    'plan',
+    `${count(rows.length, 'bid')}, chose ${listed(chosen)}  ${sink.colors.dim(funnelLine(view.funnel))}`,
+    event.t
+  )
+  for (const line of planNotes(event, rows, isElastic === true && event.attempt === 1)) steps.note(line)
+  const brings = broughtBy(event)
+  if (brings !== undefined) steps.note(readinessLine(rows, brings))
+  // Without a question, only what is known is worth a line.
+  if (asks === true || rows.some(({ expected }) => expected !== undefined)) steps.note(timeLine(rows))
+  if (!isShown) return
+  for (const line of planTable(sink, rows, view.members, brings).split('\n')) steps.note(line)
+}
+
+function paintOutcome({ colors }: Sink, view: JobView, at: number): string {
+  const { outcome, startedAt } = view
+  if (outcome === undefined) return ''
+  const paint = outcome.cause === 'succeeded' ? colors.green : colors.red
+  const took = startedAt === undefined ? '' : colors.dim(`  after ${duration(Math.max(0, at - startedAt))}`)
+  return `${paint(outcomeText(view, outcome))}${took}`
+}

@@ -1,0 +1,161 @@
+/** The end of a run for people: results, receipts, why it failed, and what to do next. */
+import { basename, relative } from 'node:path'
+import { answer, type ApiClient } from '../../../http/client.ts'
+import type { ReceiptJson } from '../../../http/schema/receipts.ts'
+import type { JobResult, JobView } from '../../../../jobs/job.ts'
+import { UDP_ADVICE } from '../../../../../protocol/fit/udp.ts'
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import { UNWELCOME } from '../../../../core/config/project-key.ts'
+import { clockWarnings } from '../../../../network/clocks.ts'
+import { ReachKind } from '../../../../network/reach.ts'
+import { printHowToReturn } from '../../connection/background-work.ts'
+import { fieldList } from '../../format/table.ts'
+import { plain } from '../../format/text.ts'
+import { bytes, count, credits, dateTime, duration } from '../../format/units.ts'
+import type { Sink } from '../../terminal/output.ts'
+import { isApart, outcomeText } from './outcome.ts'
+import { gpuAdvice, regionAdvice } from './elsewhere.ts'
+import { programAdvice } from './program-advice.ts'
+import { nameOf } from './text.ts'
+import { funnelAdvice, funnelLine, refusalLines } from './refusals.ts'
+import type { Submission } from '../submission/submission.ts'
+
+/** One line for each provider whose files did not all come back. @param result undefined if the node has none */
+export function missingOutputs(result: JobResult | undefined): string[] {
+  if (result === undefined) return ['the node has no result of this job']
+  return result.providers
+    .filter(({ missing, reason }) => missing || reason !== '')
+    .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
+}
+
+export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
+  for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
+}
+
+/** Names what had no room of the working directory, and how to get it. That does not make a result incomplete. */
+export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
+  const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
+  for (const { name, leftBehind = '' } of rows)
+    line(`${colors.yellow('left behind:')} ${plain(name)}: ${plain(leftBehind)}`)
+  if (rows.length > 0)
+    line(
+      `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/FOLDER .\` fetches anything; what the program writes to $SWARM_OUTPUT goes first`
+    )
+}
+
+/** The folders and the log of a result, one line each. */
+export function resultLines({ job, providers, log }: JobResult): string {
+  const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt }) => {
+    if (missing) return `${plain(name)}: nothing (${plain(reason)})`
+    const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
+    if (folder === '')
+      return `stays with ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; swarm job result ${job} --output DIR fetches it`
+    return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`
+  })
+  return [...rows, shortPath(log)].join('\n')
+}
+
+/** Where a result lies. If the folder held an earlier result, the new files have other names, which are listed. */
+export function resultPlace({ output, providers, log }: JobResult): string {
+  const present = providers.filter(({ folder }) => folder !== '')
+  const isRenamed =
+    basename(log) !== 'log.txt' || present.some(({ name, folder }) => /^-\d+$/.test(basename(folder).replace(name, '')))
+  if (!isRenamed) return output
+  const names = [...present.map(({ folder }) => folder), log].map((path) => basename(path))
+  return `${output}, beside earlier results: ${names.join(', ')}`
+}
+
+/** A path relative to the current folder, if it lies in it. */
+export function shortPath(path: string): string {
+  const from = relative(process.cwd(), path)
+  return from.startsWith('..') ? path : from
+}
+
+/** One line for each receipt: the provider, the use, and who signed. */
+export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobView, 'members'>): string {
+  return receipts
+    .map(({ provider, units, unitMs, amountMicro, signed, dispute }) => {
+      const by =
+        dispute === '' ? `signed by ${signed === 'both' ? 'both' : 'the provider only'}` : `disputed: ${plain(dispute)}`
+      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${credits(amountMicro)} credits, ${by}`
+    })
+    .join('\n')
+}
+
+/** The results, the receipts, and the command that shows more. */
+export function endLines(
+  sink: Sink,
+  view: JobView,
+  result: JobResult | undefined,
+  receipts: readonly ReceiptJson[]
+): string {
+  const isLost = view.outcome?.cause === EndCause.driverLost
+  return fieldList(sink, {
+    result: result === undefined ? '' : resultLines(result),
+    receipts: receiptLines(receipts, view),
+    later: isLost ? `if the provider comes back, so do its files: swarm job result ${view.job}` : '',
+    next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
+  })
+}
+
+/** Prints why a job failed. @param needs what the job asked for, if known, to look for providers in other regions */
+export async function printJobFailure(
+  client: ApiClient,
+  err: Sink,
+  view: JobView,
+  needs: Submission['needs'] | undefined
+): Promise<void> {
+  const { peer, reach, clock, warnings } = await answer(client.status.$get())
+  const elsewhere = (await regionAdvice(client, view, needs)) || (await gpuAdvice(client, view, needs))
+  for (const line of failureLines(err, view, peer, elsewhere)) err.line(line)
+  const { cause } = view.outcome ?? {}
+  if (clock !== undefined && (cause === EndCause.noProvider || cause === EndCause.notStarted))
+    for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
+  if (cause === EndCause.noProvider)
+    for (const warning of warnings.filter((text) => text.startsWith(UNWELCOME)))
+      err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
+  const isUnheard = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
+  if (isUnheard && reach !== undefined && LONELY.includes(reach.kind))
+    err.line(
+      `${err.colors.dim('→')} others may not reach this node: ${plain(reach.text)}. \`swarm doctor\` says what helps`
+    )
+}
+
+/** How a node is reached if nobody, or only its own network, can answer its offers. */
+const LONELY: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
+
+/**
+ * Why a job failed, and what the user can do. Empty for a success.
+ * @param who this requester's peer id
+ * @param elsewhere advice about other regions, for a job without providers
+ */
+export function failureLines({ colors }: Pick<Sink, 'colors'>, view: JobView, who: string, elsewhere = ''): string[] {
+  const { outcome, funnel } = view
+  if (outcome === undefined || outcome.cause === EndCause.succeeded || outcome.cause === EndCause.stopped) return []
+  const lines: string[] = []
+  if (isApart(outcome))
+    lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
+  else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
+    lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
+    const advice = funnelAdvice(funnel, view.nodes, elsewhere)
+    if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
+  }
+  // The exit code does not show this cause, and the last step may have named another provider.
+  if (outcome.cause === EndCause.outOfMemory) lines.push(colors.red(outcomeText(view, outcome)))
+  if (outcome.lastLines.length > 0) {
+    lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
+  }
+  const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [outcome.detail] }
+  const advice = programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
+  if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
+  return lines
+}
+
+/** Prints the commands for a job that continues in the background. */
+export function printJobGoesOn(err: Sink, job: string): void {
+  printHowToReturn(err, 'the job continues in the background', job, {
+    'job wait': 'follow it to its end',
+    'job logs -f': 'follow only its log',
+    'job stop': 'stop it'
+  })
+}

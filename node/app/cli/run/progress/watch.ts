@@ -1,0 +1,142 @@
+/** Shows a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C the job continues in the background. */
+import { answer, type ApiClient } from '../../../http/client.ts'
+import type { ReceiptJson } from '../../../http/schema/receipts.ts'
+import type { LogEvent } from '../../../../core/events/events.ts'
+import type { JobResult, JobView } from '../../../../jobs/job.ts'
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
+import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
+import { type Output, printJson } from '../../terminal/output.ts'
+import { createConfirmer } from './confirm.ts'
+
+import { followJob } from './follow.ts'
+import { logPrinter } from './labels.ts'
+import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
+import { createProgress } from './progress.ts'
+import type { Steps } from '../../format/steps.ts'
+import type { Submission } from '../submission/submission.ts'
+import {
+  endLines,
+  missingOutputs,
+  printJobFailure,
+  printJobGoesOn,
+  printLeftBehind,
+  printMissingOutputs,
+  resultPlace
+} from './summary.ts'
+
+export interface WatchOptions {
+  client: ApiClient
+  output: Output
+  steps: Steps
+  job: string
+  /** Aborts when the user presses Ctrl+C. */
+  left: AbortSignal
+  /** Events from this time on are shown; 0 for all. */
+  sinceAt: number
+  /** Whether to ask before the plan is committed. */
+  asks: boolean
+  /** What the job asks for, if known. Needed for advice if no provider takes it. */
+  needs?: Submission['needs']
+  /** Whether the program's log is shown. Default: true. */
+  showsLog?: boolean
+  /** Called after an event was shown. */
+  onEvent?: (event: LogEvent, view: JobView) => void
+  /** Called if the user leaves, and resolves with the exit code. Default: says how to return to the job. */
+  onLeft?: () => Promise<number>
+}
+
+/** Events with a question for the user. */
+const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:planned', 'job:waiting'])
+
+/** Resolves with the exit code of the program, or with one of Swarm's own. */
+export async function watchJob(options: WatchOptions): Promise<number> {
+  const { client, output, steps, job, left, sinceAt } = options
+  const confirm = createConfirmer(client, output.err, job)
+  const showPlan = output.err.isTerminal || options.asks
+  const isElastic = (options.needs?.minNodes ?? 0) > 0
+  const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
+  let latest: JobView | undefined
+  const logSink = output.json ? output.err : output.out
+  const printer = logPrinter(
+    { ...logSink, line: (text) => (steps.clear(), logSink.line(text)), isTerminal: logSink.isTerminal },
+    () => latest?.members ?? []
+  )
+  try {
+    const view = await followJob({
+      client,
+      job,
+      sinceAt,
+      signal: left,
+      log: options.showsLog === false ? undefined : printer,
+      onView: (view) => {
+        latest = view
+      },
+      onEvent: async (event, view, over) => {
+        progress(event, view)
+        if (ASKED_ABOUT.has(event.event) && options.asks) await confirm(event, view, over)
+        options.onEvent?.(event, view)
+      }
+    })
+    return await printEnd(options, view)
+  } catch (error) {
+    if (!left.aborted) throw error
+    steps.close()
+    output.err.line()
+    if (options.onLeft !== undefined) return await options.onLeft()
+    printJobGoesOn(output.err, job)
+    if (output.json) printJson(output, { job, output: latest?.output, detached: true })
+    return INTERRUPT_EXIT_CODE
+  } finally {
+    steps.close()
+  }
+}
+
+/** Prints the result, the receipts and any failure. */
+async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
+  const { client, output, steps, job } = options
+  const { outcome } = view
+  if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
+  const param = { job }
+  const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
+  const { receipts } = await answer(client.jobs[':job'].story.$get({ param }))
+  const started = view.startedAt !== undefined
+  const missing = started ? missingOutputs(result) : []
+  // If the job failed, the exit code of that failure is more important.
+  const isBadResult = missing.length > 0 && outcome.cause === EndCause.succeeded
+  const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(outcome, started)
+  const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(outcome, started)
+  const { err } = output
+  if (output.json) printJson(output, { job, exitCode, exit, outcome, view, result, receipts })
+  steps.now('')
+  if (started) showReturned(steps, view, result, receipts)
+  const paint = outcome.cause === EndCause.succeeded ? err.colors.green : err.colors.red
+  const end = started ? `${paint(outcome.cause)}; the providers have cleaned up` : paint(outcomeText(view, outcome))
+  steps.done('done', end, view.endedAt)
+  await printJobFailure(client, err, view, options.needs)
+  printMissingOutputs(err, missing)
+  printLeftBehind(err, result)
+  err.line(endLines(err, view, started ? result : undefined, receipts))
+  return exitCode
+}
+
+function showReturned(
+  steps: Steps,
+  { endedAt }: JobView,
+  result: JobResult | undefined,
+  receipts: readonly ReceiptJson[]
+): void {
+  const present = result?.providers.filter(({ missing }) => !missing).length ?? 0
+  const all = result?.providers.length ?? 0
+  steps.done(
+    'result',
+    result === undefined
+      ? 'no result came back'
+      : result.providers.some(({ folder, missing }) => folder === '' && !missing)
+        ? `the result stays with its provider; the log is in ${result.output}`
+        : `results of ${present} of ${all} providers are in ${resultPlace(result)}`,
+    endedAt
+  )
+  const signed = receipts.filter(({ signed }) => signed === 'both').length
+  steps.done('receipts', `${signed} of ${receipts.length} receipts are signed by both sides`, endedAt)
+}

@@ -1,0 +1,91 @@
+/** Reads the flags of `swarm run` for requirements, data sets, and how long each phase may take. */
+import { statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { JobTimes } from '../../../../../protocol/machine.ts'
+import { MAX_DATASETS } from '../../../../../protocol/messages/shape.ts'
+import { isPlace } from '../../../../files/data/address.ts'
+import { isHubAddress, parseHubAddress } from '../../../../files/models/address.ts'
+import { isNone, plainName, words } from '../../../../jobs/fields/kinds.ts'
+import { type FieldFlags, type PartOf } from '../../../../jobs/fields/parts.ts'
+import { PHASES } from '../../../../jobs/fields/table.ts'
+import { UsageError } from '../../command/errors.ts'
+import { type LabelOf, flagLabel, readPart } from './needs.ts'
+import { readAs } from './values.ts'
+
+/** A part of the submission to the node. Paths are absolute. */
+export interface Extras extends PartOf<'job'> {
+  requirements?: string
+  /** Set, and empty, if nothing is to be installed. */
+  packages?: { text: '' }
+  data: Array<{ name: string; path?: string; hub?: string }>
+  times: JobTimes
+}
+
+const PHASE = words({ bids: 'bids', prepare: 'prepare', start: 'start', orphan: 'orphan' })
+
+/** @throws UsageError for a value that is not accepted, and for a file that does not exist */
+export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extras {
+  const { requirements } = flags
+  return {
+    ...readPart('job', flags, label),
+    ...(requirements === undefined
+      ? {}
+      : isNone(requirements)
+        ? { packages: { text: '' } }
+        : { requirements: existing(label('requirements'), requirements, 'file') }),
+    data: readData(flags.data ?? [], label('data')),
+    times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
+  }
+}
+
+/** A path of this machine, or the address of a model on a hub as it is written. */
+function placeOf(flag: string, text: string): string {
+  if (isPlace(text)) return existing(flag, text, 'file or folder')
+  // The node knows its jobs.
+  if (!isHubAddress(text)) return text
+  try {
+    parseHubAddress(text)
+  } catch (error) {
+    throw new UsageError(`${flag}: ${(error as Error).message}`)
+  }
+  return text
+}
+
+/** Reads `NAME=PATH`, or the `NAME` of a data set that the node knows from `swarm data add`. */
+function readData(pairs: readonly string[], flag: string): Array<{ name: string; path?: string }> {
+  const sets = new Map<string, string | undefined>()
+  for (const pair of pairs) {
+    const [name, path] = pair.includes('=')
+      ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of one from \`swarm data list\``)
+      : [pair, undefined]
+    readAs(plainName, flag, name)
+    if (sets.has(name)) throw new UsageError(`${flag}: two data sets are called ${name}; use different names`)
+    sets.set(name, path === undefined ? undefined : placeOf(`${flag} ${name}`, path))
+  }
+  if (sets.size > MAX_DATASETS)
+    throw new UsageError(`${flag}: at most ${MAX_DATASETS} data sets can go with a job; put several into one folder`)
+  return [...sets].map(([name, path]) => ({ name, ...(path === undefined ? {} : { path }) }))
+}
+
+function readTimeouts(pairs: readonly string[], flag: string): JobTimes {
+  const entries = pairs.map((pair) => {
+    const [name, value] = split(flag, pair, `PHASE=TIME, like ${flag} start=5m`)
+    const phase = readAs(PHASE, flag, name as keyof typeof PHASES)
+    return [`${phase}Ms`, readAs(PHASES[phase].kind, `${flag} ${name}`, value)]
+  })
+  return Object.fromEntries(entries) as JobTimes
+}
+
+function split(flag: string, pair: string, accepted: string): [string, string] {
+  const at = pair.indexOf('=')
+  if (at > 0 && at < pair.length - 1) return [pair.slice(0, at), pair.slice(at + 1)]
+  throw new UsageError(`${flag}: '${pair}' is not accepted; use ${accepted}`)
+}
+
+function existing(flag: string, given: string, kind: 'file' | 'file or folder'): string {
+  const path = resolve(given)
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found === undefined) throw new UsageError(`${flag}: ${path} does not exist`)
+  if (kind === 'file' && !found.isFile()) throw new UsageError(`${flag}: ${path} is not a file`)
+  return path
+}

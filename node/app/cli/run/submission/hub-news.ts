@@ -1,0 +1,112 @@
+/** What users have to know of the hubs and registries that their models and images come from. */
+import { NO_RAY } from '../../../../../protocol/fit/versions.ts'
+import { isAbsolute } from 'node:path'
+import type { Config } from '../../../../core/config/index.ts'
+import type { LogEvent } from '../../../../core/events/events.ts'
+import { type ApiClient, serverEvents } from '../../../http/client.ts'
+import { jobInAddress } from '../../../../files/data/address.ts'
+import { isHubAddress } from '../../../../files/models/address.ts'
+import { parseImageName } from '../../../../files/images/name.ts'
+import { personalToken } from '../../../../files/models/named-hub.ts'
+import type { SubmittedImage, SubmittedPackages } from '../../../../jobs/job.ts'
+import { plain } from '../../format/text.ts'
+import { bytes, count } from '../../format/units.ts'
+import { printDetail, type Sink } from '../../terminal/output.ts'
+import type { Submission } from './submission.ts'
+
+/** What a job takes from elsewhere. */
+type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'after'>
+
+/** Events that say why a list of files takes longer: the words before their text, and the field that has it. */
+const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
+  'submission:waiting': ['waiting', 'reason'],
+  'model:waiting': ['waiting', 'reason'],
+  'image:waiting': ['waiting', 'reason'],
+  'image:building': ['building', 'line']
+}
+
+/**
+ * Does `work`, in which the node lists models and images, and says when a busy server keeps it waiting. The node gets the
+ * token and the login with which the person reads gated models and private images, since it may run as somebody else.
+ */
+export async function withHubNews<T>(
+  client: ApiClient,
+  { data = [], image, apt, after = [] }: Fetched,
+  say: (text: string) => void,
+  work: () => Promise<T>,
+  env: NodeJS.ProcessEnv = process.env
+): Promise<T> {
+  const hasModels = data.some(({ path = '' }) => isHubAddress(path))
+  const waits = after.length > 0 || data.some(({ path = '' }) => jobInAddress(path) !== undefined)
+  if (!hasModels && !waits && image === undefined && apt === undefined) return await work()
+  if (hasModels) await giveToken(client, data, env)
+  if (image !== undefined) await giveLogin(client, image, env)
+  const over = new AbortController()
+  void follow(client, over.signal, say)
+  return await work().finally(() => over.abort())
+}
+
+async function giveToken(
+  client: ApiClient,
+  data: readonly { hub?: string | undefined }[],
+  env: NodeJS.ProcessEnv
+): Promise<void> {
+  const token = personalToken(env)
+  if (token === undefined) return
+  const hub = data.find((set) => set.hub !== undefined)?.hub
+  // An older node does not know this, and says itself that a model is gated.
+  await client.data['hub-token'].$put({ json: { token, ...(hub === undefined ? {} : { hub }) } }).catch(() => {})
+}
+
+async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEnv): Promise<void> {
+  if (isAbsolute(image)) return
+  const { findLogin, loginText } = await import('../../../../files/images/login.ts')
+  const login = await findLogin(parseImageName(image), env)
+  if (login !== undefined)
+    await client.data['image-login'].$put({ json: { image, login: loginText(login) } }).catch(() => {})
+}
+
+async function follow(client: ApiClient, signal: AbortSignal, say: (text: string) => void): Promise<void> {
+  try {
+    const events = serverEvents<LogEvent>(client.events.$get({ query: {} }, { init: { signal } }))
+    for await (const event of events) {
+      const [word, field = ''] = NEWS[event.event] ?? []
+      if (word !== undefined) say(`${word}: ${plain(String(event[field]))}`)
+    }
+  } catch {
+    // The work is over, or its own request says why the node does not answer.
+  }
+}
+
+/** `sha256:` and as many digits as `docker images` shows. `swarm job show` has all of them. */
+const DIGEST_CHARS = 19
+
+/**
+ * Says which image the job got.
+ * @param image absent if the node is older than this program
+ * @param ray the version that the user says the image has
+ */
+export function printImage(err: Sink, image: SubmittedImage | undefined, ray: string): void {
+  if (image === undefined) return
+  const [name = '', digest = ''] = image.name.split('@')
+  printDetail(
+    err,
+    `image ${plain(name)}, ${bytes(image.sizeBytes)}, ${plain(digest.slice(0, DIGEST_CHARS))}…, ${ray === '' || ray === NO_RAY ? 'without Ray' : `with its Ray ${plain(ray)}`}`
+  )
+  if (image.isPrivate === true)
+    printDetail(err, 'the image is private, and the providers of this job can read all of it')
+}
+
+/** Says which packages of Debian the job got. */
+export function printApt(err: Sink, apt: SubmittedPackages | undefined): void {
+  if (apt === undefined) return
+  const more = apt.count === 1 ? '' : `${count(apt.count, 'package')} with what they need, `
+  printDetail(err, `${plain(apt.name)}: ${more}${bytes(apt.sizeBytes)}`)
+}
+
+/** Says how providers get models from a hub that only the user may be able to use. */
+export function printHubs(err: Sink, data: Fetched['data'] = [], { modelHub }: Pick<Config, 'modelHub'>): void {
+  for (const { name, hub = '' } of data)
+    if (hub !== '' && modelHub === undefined)
+      printDetail(err, `${name} is listed at ${plain(hub)}; providers whose hub lacks it get it through this machine`)
+}

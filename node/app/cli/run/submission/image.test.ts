@@ -1,0 +1,42 @@
+import test from 'ava'
+import { UsageError } from '../../command/errors.ts'
+import { readSubmission, type RunFlags } from './submission.ts'
+
+const here = import.meta.dirname
+const read = (flags: RunFlags, command: string[] = ['python3', 'image.test.ts']) =>
+  readSubmission({ image: 'python:3.12', ...flags }, command, {}, false)
+
+test('an image is named as for Docker, or by the path of its file or of the folder that builds it', (t) => {
+  const imageOf = (image: string) => read({ image, workingDir: here }).image
+  for (const name of ['hello', 'python:3.12', 'ghcr.io/owner/name@sha256:ab', 'localhost:5000/x'])
+    t.is(imageOf(name), name)
+  t.is(imageOf('.'), process.cwd())
+  t.is(imageOf('./saved'), `${process.cwd()}/saved`)
+  t.is(imageOf('saved.tar'), `${process.cwd()}/saved.tar`)
+  t.is(imageOf('/tmp/saved.tar.gz'), '/tmp/saved.tar.gz')
+})
+
+test('without a command, the image runs its own program, and no folder travels that nobody has named', (t) => {
+  t.like(read({ image: 'ghcr.io/owner/Hello:1' }, []), { command: [], source: { dir: '' }, name: 'Hello' })
+  t.like(read({ workingDir: here }, []), { command: [], source: { dir: here }, name: 'python' })
+  t.throws(() => readSubmission({}, [], {}, false), { instanceOf: UsageError, message: /there is no program to run/ })
+})
+
+test('programs and files of the image may be named, and a file that should be in the folder is', (t) => {
+  const commandOf = (...command: string[]) => read({ workingDir: here }, command).command
+  t.deepEqual(commandOf('/opt/conda/bin/python', '/app/main.py'), ['/opt/conda/bin/python', '/app/main.py'])
+  t.deepEqual(commandOf('uv', 'run', 'image.test.ts'), ['uv', 'run', 'image.test.ts'])
+  t.deepEqual(commandOf('python3', `${here}/run.ts`), ['python3', '/work/run.ts'])
+  t.deepEqual(commandOf('nvidia-smi && ls'), ['sh', '-c', 'nvidia-smi && ls'])
+  t.throws(() => commandOf('python3', 'missing.py'), { message: /missing\.py is not in the working directory/ })
+})
+
+test('what providers have besides is refused beside an image, with what to do instead', (t) => {
+  const refused = (flags: RunFlags, message: RegExp) =>
+    t.throws(() => read({ workingDir: here, ...flags }), { instanceOf: UsageError, message })
+  refused({ requirements: `${here}/run.ts` }, /^--requirements does not go with --image: an image has its own packages/)
+  refused({ apt: 'git' }, /^--apt does not go with --image: an image has its own packages/)
+  refused({ python: '3.12' }, /^--python does not go with --image/)
+  refused({ nodes: '2' }, /^--nodes: without Ray, a program in an image uses one provider/)
+  t.is(read({ workingDir: here, ray: 'none', requirements: 'none', nodes: '2', perNode: true }).needs.nodes, 2)
+})

@@ -1,0 +1,64 @@
+/** Takes along the packages of a project as it lies in its folder, and says so. */
+import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
+import { given } from '../../../../core/given.ts'
+import { plain } from '../../format/text.ts'
+import { count, listed } from '../../format/units.ts'
+import { printDetail, type Sink } from '../../terminal/output.ts'
+import type { Submission } from './submission.ts'
+
+/** More names would fill the screen. */
+const MAX_NAMES = 5
+
+/** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
+type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'>
+
+/**
+ * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
+ * image has its own.
+ * @param isOpen whether anything may be imported later, as in a notebook
+ */
+export async function withProject<T extends ProjectFields>(
+  job: T,
+  dir: string | undefined,
+  isOpen = false
+): Promise<{ job: T; project: FoundProject }> {
+  if (dir === undefined || dir === '') return { job, project: { leftOut: [] } }
+  const { findProject } = await import('../../../../lease/environment/project/packages.ts')
+  const isDecided = job.image !== undefined || job.packages !== undefined || (job.requirements !== undefined && !isOpen)
+  const project = await findProject(dir, job.command, { wantsPackages: !isDecided, isOpen })
+  const { packages, usesSrc, command } = project
+  const found = given({
+    packages: packages && given({ text: packages.text, python: packages.python }),
+    modulesIn: usesSrc && ['src'],
+    command
+  })
+  return { job: { ...job, ...found }, project }
+}
+
+/** What a person should know of them, line by line. */
+export function packageLines({ packages, leftOut, unused }: FoundProject): string[] {
+  const names = listed([
+    ...leftOut.slice(0, MAX_NAMES).map(plain),
+    ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
+  ])
+  return [
+    ...(packages === undefined
+      ? []
+      : [`takes ${count(packages.count, 'package')} from ${packages.from}; --requirements none leaves them out`]),
+    ...(leftOut.length === 0
+      ? []
+      : [`left out of them, because providers install only wheels of their index: ${names}`]),
+    ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`])
+  ]
+}
+
+/** Says that a job could not have what its folder asks for, and goes on. */
+export function relaxedText({ why, packages }: Record<string, unknown>): string {
+  return packages === true
+    ? 'no provider has the version of Python that the project is made for, so others are asked too'
+    : `the packages of the folder cannot be had, so the job goes on without them: ${plain(String(why))}`
+}
+
+export function printPackages(err: Sink, project: FoundProject): void {
+  for (const line of packageLines(project)) printDetail(err, line)
+}

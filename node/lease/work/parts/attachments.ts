@@ -1,0 +1,129 @@
+/** Lets the job's requester into the sandbox of a lease: with a shell, or through an SSH server that starts when needed. */
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { Duplex, type Readable } from 'node:stream'
+import type { Privileged, SandboxProcess } from '../../../machine/privileged/verbs.ts'
+import type { AttachmentOptions } from '../../runtime/attachment.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** How long a shell that nobody uses any more may take to end the programs in it. */
+const HANG_UP_MS = 3000
+
+/** What `LeaseAttachments` needs. */
+export interface LeaseAttachmentsOptions extends Pick<LeaseContext, 'lease' | 'name' | 'work' | 'ended' | 'emit'> {
+  ray: Pick<RayNode, 'startAttachment'>
+  privileged: Pick<Privileged, 'connect'>
+  /** What the job's own program has too. */
+  variables: () => Promise<Omit<AttachmentOptions, 'program'>>
+}
+
+export class LeaseAttachments {
+  #options: LeaseAttachmentsOptions
+  /** The port of the SSH server. Undefined while there is none. */
+  #sshPort: Promise<number> | undefined
+
+  constructor(options: LeaseAttachmentsOptions) {
+    this.#options = options
+  }
+
+  /** Opens a connection to a new shell, or to the SSH server. Throws `gone` if the lease has ended. */
+  async open(program: AttachmentOptions['program'], caller: AbortSignal): Promise<Duplex> {
+    const { ended, emit, lease } = this.#options
+    const startedAt = performance.now()
+    if (ended.aborted) throw new TransferError(TransferErrorCode.gone, `${lease} has ended`)
+    const connection = program === 'shell' ? await this.#startShell() : await this.#connectSsh()
+    const end = (): void => void connection.destroy()
+    if (ended.aborted || caller.aborted) end()
+    ended.addEventListener('abort', end, { once: true })
+    emit('attach:opened', { program })
+    connection.once('close', () => {
+      ended.removeEventListener('abort', end)
+      emit('attach:closed', { program, ms: Math.round(performance.now() - startedAt) })
+    })
+    return connection
+  }
+
+  async #start(program: AttachmentOptions['program']): Promise<SandboxProcess & { stdout: Readable }> {
+    const { ray, variables, work } = this.#options
+    await work()
+    const started = await ray.startAttachment({ program, ...(await variables()) })
+    started.stdin.on('error', () => {})
+    if (started.stdout === undefined) throw new TypeError('an attachment was started without a pipe')
+    return { ...started, stdout: started.stdout }
+  }
+
+  /** The shell's program ends the session when its input is closed. */
+  async #startShell(): Promise<Duplex> {
+    const shell = await this.#start('shell')
+    const connection = connectionOf(shell)
+    connection.on('error', () => {})
+    const kill = (): void => shell.kill('SIGKILL')
+    connection.once('close', () => {
+      const timer = setTimeout(kill, HANG_UP_MS)
+      void shell.exited.then(() => clearTimeout(timer))
+    })
+    return connection
+  }
+
+  async #connectSsh(): Promise<Duplex> {
+    const { privileged, name } = this.#options
+    for (let isAgain = false; ; isAgain = true) {
+      const port = (this.#sshPort ??= this.#startSsh())
+      try {
+        const socket = await privileged.connect(name, await port)
+        socket.setNoDelay(true)
+        return socket
+      } catch (error) {
+        if (this.#sshPort === port) this.#sshPort = undefined
+        // The server ends when it was not used for a while, which can be just now.
+        if (isAgain || error instanceof TransferError) throw error
+      }
+    }
+  }
+
+  /** Resolves with the port at which the server listens. */
+  async #startSsh(): Promise<number> {
+    const server = await this.#start('ssh')
+    void server.exited.then(() => {
+      this.#sshPort = undefined
+    })
+    const lines = createInterface({ input: server.stdout })
+    const [line] = (await Promise.race([once(lines, 'line'), once(lines, 'close')])) as [string?]
+    if (line !== undefined && /^\d+$/.test(line)) return Number(line)
+    throw new TransferError(
+      TransferErrorCode.failed,
+      line === 'missing'
+        ? 'the SSH server for jobs is not installed there; its owner installs it with `swarm setup`, and `swarm job exec` works without it'
+        : 'the SSH server did not start'
+    )
+  }
+}
+
+/**
+ * The pipes of a process as one connection. It stays open when the process has ended, until the other side leaves: that
+ * one may still read, as slowly as somebody scrolls through `less`. A connection that closes early is cut, and the last
+ * bytes, which have the exit code, would be lost.
+ */
+function connectionOf({ stdin, stdout }: Pick<SandboxProcess, 'stdin'> & { stdout: Readable }): Duplex {
+  const connection = new Duplex({
+    read: () => void stdout.resume(),
+    write: (bytes: Buffer, _encoding, done) => void stdin.write(bytes, () => done()),
+    final(done) {
+      stdin.end()
+      done()
+    },
+    destroy(error, done) {
+      stdin.destroy()
+      // Bytes that nobody reads would keep its descriptor open, and let the process wait.
+      stdout.destroy()
+      done(error)
+    }
+  })
+  stdout.on('data', (bytes: Buffer) => {
+    if (!connection.push(bytes)) stdout.pause()
+  })
+  stdout.on('end', () => connection.push(null))
+  return connection
+}

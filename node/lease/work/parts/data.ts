@@ -1,0 +1,246 @@
+/**
+ * Brings the data sets of a job to one of its members. The download starts with the Commit, at the same time as
+ * everything else that a lease needs. The program starts as soon as all names are there, and waits for a file when it
+ * opens it. The folder is removed at the end of the lease, while the data stays in the node's cache.
+ */
+import { chmod, mkdir } from 'node:fs/promises'
+import type { Socket } from 'node:net'
+import { basename, join } from 'node:path'
+import { type Dataset, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { BlobSource, Holding } from '../../../files/blob/source.ts'
+import { blobRoute } from '../../../files/blob/http-route.ts'
+import { HttpSource } from '../../../files/blob/http-source.ts'
+import type { Manifest } from '../../../files/blob/manifest.ts'
+import { ArrivingSet, type ArrivingSetOptions } from '../../../files/data/arriving-set.ts'
+import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
+import { type SetProgress, SetState } from '../../../files/data/progress.ts'
+import { dataRoute } from '../../../files/data/route.ts'
+import { MESH_DOOR_PORT } from '../../../files/door/mesh-agent.ts'
+import type { DoorRoute } from '../../../files/door/route.ts'
+import type { FileGate } from '../../../machine/privileged/mounts/gate.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
+import type { Images } from '../../../files/images/images.ts'
+import type { Models } from '../../../files/models/models.ts'
+import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
+import type { LeaseContext } from './parts.ts'
+import { whileSaying } from './reports.ts'
+
+/** How long a stopped program goes on waiting for files. Then its call fails, so that it can still save its work. */
+const MAX_WAIT_MS = 2000
+/** How many requests of other members are answered at a time. Each member sends 4. */
+const MAX_BLOB_REQUESTS = 64
+
+/** What `LeaseData` needs. */
+export interface LeaseDataOptions
+  extends Pick<
+    LeaseContext,
+    'lease' | 'job' | 'attempt' | 'requester' | 'folder' | 'name' | 'sandbox' | 'clock' | 'emit'
+  > {
+  privileged: Pick<Privileged, 'connect' | 'makeGate'>
+  bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
+  /** The model hub that this node's owner chose. Absent in tests without one. */
+  models?: Pick<Models, 'source'>
+  /** The registries of images, and the mirror of packages. Absent on a node that runs no images. */
+  images?: { registries: Pick<Images, 'source' | 'takesAny'>; packages: Pick<DebianPackages, 'source'> } | undefined
+  /** Called once if a data set cannot be fetched. The message names the set, the file and the source. */
+  onFailed: (error: Error) => void
+}
+
+/** The data sets of one lease. Call `make` before the sandbox is made, and `begin` at most once. */
+export class LeaseData {
+  /** The folder that the sandbox sees as `/data`. */
+  readonly folder: string
+  /** Serves the data sets to the job's own processes, see `dataRoute`. */
+  readonly route: DoorRoute
+  /** Serves the chunks that are here to the nodes of the other members. */
+  readonly meshRoute: DoorRoute
+  readonly #options: LeaseDataOptions
+  #staging: string
+  #sets: ArrivingSet[] = []
+  /** The layers of the job's image, which its programs do not see as a data set. */
+  #image: ArrivingSet | undefined
+  #running: Promise<void>[] = []
+  #sources: BlobSource[] = []
+  /** Who keeps results of earlier jobs. */
+  #keepers: BlobSource[] = []
+  #stopping = new AbortController()
+  /** What makes programs wait for files. Resolves with undefined where nothing can. */
+  #gate: Promise<FileGate | undefined> | undefined
+
+  constructor(options: LeaseDataOptions) {
+    this.#options = options
+    this.folder = join(options.folder, 'data')
+    this.#staging = join(options.folder, 'arriving')
+    this.route = dataRoute(() => this.#sets.filter((set) => set !== this.#image))
+    this.meshRoute = {
+      prefix: '/blob',
+      maxRequests: MAX_BLOB_REQUESTS,
+      handle: blobRoute(async (address) => await this.holding(address))
+    }
+  }
+
+  /** Makes the empty folder that is mounted in the sandbox. It is filled later. */
+  async make(): Promise<void> {
+    await mkdir(this.folder, { recursive: true })
+    await chmod(this.folder, 0o755)
+  }
+
+  /** Starts to fetch the job's data sets from its requester. */
+  begin(data: readonly Dataset[]): void {
+    const { models } = this.#options
+    const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
+    const gate = async (): Promise<FileGate | undefined> => await (this.#gate ??= this.#makeGate())
+    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, gate })
+  }
+
+  /** Starts to fetch the layers of the job's image, or its packages. */
+  beginImage(dataset: Dataset): ArrivingSet | undefined {
+    const { folder, images } = this.#options
+    const hub = (manifest: Manifest): BlobSource | undefined =>
+      images?.packages.source(manifest) ?? images?.registries.source(manifest)
+    // An owner who names registries wants no layers that a requester made up.
+    const isHubAlone = (manifest: Manifest): boolean =>
+      images?.registries.takesAny === false && images.packages.source(manifest) === undefined
+    this.#image = this.#start(dataset, join(folder, '.image'), { hub, gate: async () => undefined, isHubAlone })
+    return this.#image
+  }
+
+  /** @param folder where it appears */
+  #start(
+    dataset: Dataset,
+    folder: string,
+    own: Pick<ArrivingSetOptions, 'hub' | 'gate' | 'isHubAlone'>
+  ): ArrivingSet | undefined {
+    if (this.#stopping.signal.aborted) return undefined
+    const { bulk, lease, requester, job, attempt } = this.#options
+    if (this.#sources.length === 0) this.addSource(bulk.dataSource(requester, job, attempt, true))
+    const keepers = (dataset.keptBy ?? []).flatMap(({ peer }) => (peer === requester ? [] : bulk.keptSource(peer)))
+    this.#keepers.push(...keepers)
+    const set = new ArrivingSet({
+      ...own,
+      dataset,
+      folder,
+      staging: join(this.#staging, basename(folder)),
+      cache: bulk.cache,
+      holder: `data ${lease}`,
+      requester,
+      sources: this.#sources,
+      keepers,
+      signal: this.#stopping.signal,
+      onBadSource: ({ source: peer, index: chunk, expected, got }) => {
+        const { sha256 } = dataset.manifest
+        this.#options.emit('transfer:liar', { peer, sha256, chunk, expected, got })
+      }
+    })
+    this.#sets.push(set)
+    this.#running.push(this.#fetch(set))
+    return set
+  }
+
+  /**
+   * Fetches from the other members too, once they can be reached.
+   * @param headers the headers for each request to them
+   */
+  addMembers(others: ReadonlyArray<{ peer: PeerId; address: string }>, headers: () => Record<string, string>): void {
+    if (this.#sets.length === 0 || this.#stopping.signal.aborted) return
+    const { privileged, name } = this.#options
+    for (const { peer, address } of others) {
+      const connect = async (): Promise<Socket> => await privileged.connect(name, MESH_DOOR_PORT, address)
+      // The requester is a source already, even if it is a member too.
+      if (peer !== this.#options.requester) this.addSource(new HttpSource({ id: peer, connect, headers }))
+    }
+  }
+
+  /** Adds another source that may have the data sets. */
+  addSource(source: BlobSource): void {
+    this.#sources.push(source)
+    for (const set of this.#sets) set.addSource(source)
+  }
+
+  /** The chunks of a data set that are here, for the other members. Undefined for sets of other jobs. */
+  async holding(address: Digest): Promise<Holding | undefined> {
+    const isOfJob = this.#sets.some((set) => set.address === address)
+    return isOfJob ? await this.#options.bulk.cache.find(address) : undefined
+  }
+
+  /**
+   * Resolves when the program can start: it sees all names, and what it cannot wait for is complete.
+   * @param say called every few seconds with what has arrived, so that the attempt waits
+   */
+  async ready(say: (line: string) => void): Promise<void> {
+    const tell = (): void => say(this.#sets.map(arrivedText).join(', '))
+    await whileSaying(tell, async () => await Promise.all(this.#sets.map(async (set) => await set.whenReady())))
+  }
+
+  /** The progress of each data set. */
+  progress(): SetProgress[] {
+    return this.#sets.map((set) => set.progress())
+  }
+
+  /** Programs have to end. Calls that wait for a file fail soon, since no signal ends them. */
+  endWaits(graceMs: number): void {
+    const refuse = async (): Promise<void> => (await this.#gate)?.refuse()
+    if (this.#gate !== undefined) setTimeout(() => void refuse(), Math.min(MAX_WAIT_MS, graceMs / 3)).unref()
+  }
+
+  /** Ends all downloads, and allows the cache to remove the data sets. Never rejects. */
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await Promise.all(this.#running)
+    for (const source of [...this.#sources, ...this.#keepers]) source.close?.()
+    if (this.#sets.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
+  }
+
+  async #fetch(set: ArrivingSet): Promise<void> {
+    const { clock, onFailed } = this.#options
+    const startMono = clock.monoMs()
+    try {
+      await set.run()
+      this.#emit('data:complete', set, { ms: clock.monoMs() - startMono })
+      if (this.progress().every(({ state }) => state === SetState.complete)) (await this.#gate)?.open()
+    } catch (error) {
+      const isStopped = this.#stopping.signal.aborted
+      this.#emit(isStopped ? 'data:stopped' : 'data:failed', set, { reason: (error as Error).message })
+      if (!isStopped) onFailed(error as Error)
+    }
+  }
+
+  async #makeGate(): Promise<FileGate | undefined> {
+    const { sandbox, privileged, name, emit, onFailed } = this.#options
+    const onBroken = (): void => {
+      const reason = 'what makes programs wait for files of data sets was killed'
+      if (!this.#stopping.signal.aborted) onFailed(new DataError(DataErrorCode.gate, reason))
+    }
+    const onWanted = (path: string): void => {
+      for (const set of this.#sets) set.want(path)
+    }
+    try {
+      return await privileged.makeGate?.(name, sandbox(), { onWanted, onBroken })
+    } catch (error) {
+      emit('data:no-gate', { reason: (error as Error).message })
+      return undefined
+    }
+  }
+
+  #emit(event: string, set: ArrivingSet, more: Record<string, unknown>): void {
+    this.#options.emit(event, { ...set.progress(), ...more })
+  }
+}
+
+function arrivedText(set: ArrivingSet): string {
+  const { name, haveBytes, sizeBytes } = set.progress()
+  const { waitsFor } = set
+  const percent = sizeBytes === 0 ? 100 : Math.floor((100 * haveBytes) / sizeBytes)
+  const why = waitsFor === undefined ? '' : ` (${waitsFor})`
+  return `fetching ${name}: ${percent} % of ${(sizeBytes / 1e9).toFixed(1)} GB${why}`
+}
+
+/**
+ * The cause that a failure has for the lease. A full cache or disk, or a model hub that cannot be reached, is a problem of
+ * this provider. Any other failure would happen elsewhere too.
+ */
+export function dataCause(error: Error): EndCause {
+  const own: DataErrorCode[] = [DataErrorCode.full, DataErrorCode.hub, DataErrorCode.gate]
+  return error instanceof DataError && own.includes(error.code) ? EndCause.preparing : EndCause.dataFailed
+}

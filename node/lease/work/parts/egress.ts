@@ -1,0 +1,84 @@
+/**
+ * Connects a lease to the internet if its job asked for that: the link, the name server at its end, and the blocked
+ * addresses.
+ */
+import { NameForwarder } from '../../../machine/egress/name-forwarder.ts'
+import { NAMES_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** How often the host's own public addresses are checked. Many homes get a new one every day, and peers report it. */
+const CHECK_MS = 30_000
+
+const NO_CONNECTION_LIMIT = 'this kernel has no nft_connlimit: new connections are limited, and open ones are not'
+
+/** What `LeaseEgress` needs. */
+export interface LeaseEgressOptions extends Pick<LeaseContext, 'name' | 'emit'> {
+  privileged: Privileged
+  /** Whether the job asked for the internet. If not, nothing is done. */
+  wanted: boolean
+  /** Name servers to ask for the job. By default the host's own. */
+  nameServers?: readonly string[]
+  /** The host's own public addresses. The job may not reach them, because the host's router answers there. */
+  publicAddresses?: () => string[]
+  checkMs?: number
+}
+
+/** The internet access of one lease. */
+export class LeaseEgress {
+  #options: LeaseEgressOptions
+  #names: NameForwarder | undefined
+  /**
+   * The host's own public addresses that are blocked. The peers that report them come and go, so none is ever removed.
+   */
+  #blocked = new Set<string>()
+  #timer: NodeJS.Timeout | undefined
+  #closed = false
+
+  constructor(options: LeaseEgressOptions) {
+    this.#options = options
+  }
+
+  /** Connects the job. Call it after its network is made and before its sandbox. Throws if this host cannot do it. */
+  async open(): Promise<void> {
+    const { name, privileged, wanted, nameServers = [], checkMs = CHECK_MS, emit } = this.#options
+    if (!wanted) return
+    if (privileged.openEgress === undefined) throw new Error('this host cannot connect jobs to the internet')
+    const { host, own, canCount } = await privileged.openEgress(name)
+    await this.#blockOwnAddresses()
+    const forbidden = [...own, ...this.#blocked]
+    const names = await NameForwarder.open({ address: host, port: NAMES_PORT, own: forbidden, servers: nameServers })
+    if (this.#closed) {
+      names.close()
+      throw new Error('the lease ended before it was connected to the internet')
+    }
+    this.#names = names
+    this.#timer = setInterval(() => void this.#blockOwnAddresses().catch(() => {}), checkMs).unref()
+    emit('egress:open', canCount ? {} : { reason: NO_CONNECTION_LIMIT })
+  }
+
+  async #blockOwnAddresses(): Promise<void> {
+    const { name, privileged, publicAddresses } = this.#options
+    const added = (publicAddresses?.() ?? []).filter((address) => !this.#blocked.has(address))
+    if (added.length === 0) return
+    await privileged.forbidAddresses?.(name, added)
+    this.#names?.forbid(added)
+    for (const address of added) this.#blocked.add(address)
+  }
+
+  /**
+   * Stops the name server and reports how much was sent and received. The link itself is removed by the job's
+   * `destroy`.
+   */
+  async close(): Promise<void> {
+    const { name, privileged, emit } = this.#options
+    this.#closed = true
+    clearInterval(this.#timer)
+    if (this.#names === undefined) return
+    const { refused } = this.#names
+    this.#names.close()
+    this.#names = undefined
+    const usage = await privileged.egressUsage?.(name).catch(() => undefined)
+    emit('egress:closed', { ...usage, refusedNames: refused })
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Brings the packages of a job's requirements into its sandbox. The requirements file comes from the requester. Its
+ * lock is either the file itself, or the lead resolves the file and sends the lock to the other members. Each member
+ * then finds or builds the environment of the lock and attaches it to its sandbox. This starts with the Commit, while
+ * the mesh and Ray are being started.
+ */
+import { once } from 'node:events'
+import { readFile, stat } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
+import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { checkCards } from '../../environment/packages/cuda.ts'
+import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
+import { LAYER_INSIDE, packagesId } from '../../environment/layer-names.ts'
+import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
+import { parseLock } from '../../environment/packages/requirements.ts'
+import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
+import type { WheelMembers } from '../../environment/layers/wheels.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import type { TransferClient } from '../../../files/transfer/client.ts'
+import { whileSaying } from './reports.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** What `LeaseEnvironment` needs. */
+export interface LeaseEnvironmentOptions
+  extends Pick<LeaseContext, 'self' | 'name' | 'folder' | 'info' | 'sandbox' | 'signal' | 'emit' | 'timeStep'> {
+  effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay'>
+  /** Undefined if this host builds no environments. */
+  layers: Layers | undefined
+  client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
+  privileged: Pick<Privileged, 'attach'>
+  onPreparing?: LeaseContext['onPreparing']
+  /** Called with what the person should know of the packages, before the program starts. */
+  onNote?: (line: string) => void
+}
+
+/** The environment of one lease. */
+export class LeaseEnvironment {
+  readonly #options: LeaseEnvironmentOptions
+  #ready: Promise<void> | undefined
+  #lock = Promise.withResolvers<string>()
+  /** The lock once it is known. It says what the other members may ask for. */
+  #known = ''
+  #used: UsedLayer | undefined
+  #doing = 'resolving the requirements'
+
+  constructor(options: LeaseEnvironmentOptions) {
+    this.#options = options
+    this.#lock.promise.catch(() => {})
+  }
+
+  /** Makes the environment. Call it once the Commit is known. `preparingCause` explains its errors. */
+  begin(): Promise<void> {
+    this.#ready ??= this.#makeAndSay().catch((found: unknown) => {
+      const { architectures } = this.#options.info() ?? {}
+      const error = new Set(architectures).size > 1 ? asOwnProblem(found) : found
+      this.#lock.reject(error)
+      throw error
+    })
+    return this.#ready
+  }
+
+  /** Resolves once the environment is attached, or at once if the job needs none. */
+  get ready(): Promise<void> {
+    return this.#ready ?? Promise.resolve()
+  }
+
+  /** Whether the job's requirements contain a program of this name. Waits until the environment is attached. */
+  async hasProgram(program: string): Promise<boolean> {
+    await this.ready
+    if (this.#used?.path === undefined || basename(program) !== program) return false
+    return await stat(join(this.#used.path, 'bin', program)).then(
+      (found) => found.isFile(),
+      () => false
+    )
+  }
+
+  /**
+   * Whether the job has other versions of packages that Ray itself imports. Also true as long as that is not known.
+   */
+  get mayReplaceRayPackages(): boolean {
+    return this.#options.info()?.requirements !== undefined && (this.#used?.replacesRayPackages ?? true)
+  }
+
+  /** The lock, once it is known. The other members ask the lead for it. */
+  get lock(): Promise<string> {
+    return this.#lock.promise
+  }
+
+  /** A wheel on this disk, if the lock names it. */
+  async wheel(digest: Digest): Promise<StoredWheel | undefined> {
+    return this.#known.includes(`--hash=sha256:${digest}`) ? await this.#options.layers?.wheels.find(digest) : undefined
+  }
+
+  /** Allows the environment to be removed. Call it once the sandbox is gone. */
+  async release(): Promise<void> {
+    this.#lock.reject(new Error('the lease is over'))
+    await this.#ready?.catch(() => {})
+    await this.#used?.release()
+    this.#used = undefined
+  }
+
+  /** A build that stands still ends by itself. So it goes forward as long as it is under way. */
+  async #makeAndSay(): Promise<void> {
+    const { onPreparing = () => {}, info } = this.#options
+    const say = (): void => onPreparing(this.#doing)
+    if (info()?.requirements !== undefined) say()
+    await whileSaying(say, async () => await this.#make())
+  }
+
+  /** Reports an event, and remembers what it says about the build. */
+  readonly #emit: LeaseEnvironmentOptions['emit'] = (event, fields) => {
+    const { line, reason } = fields ?? {}
+    if (event === 'environment:progress') this.#doing = String(line)
+    if (event === 'environment:waiting') this.#doing = `waiting: ${String(reason)}`
+    this.#options.emit(event, fields)
+  }
+
+  async #make(): Promise<void> {
+    const { info, layers, emit, signal } = this.#options
+    const { requirements, driver, indexes = {}, gpus, cards } = info() ?? {}
+    if (requirements === undefined) return this.#lock.resolve('')
+    if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host builds no environments')
+    const { lock, text, isForeign } = await this.#findLock(layers, requirements, driver, indexes)
+    if (gpus !== undefined && cards !== undefined) checkCards(parseLock(lock), gpus, cards)
+    this.#known = lock
+    this.#lock.resolve(lock)
+    const members = this.#otherMembers()
+    const name = this.#options.name
+    const packages = this.#packagesId(requirements)
+    const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, ...members }
+    const used = await this.#options.timeStep('environment', async () => {
+      const found = await layers.use(want, this.#emit, signal)
+      this.#used = found
+      await this.#attach(found)
+      return found
+    })
+    const changes = driver === this.#options.self ? await layers.locks.changes(packages) : []
+    if (changes.length > 0) this.#options.onNote?.(`swarm: packages of the folder: ${changes.join('; ')}`)
+    emit('environment:ready', { wasBuilt: used.wasBuilt, ...(changes.length === 0 ? {} : { changes }) })
+  }
+
+  #packagesId({ sha256 }: Blob): string {
+    return packagesId(sha256, this.#options.effect.withoutRay === true)
+  }
+
+  /** The other members, from which packages can be taken. */
+  #otherMembers(): { members?: WheelMembers } {
+    const { self, client, effect, info } = this.#options
+    const { job, attempt } = effect
+    const others = new Set(info()?.members)
+    others.delete(self)
+    if (others.size === 0) return {}
+    let holders: ReadonlyMap<Digest, PeerId[]> = new Map()
+    return {
+      members: {
+        async offered(wheels, signal) {
+          holders = await client.wheelHolders({ job, attempt }, wheels, [...others], signal, (peer) =>
+            others.delete(peer)
+          )
+          return new Set(holders.keys())
+        },
+        async fetch(blob, file, signal) {
+          await client.fetchBlob({ kind: 'wheel', job, attempt, blob }, holders.get(blob.sha256) ?? [], file, signal)
+        }
+      }
+    }
+  }
+
+  /**
+   * Finds the lock. `text` is the requirements file if it had to be fetched, or else ''. It is not needed if the lead
+   * sends the lock of an environment that is here already.
+   */
+  async #findLock(
+    { locks }: Layers,
+    requirements: Blob,
+    lead: PeerId | undefined,
+    indexes: IndexNeeds
+  ): Promise<{ lock: string; text: string; isForeign: boolean }> {
+    const { self, signal, timeStep } = this.#options
+    const digest = this.#packagesId(requirements)
+    const { architectures = [] } = this.#options.info() ?? {}
+    const recent = lead === self ? await locks.recent(digest, architectures) : undefined
+    if (recent !== undefined) return { lock: recent, text: '', isForeign: false }
+    const fromLead =
+      lead === undefined || lead === self
+        ? undefined
+        : timeStep('environment lock', async () => await this.#fetchLock(lead))
+    fromLead?.catch(() => {})
+    const built = fromLead === undefined ? undefined : await locks.built(digest)
+    if (built !== undefined && built === (await fromLead)) return { lock: built, text: '', isForeign: true }
+    const text = await this.#fetchFile(requirements)
+    const pinned = locks.pinned(text)
+    if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
+    const lock = await timeStep(
+      'environment lock',
+      async () => await locks.find({ digest, text, indexes, architectures }, this.#emit, signal)
+    )
+    return { lock, text, isForeign: false }
+  }
+
+  /**
+   * Asks the lead for the lock. If the lead cannot find it, it reports that to the requester itself. That is no failure
+   * of this member, which waits until the requester ends the attempt.
+   */
+  async #fetchLock(lead: PeerId): Promise<string> {
+    const { client, effect, signal } = this.#options
+    const { job, attempt } = effect
+    return await client.fetchLock(lead, job, attempt, signal).catch(async (error: unknown) => {
+      if (!signal.aborted) await once(signal, 'abort')
+      throw error
+    })
+  }
+
+  async #fetchFile(blob: Blob): Promise<string> {
+    const { effect, client, folder, signal } = this.#options
+    const { requester, job, attempt } = effect
+    const file = join(folder, 'requirements.txt')
+    await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
+    return await readFile(file, 'utf8')
+  }
+
+  async #attach({ path }: UsedLayer): Promise<void> {
+    const { privileged, name, sandbox, signal } = this.#options
+    if (path === undefined) return
+    await sandbox()
+    signal.throwIfAborted()
+    if (privileged.attach === undefined)
+      throw new LayerError(LayerErrorCode.failed, 'this host cannot attach an environment to a sandbox')
+    await privileged.attach(name, path, LAYER_INSIDE)
+  }
+}
+
+/** If a job has several architectures, its packages may be missing only for this one. Then another provider can do it. */
+function asOwnProblem(error: unknown): unknown {
+  if (!(error instanceof LayerError) || !PACKAGE_PROBLEMS.includes(error.code)) return error
+  return new LayerError(error.code, `${error.message} (on ${process.arch})`, { isFinal: false, cause: error })
+}
+
+/** The cause that an error has for the attempt: either what the job asks for is wrong, or this host has a problem. */
+export function preparingCause(error: Error & { isFinal?: boolean }): EndCause {
+  return error.isFinal === true ? EndCause.environmentFailed : EndCause.preparing
+}

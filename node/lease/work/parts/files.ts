@@ -1,0 +1,127 @@
+/** The private folder of a lease on this host. It has the working directory, the logs and the packed output. */
+import { appendFile, chmod, mkdir, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { limitsFor } from '../../../files/archive/limits.ts'
+import { packDirectory } from '../../../files/archive/pack.ts'
+import { unpackArchive } from '../../../files/archive/unpack.ts'
+import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
+import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
+import type { BlobStore } from '../../../files/transfer/blobs.ts'
+import type { TransferClient } from '../../../files/transfer/client.ts'
+import { attemptOwner } from '../../../files/transfer/keeper.ts'
+import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** Downloads below this size say little about the rate, because most of their time is round trips. */
+const MIN_MEASURED_BYTES = 1 << 20
+
+/** What `LeaseFiles` needs. */
+export interface LeaseFilesOptions extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock'> {
+  client: TransferClient
+  blobs: BlobStore
+}
+
+/** The files of one lease. */
+export class LeaseFiles {
+  readonly workDir: string
+  readonly logDir: string
+  readonly rayLog: string
+  /** The log that the requester reads: the program's output, or with `--per-node` that of all ranks. */
+  readonly programLog: string
+  /** With `--per-node`, the output of this member's own process. */
+  readonly rankLog: string
+  /** The file for the packed output, before it becomes a blob. */
+  readonly outputFile: string
+  #options: LeaseFilesOptions
+
+  /** Lines with which the log of the program begins. */
+  readonly notes: string[] = []
+
+  constructor(options: LeaseFilesOptions) {
+    this.#options = options
+    this.workDir = join(options.folder, 'work')
+    this.logDir = join(options.folder, 'logs')
+    this.rayLog = join(this.logDir, 'ray.log')
+    this.programLog = join(this.logDir, 'program.log')
+    this.rankLog = join(this.logDir, 'rank.log')
+    this.outputFile = join(options.folder, 'output.tar.zst')
+  }
+
+  async make(): Promise<void> {
+    const { folder } = this.#options
+    await rm(folder, { recursive: true, force: true })
+    await mkdir(folder, { recursive: true, mode: 0o700 })
+    await mkdir(this.logDir, { mode: 0o700 })
+    await mkdir(this.workDir)
+    // The job's user has to read it inside the sandbox. Outside, the folder around it is private.
+    await chmod(this.workDir, 0o755)
+  }
+
+  /**
+   * Downloads, verifies and unpacks the working directory. The folder is mounted in a running sandbox, so it is filled
+   * and not replaced. Returns the rate of the download in bytes per second. Undefined if the requester is this node, or
+   * if the download was too small.
+   */
+  async fetchWork(signal: AbortSignal): Promise<number | undefined> {
+    const { folder, effect, client, clock, self } = this.#options
+    const { requester, job, attempt, archive: blob } = effect
+    const file = join(folder, 'archive')
+    const unpacked = join(folder, 'unpacked')
+    const startMono = clock.monoMs()
+    await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
+    const ms = Math.max(1, clock.monoMs() - startMono)
+    // The size was agreed with the Award, and a provider may accept more than the default.
+    await unpackArchive(file, unpacked, { sha256: blob.sha256, ...limitsFor(blob.sizeBytes), signal })
+    // Names need not be UTF-8, so they stay bytes.
+    for (const name of await readdir(unpacked, { encoding: 'buffer' }))
+      await rename(
+        ...([unpacked, this.workDir].map((at) => Buffer.concat([Buffer.from(`${at}/`), name])) as [Buffer, Buffer])
+      )
+    await rm(file)
+    return requester === self || blob.sizeBytes < MIN_MEASURED_BYTES ? undefined : (blob.sizeBytes * 1000) / ms
+  }
+
+  /** Makes a log file before the program starts, so that the job cannot make it. */
+  async beginLog(file: string): Promise<void> {
+    await appendFile(file, this.notes.map((line) => `${line}\n`).join(''), { mode: 0o600 })
+    this.notes.length = 0
+  }
+
+  /** Keeps the packed output as a blob of the attempt. */
+  async keepOutput({ file, sha256, bytes }: { file: string; sha256: string; bytes: number }): Promise<Blob> {
+    const blob = { sha256, sizeBytes: bytes }
+    await this.#options.blobs.adopt(file, blob, this.#owner, this.#options.clock.wallMs())
+    return blob
+  }
+
+  /**
+   * Keeps an output that contains only the reason why there is none. Otherwise a job could succeed without its results,
+   * and nobody would know.
+   */
+  async keepLoss(reason: string): Promise<Blob> {
+    const dir = join(this.#options.folder, 'lost')
+    await mkdir(dir, { recursive: true })
+    await writeFile(join(dir, LOST_NOTE), `${reason}\n`)
+    const { file, sha256, sizeBytes: bytes } = await packDirectory(dir, { into: this.#options.folder, isOwn: false })
+    return await this.keepOutput({ file, sha256, bytes })
+  }
+
+  /**
+   * Keeps the program's log as a blob of the attempt, up to its largest size. A job can make the file longer than any
+   * disk without writing to it.
+   */
+  async keepLog(): Promise<Blob> {
+    if ((await stat(this.programLog)).size > MAX_LOG_BYTES) await truncate(this.programLog, MAX_LOG_BYTES)
+    return await this.#options.blobs.copyIn(this.programLog, this.#owner, this.#options.clock.wallMs())
+  }
+
+  get #owner(): string {
+    return attemptOwner(this.#options.effect.job, this.#options.effect.attempt)
+  }
+
+  async remove(): Promise<void> {
+    const { folder } = this.#options
+    await removeFolder(folder, join(dirname(folder), 'removed'))
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Brings the container image of a job into its sandbox, or packages of Debian. They are unpacked while others still arrive, and
+ * stay for later jobs. Like everything else that a lease needs, this begins with the Commit, while the mesh is being made.
+ */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Dataset } from '../../../../protocol/messages/messages.ts'
+import { contentOf } from '../../../files/blob/cached-blob.ts'
+import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
+import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
+import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
+import { imageProgram } from '../../runtime/image-program.ts'
+import { Inside } from '../../sandbox/spec.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** The name of the image's own settings among its files. All others are layers. */
+const SETTINGS = 'config.json'
+
+/** What `LeaseImage` needs. */
+export interface LeaseImageOptions
+  extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep'> {
+  privileged: Pick<Privileged, 'attachImage' | 'attachPackages' | 'exec'>
+  /** Absent on a host that keeps none. */
+  layers: LayerStore | undefined
+  /** Starts to fetch the files of an image, or of packages. */
+  fetch: (wanted: Dataset) => ArrivingSet | undefined
+  /** Host folder with its files. */
+  workDir: string
+  /** How many GPUs the lease has. */
+  gpuCount: number
+}
+
+/** The image of one lease, or its packages. */
+export class LeaseImage {
+  readonly #options: LeaseImageOptions
+  #settings: Promise<ImageSettings | undefined> | undefined
+  #packages: Promise<void> | undefined
+
+  constructor(options: LeaseImageOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Makes the image ready, once the Commit is known. Resolves with what it says of its programs, or with undefined for a job
+   * without an image.
+   */
+  async settings(): Promise<ImageSettings | undefined> {
+    this.#settings ??= this.#attachImage()
+    return await this.#settings
+  }
+
+  /** Adds packages to the system files of the sandbox, once the Commit is known. Programs that run already see them too. */
+  async packages(): Promise<void> {
+    this.#packages ??= this.#attachPackages()
+    await this.#packages
+  }
+
+  /** Allows the layers to be removed. Call it once the sandbox is gone. */
+  async release(): Promise<void> {
+    await Promise.allSettled([this.#settings, this.#packages])
+    await this.#options.layers?.release(this.#options.lease)
+  }
+
+  async #attachImage(): Promise<ImageSettings | undefined> {
+    const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
+    const { image: asked, command = [] } = info() ?? {}
+    if (asked === undefined) return undefined
+    if (layers === undefined || privileged.attachImage === undefined)
+      throw new ImageUseError(ImageUseErrorCode.failed, 'this host runs no images')
+    const stored =
+      (await layers.find(asked.manifest.sha256, lease)) ??
+      (await timeStep('image', () => this.#fetchImage(layers, asked)))
+    const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
+    const { settings, files } = readSettings(stored.config, folders)
+    if (gpuCount > 0) checkCuda(folders)
+    await work()
+    signal.throwIfAborted()
+    // As with Docker, a program without files of its own starts where its image says.
+    if ((await readdir(workDir)).length > 0) settings.folder = Inside.work
+    await timeStep('image root', async () => {
+      await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files })
+      await this.#checkProgram(settings, command)
+    })
+    return settings
+  }
+
+  /** Fetches the layers, and unpacks each as soon as it is here. */
+  async #fetchImage(layers: LayerStore, image: Dataset): Promise<StoredImage> {
+    const { lease, signal } = this.#options
+    const set = this.#fetch(image)
+    const { files, chunks, digest } = await set.manifest()
+    const at = files.findIndex(({ path }) => path === SETTINGS)
+    await set.whenComplete(at)
+    const config = await readFile(set.path(at) ?? '', 'utf8')
+    // Another provider may have the right processor, and nothing more has to arrive to know it.
+    readSettings(config, [])
+    const keys = files.map(async ({ path: name }, file) => {
+      if (file === at) return []
+      await set.whenComplete(file)
+      return await layers.add(contentOf({ files, chunks }, file), { name, file: set.path(file) ?? '' }, lease, signal)
+    })
+    const stored = { layers: (await Promise.all(keys)).flat(), config }
+    await layers.save(digest, stored)
+    return stored
+  }
+
+  async #attachPackages(): Promise<void> {
+    const { info, layers, lease, name, privileged, sandbox, timeStep, signal } = this.#options
+    const { packages } = info() ?? {}
+    if (packages === undefined) return
+    if (layers === undefined || privileged.attachPackages === undefined)
+      throw new ImageUseError(ImageUseErrorCode.failed, 'nothing can be added to the system of this host')
+    const [layer = ''] =
+      (await layers.find(packages.manifest.sha256, lease))?.layers ??
+      (await timeStep('packages', async () => await this.#fetchPackages(layers, packages)))
+    await sandbox()
+    signal.throwIfAborted()
+    await privileged.attachPackages(name, { store: layers.folder, layer })
+  }
+
+  /** Fetches packages, and unpacks each as soon as it is here. They become one layer. */
+  async #fetchPackages(layers: LayerStore, packages: Dataset): Promise<string[]> {
+    const { lease, signal } = this.#options
+    const set = this.#fetch(packages)
+    const { digest, files, sizeBytes } = await set.manifest()
+    const arrived = async function* (): AsyncGenerator<string> {
+      for (const index of files.keys()) {
+        await set.whenComplete(index)
+        yield set.path(index) ?? ''
+      }
+    }
+    const packed = { name: `packages ${packages.name}`, sizeBytes, files: arrived }
+    const key = await layers.add(digest, packed, lease, signal)
+    await layers.save(digest, { layers: [key], config: '' })
+    return [key]
+  }
+
+  #fetch(wanted: Dataset): ArrivingSet {
+    const set = this.#options.fetch(wanted)
+    if (set === undefined) throw new ImageUseError(ImageUseErrorCode.failed, 'this host fetches no images and packages')
+    return set
+  }
+
+  /** A program that is not there should cost nothing. */
+  async #checkProgram(settings: ImageSettings, command: string[]): Promise<void> {
+    const { privileged, name } = this.#options
+    const spec = imageProgram(
+      settings,
+      { argv: command, env: {}, headAddress: '', logFile: 'pipe' },
+      { hasGpus: false }
+    )
+    const [program = ''] = spec.argv
+    const search = await privileged.exec(name, { ...spec, task: 'find' })
+    search.stdin.end()
+    const { code } = await search.exited
+    if (code === 0) return
+    const why = code === 127 ? `has no program ${program}` : `cannot execute ${program}`
+    throw new ImageUseError(ImageUseErrorCode.noProgram, `the image ${why}`)
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * The network of a lease on this host: its namespace and device, this member's addresses, and a tunnel to each other
+ * member.
+ */
+import type { Effect } from '../../../../protocol/machine.ts'
+import {
+  type Endpoint,
+  type PathHints,
+  type PeerId,
+  type RelayPoint,
+  UdpReach
+} from '../../../../protocol/messages/messages.ts'
+import { unlessAborted } from '../../../core/shared-work.ts'
+import { settleWithin } from '../../../core/waiting.ts'
+import { askMappedAddress, askMirrors } from '../../../network/paths/mirror.ts'
+import type { JoinRelay } from '../../../network/paths/pair-relays.ts'
+import { openProbeSocket, type ProbeSocket } from '../../../network/paths/probe-socket.ts'
+import { PATHS_VERSION } from '../../../network/paths/probe-wire.ts'
+import type { PairView } from '../../../network/paths/view.ts'
+import { type ApartFacts, whyApart } from '../../../network/paths/why-apart.ts'
+import { PrivilegedError } from '../../../machine/privileged/error.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
+import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
+import { HEAD_ADDRESS, JobMesh } from '../../../network/wireguard/mesh.ts'
+import { ownEndpoints } from '../../../network/wireguard/own-endpoints.ts'
+import type { MeshPorts } from '../../../network/wireguard/ports.ts'
+import type { LeaseContext } from './parts.ts'
+import { memberAddresses, overlayPrefix } from '../names.ts'
+
+/** How many ports are tried. Another process can take a port after it was found free. */
+const MAX_PORT_TRIES = 5
+
+type JoinMesh = Extract<Effect, { type: 'joinMesh' }>
+type OpenTunnel = Extract<Effect, { type: 'openTunnel' }>
+
+/** Public nodes that help members of a job to find each other. `P2p` has them. */
+export interface MeetingPoints {
+  /** Their UDP addresses, which tell a socket from where it is seen. */
+  mirrors: () => Endpoint[]
+  /** Those that relay tunnels. */
+  tunnelRelays: () => RelayPoint[]
+  /** What UDP can do here. Empty if that is not known. */
+  udp?: () => UdpReach | ''
+  /** Joins these relays for the members of a Commit, of which it gets the envelope. */
+  relayJoiner?: (commit: Uint8Array) => JoinRelay
+  /** Has this host's router forward a UDP port until `returnPort`, if it does so on request. */
+  forwardPort?: (port: number) => Promise<Endpoint | undefined>
+  returnPort?: (port: number) => void
+}
+
+/** What `LeaseNetwork` needs. */
+export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' | 'name' | 'signal'> {
+  privileged: Privileged
+  ports: MeshPorts
+  meshAddresses: () => OwnAddresses
+  /** Absent in tests without any. */
+  meetingPoints?: MeetingPoints
+  onUp: (peer: PeerId) => void
+  /** No path leads to a peer. */
+  onApart: (peer: PeerId, reason: string) => void
+  /** What is known of the ways to the others has changed. */
+  onPairs?: (pairs: PairView[]) => void
+  onFailed: (error: Error) => void
+}
+
+/** The network of one lease. `make` is called once, and the other methods wait for it. */
+export class LeaseNetwork {
+  #options: LeaseNetworkOptions
+  /** Resolves once the device exists. The members can be known before. */
+  #made = Promise.withResolvers<void>()
+  #making: Promise<number> | undefined
+  #mesh: JobMesh
+  #port: number | undefined
+  #probes: ProbeSocket | undefined
+  /** The relays that this member has named to the others. */
+  #relays: RelayPoint[] = []
+  #joined: JoinMesh | undefined
+  #up = new Set<PeerId>()
+  #connected = Promise.withResolvers<void>()
+
+  constructor(options: LeaseNetworkOptions) {
+    this.#options = options
+    this.#made.promise.catch(() => {})
+    const { privileged, name, job, meshAddresses, onUp, onApart, onFailed } = options
+    const { onLoopback, hasIpv6 } = meshAddresses()
+    this.#mesh = new JobMesh({
+      privileged,
+      name,
+      vetting: { allowLoopback: onLoopback, hasIpv6, overlay: [overlayPrefix(job)] },
+      onUp: (peer) => {
+        this.#up.add(peer)
+        this.#checkConnected()
+        onUp(peer)
+      },
+      onApart,
+      explain: async (facts) => await this.#whyApart(facts),
+      onChange: () => options.onPairs?.(this.pairs()),
+      onFailed: (peer, error) => onFailed(new Error(`no tunnel to ${peer}: ${error.message}`))
+    })
+  }
+
+  /** This member's entry in the signed list, once that is known. */
+  get own(): { index: number; name: string } | undefined {
+    return this.#joined?.members.find(({ peer }) => peer === this.#options.self)
+  }
+
+  /** The members in the order of the signed list, with their addresses in the mesh. Empty until the list is known. */
+  get members(): Array<{ peer: PeerId; name: string; rank: number; address: string }> {
+    const { job } = this.#options
+    const members = this.#joined?.members ?? []
+    return members.map(({ peer, index, name }, rank) => {
+      const address = memberAddresses(job, peer, index).ipv4
+      return { peer, name, rank, address }
+    })
+  }
+
+  /** The member that has this address in the mesh. */
+  peerAt(address: string): PeerId | undefined {
+    if (address === HEAD_ADDRESS) return this.#joined?.head
+    return this.members.find((member) => member.address === address)?.peer
+  }
+
+  /** How this member reaches the others. */
+  pairs(): PairView[] {
+    return this.#mesh.pairs()
+  }
+
+  /** Makes namespace and device. Returns what the other members need for their tunnels. */
+  async make(): Promise<{ publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints> {
+    const { privateKey, publicKey } = generateWireguardKeys()
+    this.#making = this.#create(privateKey)
+    this.#making.then(() => this.#made.resolve(), this.#made.reject)
+    const listenPort = await this.#making
+    const { meshAddresses, meetingPoints } = this.#options
+    const own = meshAddresses()
+    // A forwarded port comes first: others reach it also where the router shows each of them another port.
+    const routed = this.#isHidden ? [meetingPoints?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()] : []
+    const endpoints = await ownEndpoints({ listenPort, own, routed })
+    const hints = this.#probes === undefined ? {} : { paths: PATHS_VERSION, relays: this.#relays }
+    return { publicKey, endpoints, ...hints }
+  }
+
+  /** Makes the network with a free port. If another process takes the port first, tries another one. */
+  async #create(privateKey: Uint8Array): Promise<number> {
+    const { privileged, name, ports, signal } = this.#options
+    for (let tries = 1; ; tries++) {
+      signal.throwIfAborted()
+      const listenPort = await ports.take()
+      try {
+        await privileged.createNetwork({ name, privateKey, listenPort })
+        this.#port = listenPort
+        await this.#openProbes()
+        return listenPort
+      } catch (error) {
+        ports.release(listenPort)
+        if (!(error instanceof PrivilegedError) || error.code !== 'port-in-use' || tries === MAX_PORT_TRIES) throw error
+      }
+    }
+  }
+
+  /** Lets pings use the tunnel's port. Without them, tunnels are opened as with members of older versions. */
+  async #openProbes(): Promise<void> {
+    const { self, privileged, name, meshAddresses, meetingPoints, signal } = this.#options
+    const { isPublic = false } = meshAddresses()
+    const probes = await openProbeSocket(privileged, name)
+    if (probes === undefined) return
+    const { port, hasIpv6 } = probes
+    this.#probes = probes
+    this.#relays = meetingPoints?.tunnelRelays() ?? []
+    this.#mesh.usePaths({
+      port,
+      hasIpv6,
+      isPublic,
+      relays: {
+        self,
+        own: this.#relays,
+        find: () => meetingPoints?.tunnelRelays() ?? [],
+        isHard: this.#isHard,
+        join: async (...pair) => await this.#joinRelay(...pair)
+      },
+      askOwnAddress: async () => {
+        // A router that shows each peer another port leaves no address worth telling.
+        const mirrors = this.#isHidden && !this.#isHard ? (meetingPoints?.mirrors() ?? []) : []
+        return await askMappedAddress(port, mirrors, { signal })
+      }
+    })
+  }
+
+  /** Whether a router may show this host at another address. */
+  get #isHidden(): boolean {
+    const { isPublic = false, onLoopback } = this.#options.meshAddresses()
+    return !isPublic && !onLoopback
+  }
+
+  /** Whether the router here shows each peer another port. */
+  get #isHard(): boolean {
+    return this.#options.meetingPoints?.udp?.() === UdpReach.hard
+  }
+
+  async #joinRelay(...pair: Parameters<JoinRelay>): ReturnType<JoinRelay> {
+    const { relayJoiner } = this.#options.meetingPoints ?? {}
+    const commit = this.#joined?.commit
+    if (relayJoiner === undefined || commit === undefined) throw new Error('there is no Commit to show')
+    return await relayJoiner(commit)(...pair)
+  }
+
+  async #whyApart(facts: Omit<ApartFacts, 'view'>): Promise<string> {
+    const mirrors = this.#options.meetingPoints?.mirrors() ?? []
+    const port = this.#probes?.port
+    const view =
+      port === undefined || mirrors.length === 0 || facts.isFound ? undefined : await askMirrors(port, mirrors)
+    return whyApart({ ...facts, view })
+  }
+
+  /** Sets this member's addresses in the mesh. */
+  async join(effect: JoinMesh): Promise<void> {
+    this.#joined = effect
+    this.#checkConnected()
+    await this.#made.promise
+    const { self, job } = this.#options
+    if (this.own === undefined) return
+    await this.#mesh.join(memberAddresses(job, self, this.own.index), effect.head === self)
+  }
+
+  /** Opens a tunnel. Resolves once the device knows the peer. */
+  async open({ peer: spec }: OpenTunnel): Promise<void> {
+    await this.#made.promise
+    await this.#mesh.open({ ...spec, ...memberAddresses(this.#options.job, spec.peer, spec.index) })
+  }
+
+  async close(peer: PeerId): Promise<void> {
+    await this.#made.promise
+    await this.#mesh.close(peer)
+  }
+
+  /** Resolves when a packet has come from every other member, or after `timeoutMs`. */
+  async connected(timeoutMs: number): Promise<void> {
+    await settleWithin(timeoutMs, unlessAborted(this.#connected.promise, this.#options.signal))
+  }
+
+  #checkConnected(): void {
+    const others = this.#joined?.members.filter(({ peer }) => peer !== this.#options.self)
+    if (others?.every(({ peer }) => this.#up.has(peer)) === true) this.#connected.resolve()
+  }
+
+  /** Stops waiting for peers, and waits until a network that is being made exists. The job's `destroy` removes it. */
+  async stop(): Promise<void> {
+    this.#mesh.stop()
+    await this.#making?.catch(() => {})
+    this.#made.reject(new Error('the lease is over'))
+  }
+
+  /** Releases the port. Call it once the device is gone. */
+  release(): void {
+    if (this.#port !== undefined) {
+      this.#options.ports.release(this.#port)
+      this.#options.meetingPoints?.returnPort?.(this.#port)
+    }
+    this.#port = undefined
+    this.#probes?.close()
+    this.#probes = undefined
+  }
+}

@@ -1,0 +1,117 @@
+/** What the work of leases is given: the parts of the node that it uses, and what it has to know of each lease. */
+import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
+import type { LeaseKey } from '../../../../protocol/machine.ts'
+import type { Blob, Dataset, GpuRequest, PeerId, UnitId, UnitOffer } from '../../../../protocol/messages/messages.ts'
+import type { CardSamples } from '../../cards/samples.ts'
+import type { Clock } from '../../../core/clock.ts'
+import type { Cards } from '../../environment/packages/cuda.ts'
+import type { Layers } from '../../environment/layers/layers.ts'
+import type { LayerStore } from '../../image/layer-store.ts'
+import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
+import type { CardFaults } from '../../cards/faults.ts'
+import type { GpuDevice, PowerLimit, Privileged } from '../../../machine/privileged/verbs.ts'
+import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
+import type { Images } from '../../../files/images/images.ts'
+import type { Models } from '../../../files/models/models.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import type { RayEvent } from '../../runtime/runtime.ts'
+import type { StorageService } from '../../../files/storage/service.ts'
+import type { BlobStore } from '../../../files/transfer/blobs.ts'
+import type { TransferClient } from '../../../files/transfer/client.ts'
+import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
+import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
+import type { MeshPorts } from '../../../network/wireguard/ports.ts'
+import type { MeetingPoints } from './network.ts'
+import type { StorageInfo } from './storage.ts'
+import type { DiskWatchOptions } from '../disk-watch.ts'
+
+/** What the work of a lease needs to know from the peer's state, because no effect contains it. */
+export interface LeaseInfo {
+  requester: PeerId
+  driver: PeerId | undefined
+  /** All members, this one included. Undefined before the Commit. */
+  members?: readonly PeerId[] | undefined
+  /** The architecture of each member, such as `x64`. */
+  architectures?: readonly string[] | undefined
+  /** Whether the job can go on with fewer members. */
+  isElastic?: boolean
+  /** Whether every member runs the job's command (`--per-node`). */
+  isPerNode?: boolean
+  /** Whether all members set the variables that make one training of their programs. Older versions do not. */
+  joinsTrainings?: boolean
+  /** The job's command. Undefined before the Commit. */
+  command?: string[] | undefined
+  /** How long the members may take to get ready. Undefined before the Commit. */
+  startMs?: number | undefined
+  /** What the Commit says about the run's storage. */
+  storage?: StorageInfo | undefined
+  /** The job's data sets. Undefined before the Commit. */
+  data?: readonly Dataset[] | undefined
+  /** The container image in which the program runs. Undefined if it needs none, and before the Commit. */
+  image?: Dataset | undefined
+  /** Whether there will be one. */
+  wantsImage?: boolean
+  /** Packages of Debian that its programs find beside the host's own. Undefined if it needs none, and before the Commit. */
+  packages?: Dataset | undefined
+  /** The largest result that the requester takes. Undefined if it does not say so, as in older versions. */
+  resultBytes?: number | undefined
+  /** The job's requirements file. Undefined if it has none, and before the Commit. */
+  requirements?: Blob | undefined
+  /** The package indexes that this file chooses. */
+  indexes?: IndexNeeds
+  /** The GPUs that the job asks for, and those that it has. */
+  gpus?: GpuRequest | undefined
+  cards?: Cards
+}
+
+/** What work on this host needs. */
+export interface WorkOptions {
+  self: PeerId
+  /** The folder for the files of leases. It is emptied at the start. */
+  dir: string
+  privileged: Privileged
+  /** Makes what runs the programs of a lease. */
+  ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void) => RayNode
+  ports: MeshPorts
+  /** The addresses that other members are told for their tunnels, without ports, best first. */
+  meshAddresses: () => OwnAddresses
+  /** Public nodes that help the members of a job to find each other. */
+  meetingPoints?: MeetingPoints
+  devices: ReadonlyMap<UnitId, GpuDevice>
+  /** The power limits that the owner wants for the GPUs of these units. Default: none. */
+  powerLimits?: (units: readonly UnitOffer[]) => PowerLimit[]
+  /** How the GPUs are doing. Absent if there are none. */
+  cards?: CardSamples
+  /** Absent on machines without GPUs. */
+  cardFaults?: CardFaults
+  /** What jobs with container images or packages need. Absent if none run here. */
+  images?: { registries: Images; packages: DebianPackages; layers: LayerStore }
+  /** The largest result that a job may leave here. */
+  maxOutputBytes: () => number
+  client: TransferClient
+  blobs: BlobStore
+  /** Fetches data sets in chunks, and caches them. Absent in tests without data sets. */
+  bulk?: NodeBlobs
+  /** The model hub that this node's owner chose. */
+  models?: Models
+  /** Environments of jobs. Absent if none are built here. */
+  layers?: Layers
+  /** The longest that a stopped program may take to save its work. Default: what its job asks for. */
+  maxGraceMs?: number
+  /** See `watchDisk`; for tests. */
+  spaceOf?: DiskWatchOptions['spaceOf']
+  /** See `watchDisk`; for tests. */
+  watches?: DiskWatchOptions['watches']
+  /** Name servers for jobs with internet access. By default the host's own. */
+  nameServers?: readonly string[]
+  /** Public addresses of this host's internet connection, which jobs may not reach. Absent only in tests. */
+  publicAddresses?: () => string[]
+  /** The storage of runs. Absent only in tests. */
+  storages?: StorageService
+  /** What is saved of the files that programs write elsewhere. Absent only in tests. */
+  saved?: StorageService
+  clock: Clock
+  leaseInfo: (lease: LeaseKey) => LeaseInfo | undefined
+  report: ReportTo
+  emit: EmitTo
+}

@@ -1,0 +1,156 @@
+/** The parts that do the work of one lease, and how they are connected. `LeaseWork` says when each does what. */
+import { join } from 'node:path'
+import { isGpu } from '../../../../protocol/fit/units.ts'
+import type { Effect } from '../../../../protocol/machine.ts'
+import { OLD_RESULT_BYTES } from '../../../../protocol/messages/gang.ts'
+import { EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { JobName } from '../../../machine/privileged/names.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import type { LocalLease } from '../../../files/transfer/local.ts'
+import { PairFeed } from '../../../files/transfer/pair-feed.ts'
+import { LeaseAttachments } from './attachments.ts'
+import { LeaseCards } from './cards.ts'
+import { dataCause, LeaseData } from './data.ts'
+import { LeaseDoor } from './door.ts'
+import { LeaseEgress } from './egress.ts'
+import { LeaseEnvironment } from './environment.ts'
+import { LeaseFiles } from './files.ts'
+import { LeaseImage } from './image.ts'
+import { LeaseNetwork } from './network.ts'
+import { LeasePorts } from './ports.ts'
+import { LeaseProgram } from './program.ts'
+import { LeaseRay } from './ray.ts'
+import { LeaseReports } from './reports.ts'
+import { LeaseResults } from './results.ts'
+import { LeaseSaving } from './saving.ts'
+import { LeaseUsage } from './usage.ts'
+import type { LeaseInfo, WorkOptions } from './options.ts'
+
+/** What the work of one lease is given. */
+export interface LeaseWorkOptions extends Omit<WorkOptions, 'ray' | 'leaseInfo'> {
+  ray: RayNode
+  info: () => LeaseInfo | undefined
+  effect: Extract<Effect, { type: 'prepareWork' }>
+  name: JobName
+}
+
+/** Others may ask for some of them. */
+export interface LeaseParts extends LocalLease {
+  reports: LeaseReports
+  files: LeaseFiles
+  network: LeaseNetwork
+  ray: LeaseRay
+  egress: LeaseEgress
+  program: LeaseProgram
+  attachments: LeaseAttachments
+  ports: LeasePorts
+  cards: LeaseCards
+  environment: LeaseEnvironment
+  image: LeaseImage
+  door: LeaseDoor
+  /** Absent on a node that cannot fetch data sets. */
+  data?: LeaseData | undefined
+  results: LeaseResults
+  saving: LeaseSaving
+  usage: LeaseUsage
+}
+
+/** What `LeaseWork` tells its parts. */
+export interface LeaseSignals {
+  /** Aborted when the lease begins to stop. */
+  signal: AbortSignal
+  /** Aborted when stopped programs get no more time to save their work. */
+  over: AbortSignal
+  /** Aborted when no program of the lease runs any more. */
+  ended: AbortSignal
+  /** Resolves once the sandbox exists. */
+  sandbox: () => Promise<void>
+  /** Resolves once the working directory is in the sandbox. Programs that started before do not see it. */
+  work: () => Promise<void>
+  /** Whether the program may start before Ray is up. */
+  isAheadOfRay: () => boolean
+  /** Variables for every process of the job, by which its output can be assigned to this run. */
+  identity: { SWARM_JOB: string; SWARM_TRACE: string }
+}
+
+/** What all parts can know and tell. */
+export interface LeaseContext
+  extends LeaseSignals,
+    Pick<LeaseWorkOptions, 'self' | 'name' | 'info' | 'clock' | 'effect'>,
+    Pick<LeaseWorkOptions['effect'], 'lease' | 'epoch' | 'job' | 'attempt' | 'requester'>,
+    Pick<LeaseReports, 'emit' | 'timeStep'> {
+  /** The lease's own folder on this host. */
+  folder: string
+  /** Called every few seconds while something is prepared, so that the attempt waits. @param line for people */
+  onPreparing: (line: string) => void
+}
+
+export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): LeaseParts {
+  const { effect, dir, name, self, images, bulk } = options
+  const { lease, epoch, job, attempt, requester } = effect
+  const reports = new LeaseReports({ ...options, signal: signals.signal })
+  const { emit, timeStep } = reports
+  const context = {
+    ...{ ...options, ...signals, lease, epoch, job, attempt, requester, emit, timeStep, folder: join(dir, name) },
+    onPreparing: (line: string) => reports.send({ type: 'preparing', line })
+  }
+  const files = new LeaseFiles(context)
+  const paths = new PairFeed()
+  const network = new LeaseNetwork({
+    ...context,
+    onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
+    onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
+    onPairs: (pairs) => paths.tell(pairs),
+    onFailed: (error) => reports.fail(EndCause.preparing, error)
+  })
+  const saving = new LeaseSaving({
+    ...context,
+    maxBytes: options.saved?.maxBytes ?? 0,
+    onRestored: (text) => files.notes.push(`swarm: ${text}`),
+    onProblem: (text) => program.say(text)
+  })
+  const image: LeaseImage = new LeaseImage({
+    ...context,
+    layers: images?.layers,
+    fetch: (wanted) => data?.beginImage(wanted),
+    workDir: files.workDir,
+    gpuCount: effect.units.filter(isGpu).length
+  })
+  const program = new LeaseProgram({
+    ...{ ...context, image, files, network },
+    onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
+  })
+  const door = new LeaseDoor({ ...context, report: (report) => reports.send(report) })
+  // The program and the other members get data sets through the door.
+  const data =
+    bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
+  if (data !== undefined) {
+    door.own.add(data.route)
+    door.mesh.add(data.meshRoute)
+  }
+  return {
+    ...{ reports, files, network, paths, program, image, door, saving, data },
+    ray: new LeaseRay({ ...context, network }),
+    egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
+    attachments: new LeaseAttachments({ ...context, variables: async () => await program.surroundings() }),
+    ports: new LeasePorts({
+      ...context,
+      meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
+    }),
+    cards: new LeaseCards({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
+    environment: new LeaseEnvironment({
+      ...context,
+      layers: options.layers,
+      onNote: (line) => files.notes.push(line)
+    }),
+    results: new LeaseResults({
+      ...{ ...context, files, reports },
+      maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
+    }),
+    usage: new LeaseUsage({
+      ...context,
+      data: () => data?.progress() ?? [],
+      onEnd: (taken) => emit('lease:used', { ...taken })
+    })
+  }
+}

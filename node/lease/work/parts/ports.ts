@@ -1,0 +1,66 @@
+/** Connects a job's requester to programs that listen inside the lease, on loopback or at the member's mesh address. */
+import type { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** How long a program has to begin to listen. This is shorter than the silence after which a client gives up. */
+const LISTEN_MS = 10_000
+const PAUSE_MS = 50
+const MAX_PAUSE_MS = 500
+
+/** What `LeasePorts` needs. */
+export interface LeasePortsOptions extends Pick<LeaseContext, 'name' | 'ended' | 'emit'> {
+  privileged: Pick<Privileged, 'connect'>
+  /** This member's address in the mesh, once there is one. */
+  meshAddress: () => string | undefined
+  /** Default: `LISTEN_MS` */
+  withinMs?: number
+}
+
+/** The connections into one lease. They end with its network. */
+export class LeasePorts {
+  #options: LeasePortsOptions
+  #told = new Set<number>()
+
+  constructor(options: LeasePortsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Throws `gone` if nothing listens there in time.
+   * @param caller aborts when nobody wants the connection any more
+   */
+  async connect(port: number, caller: AbortSignal): Promise<Socket> {
+    const { emit, ended, withinMs = LISTEN_MS } = this.#options
+    const signal = AbortSignal.any([caller, ended])
+    const endAt = performance.now() + withinMs
+    for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+      const socket = await this.#try(port, signal)
+      if (socket !== undefined) {
+        // One event for each port: a page in a browser opens many connections.
+        if (!this.#told.has(port)) emit('port:opened', { port })
+        this.#told.add(port)
+        return socket
+      }
+      if (performance.now() + pauseMs > endAt)
+        throw new TransferError(TransferErrorCode.gone, `no program listens on port ${port}`)
+      await delay(pauseMs, undefined, { signal })
+    }
+  }
+
+  /** Programs listen on `localhost`, which can be either of two addresses, or where the other members reach them. */
+  async #try(port: number, signal: AbortSignal): Promise<Socket | undefined> {
+    const { privileged, name, meshAddress } = this.#options
+    for (const host of ['127.0.0.1', meshAddress(), '::1']) {
+      signal.throwIfAborted()
+      if (host === undefined) continue
+      const socket = await privileged.connect(name, port, host).catch(() => undefined)
+      if (socket === undefined) continue
+      if (!signal.aborted) return socket
+      socket.destroy()
+    }
+    return undefined
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * Runs the program of a lease on this member, with its variables and its log. With `--per-node` the lead also merges
+ * the logs of all members.
+ */
+import { appendFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isGpu } from '../../../../protocol/fit/units.ts'
+import type { Effect } from '../../../../protocol/machine.ts'
+import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { areHarmless, type Driver, type DriverExit, type DriverOptions, MAX_LOG_BYTES } from '../../runtime/driver.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import type { TransferClient } from '../../../files/transfer/client.ts'
+import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
+import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
+import { withDirectHosts } from '../direct-hosts.ts'
+import type { LeaseFiles } from './files.ts'
+import type { LeaseImage } from './image.ts'
+import type { LeaseNetwork } from './network.ts'
+import type { LeaseContext } from './parts.ts'
+import { RankLogs } from './ranks.ts'
+import { hostNames } from '../names.ts'
+import { rankVariables } from '../rank-variables.ts'
+
+/**
+ * The exit code for a program that a signal ended. Shells use 128 and the number of the signal, which is 9 for SIGKILL.
+ */
+const KILLED_EXIT_CODE = 137
+
+/** Pause before the requester is asked again for the program's variables. It doubles up to the second value. */
+const RETRY_MS = 100
+const MAX_RETRY_MS = 5000
+
+type StartProgram = Extract<Effect, { type: 'startProgram' }>
+/** The job's command, and with `--per-node` the rank of this member's process. */
+type Execution = Pick<StartProgram, 'command'> & { rank: number | undefined }
+
+/** What `LeaseProgram` needs. */
+export interface LeaseProgramOptions
+  extends Pick<
+    LeaseContext,
+    'self' | 'effect' | 'info' | 'isAheadOfRay' | 'identity' | 'signal' | 'emit' | 'timeStep'
+  > {
+  ray: Pick<RayNode, 'startDriver'>
+  client: Pick<TransferClient, 'fetchEnv' | 'followLog'>
+  files: LeaseFiles
+  image: Pick<LeaseImage, 'settings'>
+  network: Pick<LeaseNetwork, 'members' | 'peerAt'>
+  /** Called with the last lines of another member's process. */
+  onLastLines: (peer: PeerId, lastLines: string[]) => void
+}
+
+/** The program of one lease. Call `run` once. */
+export class LeaseProgram {
+  #options: LeaseProgramOptions
+  #env: Promise<Record<string, string>> | undefined
+  #driver: Driver | undefined
+  /**
+   * The log that others may read. With `--per-node` it is the merged one at the lead, and that of the own process
+   * elsewhere.
+   */
+  #log: LiveLog | undefined
+  #own: LiveLog | undefined
+  #ranks: RankLogs | undefined
+  /** With `--per-node`, this member's rank. */
+  #rank: number | undefined
+  /** Why this member killed its process, or ''. */
+  #killReason = ''
+  /** The process, if it is started ahead. Undefined if that was not possible. */
+  #held: Promise<Driver | undefined> | undefined
+
+  constructor(options: LeaseProgramOptions) {
+    this.#options = options
+  }
+
+  get log(): LiveLog | undefined {
+    return this.#log
+  }
+
+  /** Whether this member has the log of the whole program, and not only that of its own rank. */
+  get hasWholeLog(): boolean {
+    return this.#log !== undefined && (this.#log !== this.#own || this.#own.file === this.#options.files.programLog)
+  }
+
+  /** Fetches the program's variables, which stay in memory. */
+  fetchEnv(): Promise<Record<string, string>> {
+    this.#env ??= this.#askEnv()
+    this.#env.catch(() => {})
+    return this.#env
+  }
+
+  /** The program's variables as its processes get them. The members have to be known. */
+  async variables(): Promise<Record<string, string>> {
+    const env = await this.fetchEnv()
+    const { network, effect } = this.#options
+    // No proxy knows the members.
+    const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])
+    return withDirectHosts(env, hosts)
+  }
+
+  /**
+   * A busy line, a relay that goes or a new address can cut any stream, so this asks again until the requester has
+   * answered. The attempt has a deadline of its own, which ends the lease and with it the signal.
+   */
+  async #askEnv(): Promise<Record<string, string>> {
+    const { self, client, effect, signal } = this.#options
+    for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_RETRY_MS)) {
+      try {
+        return await client.fetchEnv(effect.requester, effect.job, effect.attempt, signal)
+      } catch (error) {
+        const isFinal = effect.requester === self || (error instanceof TransferError && !isTransient(error))
+        if (signal.aborted || isFinal) throw error
+        await delay(pauseMs, undefined, { signal })
+      }
+    }
+  }
+
+  /**
+   * Starts a script from the job's requirements while Ray starts. It does its imports, and goes on when `run` is
+   * called.
+   */
+  startAhead(command: string[], isRank: boolean): void {
+    const { network, self } = this.#options
+    const rank = isRank ? network.members.find(({ peer }) => peer === self)?.rank : undefined
+    // If this fails, `run` starts the program, fails too and reports the reason.
+    this.#held ??= this.#startHeld({ command, rank }).catch(() => undefined)
+  }
+
+  async #startHeld(execution: Execution): Promise<Driver | undefined> {
+    if (!areHarmless(await this.fetchEnv())) return undefined
+    await this.#options.files.beginLog(this.#logFile(execution.rank))
+    return await this.#execute(execution, true)
+  }
+
+  /** Runs the program to its end. */
+  async run(start: StartProgram): Promise<Outcome> {
+    const { self, emit, timeStep, network } = this.#options
+    const rank = start.rank === undefined ? {} : { rank: start.rank }
+    this.#driver = await timeStep('program start', async () => await this.#start(start))
+    emit('program:running', rank)
+    const exit = await this.#driver.exited
+    this.#own?.complete()
+    const reason = this.#killReason
+    const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
+    const outcome = outcomeOf(reason === '' ? exit : { ...exit, logLimitHit: true, summary: reason }, peer)
+    emit('program:ended', { exitCode: outcome.exitCode, cause: outcome.cause, ...rank })
+    return outcome
+  }
+
+  async #start({ command, rank }: StartProgram): Promise<Driver> {
+    const { self, info, files, signal } = this.#options
+    this.#rank = rank
+    const logFile = this.#logFile(rank)
+    await files.beginLog(logFile)
+    this.#own = new LiveLog(logFile, false, MAX_LOG_BYTES)
+    // The requester asks again until there is a log. If the lead gave it the log of its own process first, the
+    // requester would later go on in the middle of the merged one.
+    if (rank !== undefined && info()?.driver === self) await this.#mergeLogs(this.#own)
+    else this.#log = this.#own
+    signal.throwIfAborted()
+    const held = await this.#held
+    held?.begin()
+    return held ?? (await this.#execute({ command, rank }))
+  }
+
+  #logFile(rank: number | undefined): string {
+    const { files } = this.#options
+    return rank === undefined ? files.programLog : files.rankLog
+  }
+
+  async #execute({ command, rank }: Execution, held = false): Promise<Driver> {
+    const { ray } = this.#options
+    const surroundings = await this.surroundings(rank)
+    return await ray.startDriver({
+      held,
+      waitsForRay: this.#options.isAheadOfRay(),
+      argv: command,
+      logFile: this.#logFile(rank),
+      ...surroundings
+    })
+  }
+
+  /** What the program gets besides its command. Others that are started beside it get the same. */
+  async surroundings(
+    rank = this.#rank
+  ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
+    const { identity } = this.#options
+    const image = await this.#options.image.settings()
+    const env = await this.variables()
+    return {
+      env: { ...env, ...identity },
+      headAddress: HEAD_ADDRESS,
+      ...(image === undefined ? {} : { image }),
+      metadata: { swarm_job: identity.SWARM_JOB, swarm_trace: identity.SWARM_TRACE },
+      ...(rank === undefined ? {} : { own: this.#variablesOf(rank, env) })
+    }
+  }
+
+  #variablesOf(rank: number, env: Record<string, string>): Record<string, string> {
+    const { network, effect, info } = this.#options
+    const gpus = effect.units.filter(isGpu).length
+    const addresses = network.members.map(({ address }) => address)
+    return rankVariables({ rank, addresses, gpus, isShared: info()?.joinsTrainings === true, env })
+  }
+
+  /** Merges the logs of all ranks into that of the program. */
+  async #mergeLogs(own: LiveLog): Promise<void> {
+    const { self, effect, files, network, client, onLastLines } = this.#options
+    const { job, attempt } = effect
+    await files.beginLog(files.programLog)
+    const onFull = (message: string): void => {
+      this.#killReason = message
+      void this.#driver?.stop(0)
+    }
+    const file = files.programLog
+    this.#ranks = new RankLogs({ self, job, attempt, members: network.members, own, file, client, onLastLines, onFull })
+    this.#log = this.#ranks.merged
+  }
+
+  /** Adds a line of Swarm's own to the log of the program here. */
+  async say(text: string): Promise<void> {
+    await appendFile(this.#logFile(this.#rank), `swarm: ${text}\n`)
+  }
+
+  /** Ends this member's process. @param graceMs how long it may take to end by itself */
+  async stop(graceMs?: number): Promise<void> {
+    await (this.#driver ?? (await this.#held))?.stop(graceMs)
+  }
+
+  /**
+   * Completes the log, so that whoever follows it comes to its end. With `--per-node` waits for the last lines of all
+   * ranks.
+   */
+  async complete(): Promise<void> {
+    this.#own?.complete()
+    await this.#ranks?.drain()
+    this.#log?.complete()
+  }
+}
+
+/** The outcome of a program. `peer` is the provider where its cause lies. */
+function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
+  const { code, signal, oomKilled, logLimitHit, summary, lastLines } = exit
+  const cause = code === 0 ? EndCause.succeeded : oomKilled && !logLimitHit ? EndCause.outOfMemory : EndCause.failed
+  return {
+    cause,
+    exitCode: code ?? KILLED_EXIT_CODE,
+    signal: signal ?? '',
+    peer,
+    detail: cause === EndCause.succeeded ? '' : summary,
+    lastLines
+  }
+}

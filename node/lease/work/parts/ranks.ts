@@ -1,0 +1,157 @@
+/** With `--per-node` the job's command runs on every member. The logs of all their processes are merged. */
+import { appendFile } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
+import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
+import type { TransferClient } from '../../../files/transfer/client.ts'
+import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { LineSplitter } from '../../runtime/tail.ts'
+import { Queue } from '../../../core/turns.ts'
+
+/** A member with its rank, which is its place in the signed list, and its address in the mesh. */
+export interface RankMember {
+  peer: PeerId
+  rank: number
+  address: string
+}
+
+/**
+ * The start of each line of a rank in the merged log, such as `(rank 1, ip=100.64.0.2) `. The CLI replaces it by the
+ * provider's name.
+ */
+export function rankPrefix({ rank, address }: Pick<RankMember, 'rank' | 'address'>): string {
+  return `(rank ${rank}, ip=${address}) `
+}
+
+/** The pause between two tries to reach a member's log. It doubles up to `MAX_RETRY_MS`. */
+const RETRY_MS = 50
+const MAX_RETRY_MS = 1000
+/** How often the last lines of other members are reported, if there are new ones. */
+const REPORT_MS = 1000
+/** How many lines are reported. */
+const LAST_LINES = 20
+/**
+ * How long to wait for the last lines after all processes were told to end. They have 1.5 s after SIGTERM, and the
+ * lines need time to arrive.
+ */
+const DRAIN_MS = 4000
+
+/** What `RankLogs` needs. */
+export interface RankLogsOptions {
+  self: PeerId
+  job: JobId
+  attempt: number
+  members: readonly RankMember[]
+  /** The log of this member's own process. */
+  own: LiveLog
+  /** The host file for the merged log. It has to exist. */
+  file: string
+  client: Pick<TransferClient, 'followLog'>
+  /** Called with the last lines of another member. If it is lost, nothing else is left of its log. */
+  onLastLines: (peer: PeerId, lastLines: string[]) => void
+  /** Called when the merged log has reached its largest size. Nothing more is written to it. */
+  onFull: (message: string) => void
+  /** The largest size of the merged log. Default 64 MiB. */
+  maxBytes?: number
+}
+
+/** Merges the logs of all members at the lead, line by line, with the prefix of the rank before each line. */
+export class RankLogs {
+  /** The merged log, which the requester follows. */
+  readonly merged: LiveLog
+  #options: RankLogsOptions
+  #stop = new AbortController()
+  /** Aborted when all processes were told to end. A log that cannot be reached is then tried only once more. */
+  #draining = new AbortController()
+  #followers: Array<Promise<void>>
+  #writing = new Queue()
+  #bytes = 0
+  #lastLines = new Map<PeerId, { lines: string[]; isReported: boolean }>()
+  #timer: NodeJS.Timeout
+
+  constructor(options: RankLogsOptions) {
+    this.#options = options
+    this.merged = new LiveLog(options.file)
+    this.#timer = setInterval(() => this.#reportLastLines(), REPORT_MS).unref()
+    this.#followers = options.members.map(async (member) => await this.#follow(member).catch(() => {}))
+  }
+
+  /** Waits for the last lines of processes that were told to end, and completes the merged log. */
+  async drain(timeoutMs: number = DRAIN_MS): Promise<void> {
+    using _ = setTimeout(() => this.#stop.abort(), timeoutMs)
+    this.#draining.abort()
+    await Promise.all(this.#followers)
+    clearInterval(this.#timer)
+    this.#stop.abort()
+    await this.#writing.idle()
+    this.merged.complete()
+  }
+
+  async #follow(member: RankMember): Promise<void> {
+    const prefix = Buffer.from(rankPrefix(member))
+    const splitter = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines))
+    try {
+      if (member.peer !== this.#options.self) return await this.#followOther(member.peer, splitter)
+      for await (const piece of this.#options.own.read(0, this.#stop.signal)) splitter.write(piece)
+    } finally {
+      splitter.end()
+    }
+  }
+
+  /**
+   * Follows another member's log. It tries again while there is no log yet. After a broken connection it goes on at the
+   * next byte.
+   */
+  async #followOther(peer: PeerId, splitter: LineSplitter): Promise<void> {
+    const { client, job, attempt } = this.#options
+    const { signal } = this.#stop
+    let offset = 0
+    for (let tries = 0; !signal.aborted; tries++) {
+      const [isLastTry, before] = [this.#draining.signal.aborted, offset]
+      try {
+        for await (const piece of client.followLog(peer, job, attempt, offset, signal)) {
+          offset += piece.length
+          splitter.write(piece)
+          tries = 0
+        }
+        return
+      } catch {
+        if (isLastTry && offset === before) return
+        await this.#pause(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 6)))
+      }
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await delay(ms, undefined, { signal: this.#draining.signal }).catch(() => {})
+  }
+
+  #onLines(peer: PeerId, prefix: Buffer, lines: Buffer[]): void {
+    const { self, file, onFull, maxBytes = MAX_LOG_BYTES } = this.#options
+    if (peer !== self) this.#keepLastLines(peer, lines)
+    if (this.#bytes > maxBytes) return
+    const text = Buffer.concat(lines.flatMap((line) => [prefix, line, NEW_LINE]))
+    this.#bytes += text.length
+    if (this.#bytes > maxBytes)
+      onFull(`the logs of all ranks together grew beyond ${Math.floor(maxBytes / 1024 / 1024)} MiB`)
+    // Readers notice it through events of the file, which combine the lines of many ranks. If the lease has ended, the
+    // folder can be gone already.
+    void this.#writing.run(async () => await appendFile(file, text)).catch(() => {})
+  }
+
+  #keepLastLines(peer: PeerId, lines: Buffer[]): void {
+    const before = this.#lastLines.get(peer)?.lines ?? []
+    const newest = lines.slice(-LAST_LINES).map((line) => line.toString('utf8'))
+    this.#lastLines.set(peer, { lines: [...before, ...newest].slice(-LAST_LINES), isReported: false })
+  }
+
+  #reportLastLines(): void {
+    for (const [peer, last] of this.#lastLines) {
+      if (last.isReported) continue
+      last.isReported = true
+      this.#options.onLastLines(peer, last.lines)
+    }
+  }
+}
+
+const NEW_LINE = Buffer.from('\n')

@@ -1,0 +1,94 @@
+/** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard when somebody asks for it. */
+import type { Duplex } from 'node:stream'
+import { isGpu } from '../../../../protocol/fit/units.ts'
+import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
+import { type RayNode, START_TIMEOUT_MS } from '../../runtime/lease.ts'
+import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
+import { RayPort } from '../../runtime/ray/ports.ts'
+import { leaseLimits } from '../../sandbox/limits.ts'
+import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
+import type { LeaseNetwork } from './network.ts'
+import type { LeaseContext } from './parts.ts'
+import { hostNames, memberAddresses } from '../names.ts'
+
+/** What `LeaseRay` needs. */
+export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info'> {
+  ray: RayNode
+  privileged: Privileged
+  /** The devices of the units. Claimed units have none. */
+  devices: ReadonlyMap<string, GpuDevice>
+  network: LeaseNetwork
+}
+
+/** How to start Ray on this member. */
+export interface LeaseRayStart extends Pick<StartOptions, 'token' | 'env' | 'image' | 'workerAhead' | 'programAhead'> {
+  role: 'head' | 'worker'
+}
+
+/** The sandbox and the Ray node of one lease. */
+export class LeaseRay {
+  #options: LeaseRayOptions
+  #token = ''
+  #starting = false
+
+  constructor(options: LeaseRayOptions) {
+    this.#options = options
+  }
+
+  /** Whether Ray is starting. If it fails meanwhile, the error of `start` says more than the end of the sandbox. */
+  get isStarting(): boolean {
+    return this.#starting
+  }
+
+  /** Makes the sandbox with the limits of the leased units. */
+  async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
+    const { ray, name, devices, effect, info } = this.#options
+    const total = (field: 'memoryMib' | 'cpus'): number => effect.units.reduce((sum, unit) => sum + unit[field], 0)
+    await ray.prepare({
+      ...folders,
+      name,
+      limits: leaseLimits(total('memoryMib'), total('cpus')),
+      gpus: effect.units.flatMap(({ unit }) => devices.get(unit) ?? []),
+      gpuCount: effect.units.filter(isGpu).length,
+      withoutRay: effect.withoutRay === true,
+      isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true
+    })
+  }
+
+  /**
+   * Starts Ray. Resolves when it runs.
+   * @param others starts other work at the same time. `start` waits for it too, and fails with the first failure of
+   * all.
+   */
+  async start({ role, ...given }: LeaseRayStart, others: () => Array<Promise<void>>): Promise<void> {
+    const { ray, privileged, self, effect, network, name: jobName, info } = this.#options
+    this.#token = given.token
+    await privileged.nameHosts?.(jobName, hostNames(network.members, effect))
+    const { index = 0, name = self } = network.own ?? {}
+    // A program can read the provider's name from the labels in `ray.nodes()`.
+    const labels = { 'swarm/name': name }
+    const { isElastic = false, isPerNode = false, startMs = 0, data = [], driver } = info() ?? {}
+    // On the lead, this would take the core on which the program does its own imports. The other members have one to
+    // spare.
+    const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
+    const timeoutMs = Math.max(START_TIMEOUT_MS, startMs)
+    const own = { provider: self, labels, elastic: isElastic, perNode: isPerNode, importsDataAhead, timeoutMs }
+    const start = { headAddress: HEAD_ADDRESS, ...own, ...given }
+    const nodeIp = memberAddresses(effect.job, self, index).ipv4
+    this.#starting = true
+    const starting = role === 'head' ? ray.startHead(start) : ray.startWorker({ ...start, nodeIp })
+    // Packages and models may take much longer than Ray. If it dies while they arrive, its end has to be reported.
+    const started = starting.then(() => {
+      this.#starting = false
+    })
+    await Promise.all([started, ...others()])
+  }
+
+  /** Connects to Ray's dashboard on this member. Every request needs the headers. */
+  async dashboard(): Promise<{ socket: Duplex; headers: Record<string, string> }> {
+    const { ray, privileged, name } = this.#options
+    await ray.openDashboard()
+    const socket = await privileged.connect(name, RayPort.dashboard)
+    return { socket, headers: { authorization: `Bearer ${this.#token}` } }
+  }
+}

@@ -1,0 +1,110 @@
+/** Reports the progress of a lease's work to the protocol, and writes it to the event log. */
+import type { Effect, LeaseKey, Report } from '../../../../protocol/machine.ts'
+import { EndCause } from '../../../../protocol/messages/messages.ts'
+import type { Clock } from '../../../core/clock.ts'
+import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
+import { RayError, RayErrorCode } from '../../runtime/errors.ts'
+
+/** What `LeaseReports` needs. */
+export interface LeaseReportsOptions {
+  effect: Pick<Extract<Effect, { type: 'prepareWork' }>, 'lease' | 'epoch' | 'job' | 'attempt'>
+  /** Aborted when the lease's work is to stop. */
+  signal: AbortSignal
+  clock: Clock
+  report: ReportTo
+  emit: EmitTo
+}
+
+type OfLease<R> = R extends { lease: LeaseKey; epoch: number } ? Omit<R, 'lease' | 'epoch'> : never
+/** A report without the lease and epoch, which `LeaseReports` adds. */
+export type LeaseReport = OfLease<Report>
+
+/**
+ * The causes of Ray's own errors, whatever was under way. If Ray dies while it starts, it may start the next time, so
+ * the provider can be asked again if there is no other.
+ */
+const RAY_CAUSES: Partial<Record<RayErrorCode, EndCause>> = {
+  [RayErrorCode.outOfMemory]: EndCause.outOfMemory,
+  [RayErrorCode.died]: EndCause.notStarted
+}
+
+/** Well below the time for which the word counts that something is still being prepared. */
+const SAY_EVERY_MS = 2000
+
+/** Calls `say` every few seconds until `work` is done, so that the attempt waits for it. */
+export async function whileSaying<T>(say: () => void, work: () => Promise<T>): Promise<T> {
+  using _ = setInterval(say, SAY_EVERY_MS).unref()
+  return await work()
+}
+
+/**
+ * The reports of one lease. Only the first failure is sent. After it, and after the lease's stop, only `stopped`
+ * follows.
+ */
+export class LeaseReports {
+  readonly #options: LeaseReportsOptions
+  #failed = false
+
+  constructor(options: LeaseReportsOptions) {
+    this.#options = options
+  }
+
+  get #isOver(): boolean {
+    return this.#failed || this.#options.signal.aborted
+  }
+
+  /** Sends a report, unless the work has failed or is to stop. */
+  send(report: LeaseReport): void {
+    if (!this.#isOver) this.#post(report)
+  }
+
+  /** Says that the output is still being packed. Otherwise the result would not wait for it. */
+  packing(line: string): void {
+    this.#post({ type: 'preparing', line })
+  }
+
+  /** Sends the last report. It is sent even after a failure. */
+  stopped(report: Omit<Extract<LeaseReport, { type: 'stopped' }>, 'type'>): void {
+    this.#post({ type: 'stopped', ...report })
+  }
+
+  /** Reports that a GPU of the lease broke. That is this provider's fault, so it bills nothing. */
+  cardFailed(reason: string): void {
+    if (this.#isOver) return
+    this.#failed = true
+    this.#post({ type: 'workFailed', cause: EndCause.runtimeFailed, detail: reason, lastLines: [], unbilled: true })
+  }
+
+  /** Reports a failure. If Ray's own error has a cause in `RAY_CAUSES`, that replaces `defaultCause`. */
+  fail(defaultCause: EndCause, error: unknown): void {
+    if (this.#isOver) return
+    this.#failed = true
+    const [detail = '', ...lastLines] = (error as Error).message.split('\n')
+    const cause = (error instanceof RayError ? RAY_CAUSES[error.code] : undefined) ?? defaultCause
+    this.#post({ type: 'workFailed', cause, detail, lastLines })
+  }
+
+  /** Reports a failure of `work`. */
+  watch(work: Promise<void>, cause: EndCause): void {
+    work.catch((error: unknown) => this.fail(cause, error))
+  }
+
+  readonly emit = (event: string, fields: Record<string, unknown> = {}): void => {
+    const { job, attempt, epoch } = this.#options.effect
+    this.#options.emit({ event, job, attempt, epoch, ...fields })
+  }
+
+  /** Does a step, and writes its duration to the event log if it succeeds. */
+  readonly timeStep = async <T>(step: string, work: () => Promise<T>): Promise<T> => {
+    const { clock } = this.#options
+    const startMono = clock.monoMs()
+    const value = await work()
+    this.emit('span', { step, startMono, ms: clock.monoMs() - startMono })
+    return value
+  }
+
+  #post(report: LeaseReport): void {
+    const { lease, epoch } = this.#options.effect
+    this.#options.report({ ...report, lease, epoch } as Report)
+  }
+}

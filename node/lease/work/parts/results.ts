@@ -1,0 +1,117 @@
+/** What is kept of a lease when it ends: the output, the log, and whether its memory ran out. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { isDiskFull } from '../../../core/disk/disk-space.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { outOfMemoryText } from '../../runtime/driver.ts'
+import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import type { LeaseFiles } from './files.ts'
+import type { LeaseContext } from './parts.ts'
+import type { LeaseReports } from './reports.ts'
+
+/** How long an output waits for room on a full disk: the files of another lease may be on their way out. */
+const ROOM_MS = 30_000
+const RETRY_MS = 500
+/** How often the requester is told how much of a large output is packed. */
+const TELL_MS = 2000
+
+/** What `LeaseResults` needs. */
+export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'> {
+  effect: Pick<LeaseContext['effect'], 'units'>
+  files: LeaseFiles
+  ray: Pick<RayNode, 'packOutput'>
+  privileged: Pick<Privileged, 'oomKills'>
+  /** The largest output that is kept. */
+  maxOutputBytes: () => number
+  reports: LeaseReports
+  /** @default 30 s */
+  roomMs?: number
+}
+
+/**
+ * The results of one lease. If a stop fails after it kept them, the next stop finds neither sandbox nor files, so they are
+ * remembered here.
+ */
+export class LeaseResults {
+  readonly #options: LeaseResultsOptions
+  #output: Blob | undefined
+  #log: Blob | undefined
+  /** Why there is no output, if the disk had no room for a note with the reason either. */
+  lost = ''
+
+  constructor(options: LeaseResultsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Packs and keeps what this member wrote to `$SWARM_OUTPUT` and to its working directory. If that fails, keeps a note
+   * with the reason. Undefined if there was no sandbox, or no room for the note.
+   */
+  async keepOutput(): Promise<Blob | undefined> {
+    this.#output ??= await this.#packOutput()
+    return this.#output
+  }
+
+  async keepLog(): Promise<Blob> {
+    this.#log ??= await this.#options.files.keepLog()
+    return this.#log
+  }
+
+  /**
+   * A message if the kernel killed a process of the lease for lack of memory, or else ''. It relies on the kernel's own
+   * count, because an exit code only tells it of the process that was killed.
+   */
+  async outOfMemory(): Promise<string> {
+    const { privileged, name, effect } = this.#options
+    const kills = await privileged.oomKills?.(name).catch(() => 0)
+    const memoryMib = effect.units.reduce((sum, unit) => sum + unit.memoryMib, 0)
+    return (kills ?? 0) > 0 ? outOfMemoryText(memoryMib) : ''
+  }
+
+  async #packOutput(): Promise<Blob | undefined> {
+    const { files, reports, over, roomMs = ROOM_MS } = this.#options
+    const untilMs = performance.now() + roomMs
+    let isFirst = true
+    for (let withoutWork = ''; ; ) {
+      try {
+        return await this.#pack(withoutWork)
+      } catch (error) {
+        const { message: reason, code } = error as RayError
+        if (code === RayErrorCode.notPrepared) {
+          this.lost ||= withoutWork
+          return undefined
+        }
+        if (isFirst) reports.emit('work:pack-failed', { reason })
+        isFirst = false
+        if (isDiskFull(error) && performance.now() < untilMs && !over.aborted) {
+          await delay(RETRY_MS, undefined, { signal: over }).catch(() => {})
+          continue
+        }
+        if (withoutWork === '') {
+          // Whatever the program has left in its working directory must not cost its output.
+          withoutWork = reason
+          continue
+        }
+        return await files.keepLoss(`all of $SWARM_OUTPUT: ${reason}`).catch(() => {
+          this.lost = reason
+          return undefined
+        })
+      }
+    }
+  }
+
+  async #pack(withoutWork: string): Promise<Blob> {
+    const { ray, files, maxOutputBytes, reports } = this.#options
+    return await reports.timeStep('pack', async () => {
+      let toldMs = performance.now()
+      const onBytes = (bytes: number): void => {
+        if (performance.now() - toldMs < TELL_MS) return
+        toldMs = performance.now()
+        reports.packing(`packing the result: ${(bytes / 1e9).toFixed(1)} GB so far`)
+      }
+      const limits = { file: files.outputFile, maxBytes: maxOutputBytes(), withoutWork, onBytes }
+      return await files.keepOutput(await ray.packOutput(limits))
+    })
+  }
+}

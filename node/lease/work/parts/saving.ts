@@ -1,0 +1,145 @@
+/**
+ * Saves what the program of a lease writes, and brings it back at the start of a later attempt. That happens in jobs that may
+ * start again (`--min-nodes`). The work itself is done by a program in the sandbox, since nothing of the job is read outside.
+ */
+import { addAbortListener } from 'node:events'
+import { createInterface } from 'node:readline'
+import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import { whileSaying } from './reports.ts'
+import type { LeaseContext } from './parts.ts'
+import { fieldsIn } from '../../../core/text/json.ts'
+
+/**
+ * In a first attempt there is nothing to bring back, so the saver starts this long after the program. Until then, both cores
+ * belong to the program's imports.
+ */
+const START_AFTER_MS = 2_000
+
+/** The program's log names so many problems. */
+const MAX_PROBLEMS = 20
+
+export interface LeaseSavingOptions
+  extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'emit' | 'onPreparing'> {
+  ray: Pick<RayNode, 'startSaver'>
+  /** The most that may be saved for one job. */
+  maxBytes: number
+  /** Called at the lead before the program starts, with what it goes on with. */
+  onRestored: (text: string) => void
+  /** Called with what could not be saved or brought back. */
+  onProblem: (text: string) => Promise<void>
+}
+
+export class LeaseSaving {
+  readonly #options: LeaseSavingOptions
+  /** What was brought back, '' if nothing had been saved. Undefined if the saver failed before it could tell. */
+  readonly #restored = Promise.withResolvers<string | undefined>()
+  #saver: Promise<SandboxProcess> | undefined
+  #starting: NodeJS.Timeout | undefined
+  #hasBegun = false
+  #problems = 0
+
+  constructor(options: LeaseSavingOptions) {
+    this.#options = options
+  }
+
+  get #isWanted(): boolean {
+    return this.#options.info()?.isElastic === true
+  }
+
+  /** Brings back what earlier attempts have saved. The program starts after that. */
+  async restore(): Promise<void> {
+    const { attempt, self, info, onPreparing, onRestored } = this.#options
+    if (attempt === 1 || !this.#isWanted) return
+    const say = (): void => onPreparing('fetching what the program had saved')
+    const found = await whileSaying(say, async () => {
+      await this.#start()
+      return await this.#restored.promise
+    })
+    if (info()?.driver === self) onRestored(openingFor(found))
+  }
+
+  /** Saves files from now on. */
+  begin(): void {
+    if (this.#hasBegun || !this.#isWanted) return
+    this.#hasBegun = true
+    const begin = async (): Promise<void> => void (await this.#start()).stdin.write('begin\n')
+    const start = (): void => void begin().catch((error: unknown) => this.#fail((error as Error).message))
+    if (this.#saver !== undefined) return start()
+    this.#starting = setTimeout(start, START_AFTER_MS)
+  }
+
+  /** Ends the saver. It must not take files for complete that a killed program was writing. */
+  async end(): Promise<void> {
+    clearTimeout(this.#starting)
+    ;(await this.#saver?.catch(() => undefined))?.kill('SIGKILL')
+  }
+
+  /** Saves the last files of a program that has ended by itself, until `over` aborts. */
+  async finish(over: AbortSignal): Promise<void> {
+    clearTimeout(this.#starting)
+    const saver = await this.#saver?.catch(() => undefined)
+    if (saver === undefined) return
+    using _ = addAbortListener(over, () => saver.kill('SIGKILL'))
+    saver.stdin.write('finish\n')
+    await saver.exited
+  }
+
+  #start(): Promise<SandboxProcess> {
+    this.#saver ??= this.#startSaver()
+    return this.#saver
+  }
+
+  async #startSaver(): Promise<SandboxProcess> {
+    const { attempt, self, ray, info, maxBytes, signal } = this.#options
+    signal.throwIfAborted()
+    const { members = [], driver } = info() ?? {}
+    const saver = await ray.startSaver()
+    saver.stdin.on('error', () => {})
+    const settings = {
+      attempt,
+      member: members.indexOf(self),
+      is_lead: driver === self,
+      members: members.length,
+      max_bytes: maxBytes
+    }
+    saver.stdin.write(`${JSON.stringify(settings)}\n`)
+    if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))
+    void saver.exited.then(({ code }) => {
+      if (code !== null && code !== 0)
+        this.#fail(`files are not saved for another attempt: the saver ended with ${code}`)
+      this.#restored.resolve(undefined)
+    })
+    return saver
+  }
+
+  /**
+   * `restored` says what was brought back, and is null if nothing of it could be fetched. `saved` is the number of files that
+   * are saved now, and `copies` that of members that have them. Another program of the job may write there too, so anything
+   * can come.
+   */
+  #onLine(line: string): void {
+    const { restored, saved, copies, problem } = fieldsIn(line) ?? {}
+    if (typeof restored === 'string') {
+      this.#restored.resolve(restored)
+      this.#options.emit('saving:restored', { what: restored })
+    }
+    if (restored === null) this.#restored.resolve(undefined)
+    if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
+    if (typeof problem === 'string') this.#fail(problem)
+  }
+
+  #fail(reason: string): void {
+    const { signal, emit, onProblem } = this.#options
+    if (signal.aborted) return
+    emit('saving:failed', { reason })
+    if (++this.#problems <= MAX_PROBLEMS) void onProblem(reason).catch(() => {})
+  }
+}
+
+function openingFor(found: string | undefined): string {
+  if (found === undefined)
+    return 'the program starts from the beginning, because what it had saved could not be fetched'
+  if (found === '') return 'the program starts from the beginning, because nothing of it had been saved'
+  return `the program goes on with what it had saved: ${found}`
+}

@@ -1,0 +1,189 @@
+/**
+ * A member's part in the storage of a run. The member with Ray's head serves the storage. The others forward requests
+ * to it, and one of them keeps a copy.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { fetchMissing, restoreStorage, type RestoreOptions } from '../../../files/storage/restore.ts'
+import type { StorageEntry } from '../../../files/storage/entry.ts'
+import { PrimaryStorage } from '../../../files/storage/primary.ts'
+import { replicaRoute } from '../../../files/storage/replica-route.ts'
+import { PROGRAM_ROOM, type StorageRoom } from '../../../files/storage/room.ts'
+import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts'
+import { forwardRoute, storageRoute } from '../../../files/storage/storage-route.ts'
+import type { DiskStore } from '../../../files/storage/disk-store.ts'
+import type { StorageService } from '../../../files/storage/service.ts'
+import type { LeaseDoor } from './door.ts'
+import type { LeaseContext } from './parts.ts'
+
+/** If no other member can take the second copy, they are asked again after this time. */
+const COPY_RETRY_MS = 10_000
+/** The requester hears of changes with the heartbeats, so more reports would tell it nothing. */
+const REPORT_MS = 1_000
+
+/** What the attempt's Commit says about the storage. */
+export interface StorageInfo {
+  requester: PeerId
+  head: PeerId
+  retentionMs: number
+  /** The peers that may have the files of earlier attempts, best first. */
+  holders: readonly PeerId[]
+}
+
+/** What `LeaseStorage` needs. */
+export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' | 'attempt' | 'clock' | 'emit'> {
+  storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'> &
+    Partial<Pick<StorageService, 'copied' | 'forgetCopied'>>
+  /** Which of the run's two storages this is. Default: the program's own. */
+  room?: StorageRoom
+  /** Called with the number of changes, at most every `REPORT_MS`. */
+  onChange?: (changes: number) => void
+  /** See `Replicas`; for tests. */
+  silenceMs?: number
+  /** See `restoreStorage`; for tests. */
+  patienceMs?: number
+}
+
+/** One member's part in a run's storage. Call `begin` once, before the doors open. */
+export class LeaseStorage {
+  readonly #options: LeaseStorageOptions
+  readonly #room: StorageRoom
+  readonly #stopping = new AbortController()
+  #store: Promise<DiskStore> | undefined
+  #replicas: Replicas | undefined
+  readonly #lost = new Set<PeerId>()
+  #changes = 0
+  #reporting: NodeJS.Timeout | undefined
+
+  constructor(options: LeaseStorageOptions) {
+    this.#options = options
+    this.#room = options.room ?? PROGRAM_ROOM
+  }
+
+  /**
+   * Adds the storage's routes to the doors. @param members all members of the attempt, in the order of the signed list
+   */
+  begin(door: Pick<LeaseDoor, 'own' | 'mesh' | 'agent'>, members: readonly ReplicaMember[], info: StorageInfo): void {
+    const { self, storages } = this.#options
+    const store = (): Promise<DiskStore> => this.#openStore(info)
+    door.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
+    if (info.head === self) return this.#serve(door, members, info, store)
+    const address = members.find(({ peer }) => peer === info.head)?.address
+    door.own.add(forwardRoute(door.agent, () => address, this.#room.path))
+  }
+
+  /** Stops waiting for a member that is lost. */
+  lost(peer: PeerId): void {
+    this.#lost.add(peer)
+    this.#replicas?.lost(peer)
+  }
+
+  /** Ends everything that is under way. The files stay here for a later attempt. */
+  async close(): Promise<void> {
+    this.#stopping.abort()
+    clearTimeout(this.#reporting)
+    const store = this.#store
+    this.#store = undefined
+    if (store === undefined) return
+    await store.catch(() => {})
+    await this.#options.storages.stores.release(this.#options.job)
+    this.#options.storages.forgetCopied?.(this.#options.job)
+  }
+
+  #openStore({ requester, retentionMs }: StorageInfo): Promise<DiskStore> {
+    this.#stopping.signal.throwIfAborted()
+    this.#store ??= this.#options.storages.stores.acquire(this.#options.job, { requester, retentionMs })
+    return this.#store
+  }
+
+  /** Serves the storage. It is opened at its first use, or at once if earlier attempts may have left files. */
+  #serve(
+    door: Pick<LeaseDoor, 'own' | 'mesh' | 'agent'>,
+    members: readonly ReplicaMember[],
+    info: StorageInfo,
+    openStore: () => Promise<DiskStore>
+  ): void {
+    let opened: Promise<PrimaryStorage> | undefined
+    const storage = (): Promise<PrimaryStorage> => {
+      opened ??= openStore().then((store) => this.#open(store, door, members, info))
+      return opened
+    }
+    if (this.#options.attempt > 1) void storage().catch(() => {})
+    const route = storageRoute(storage, this.#room.path, () => this.#options.storages.copied?.(this.#options.job))
+    door.own.add(route)
+    door.mesh.add(route)
+  }
+
+  #open(
+    store: DiskStore,
+    { agent }: Pick<LeaseDoor, 'agent'>,
+    members: readonly ReplicaMember[],
+    { requester, holders }: StorageInfo
+  ): PrimaryStorage {
+    const { self, job, attempt, clock, emit, storages, silenceMs, patienceMs } = this.#options
+    const { signal } = this.#stopping
+    const others = members.filter(({ peer }) => peer !== self && !this.#lost.has(peer))
+    this.#replicas = new Replicas({
+      store,
+      agent,
+      members: others,
+      path: this.#room.replicaPath,
+      clock,
+      signal,
+      emit: (event, fields) => {
+        emit(event, fields)
+        if (event === 'storage:replica-lost') void this.#replicate(storage)
+      },
+      silenceMs
+    })
+    const earlier: RestoreOptions = {
+      job,
+      attempt,
+      store,
+      source: storages.source(requester, job, attempt),
+      holders: holders.filter((peer) => peer !== self),
+      maxBytes: storages.maxBytes,
+      patienceMs,
+      signal,
+      emit
+    }
+    const restored = restoreStorage(earlier)
+    restored.then(
+      // What an earlier program stored in its last seconds was not reported any more, and shows that the job got further.
+      () => this.#onChange(store.version.seq),
+      (error: unknown) => emit('storage:failed', { reason: (error as Error).message })
+    )
+    const fetch = async (entry: StorageEntry): Promise<void> => await fetchMissing(earlier, entry)
+    const storage = new PrimaryStorage({
+      store,
+      replicas: this.#replicas,
+      clock,
+      maxBytes: storages.maxBytes,
+      sparesDisk: this.#room.sparesDisk,
+      restored,
+      fetch,
+      onChange: (changes) => this.#onChange(changes)
+    })
+    void this.#replicate(storage)
+    return storage
+  }
+
+  #onChange(changes: number): void {
+    this.#changes = changes
+    if (this.#stopping.signal.aborted) return
+    this.#reporting ??= setTimeout(() => {
+      this.#reporting = undefined
+      this.#options.onChange?.(this.#changes)
+    }, REPORT_MS)
+  }
+
+  /** Makes a second copy at once. The next change may be an hour away, and this member could be lost before. */
+  async #replicate(storage: PrimaryStorage): Promise<void> {
+    const { signal } = this.#stopping
+    try {
+      while (!(await storage.replicate())) await delay(COPY_RETRY_MS, undefined, { signal })
+    } catch {
+      // Either restoring failed, which has an event of its own, or the attempt is over.
+    }
+  }
+}

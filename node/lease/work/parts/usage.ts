@@ -1,0 +1,134 @@
+/** Measures how busy the GPUs, the cores and the memory of one lease are, from the start of its work to its end. */
+import type { CardSample, CardSamples } from '../../cards/samples.ts'
+import { known } from '../../cards/smi-output.ts'
+import type { SetProgress } from '../../../files/data/progress.ts'
+import type { UnitId } from '../../../../protocol/messages/messages.ts'
+import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
+import type { LeaseContext } from './parts.ts'
+import { UsageFeed } from '../../../core/usage/feed.ts'
+import { Meter } from '../../../core/usage/meter.ts'
+import { rounded } from '../../../core/usage/series.ts'
+import { countTraffic } from '../../../core/usage/traffic.ts'
+import { CPU_METER } from '../../../core/usage/view.ts'
+import { within } from '../../../core/waiting.ts'
+
+const EVERY_MS = 5000
+/** The share of the cores is not exact over a shorter time. */
+const LEAST_MS = 200
+/** Counting very many files takes long, and the lease must not wait for it. */
+const DISK_LIMIT_MS = 1000
+
+/** What a lease has taken of this machine. What this host does not count is absent. */
+export interface Taken {
+  cpuMs?: number
+  /** The most at one time. */
+  memoryMib?: number
+  diskMib?: number
+  receivedBytes?: number
+  sentBytes?: number
+}
+
+export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> {
+  effect: Pick<LeaseContext['effect'], 'units'>
+  privileged: Pick<Privileged, 'usage' | 'diskUsageMib'>
+  devices: ReadonlyMap<UnitId, GpuDevice>
+  cards?: CardSamples
+  /** How much of its data sets the lease has. */
+  data: () => readonly SetProgress[]
+  /** Gets what the lease has taken in all, before it ends. */
+  onEnd: (taken: Taken) => void
+}
+
+export class LeaseUsage {
+  readonly feed: UsageFeed
+  #options: LeaseUsageOptions
+  #cpu = new Meter({ unit: CPU_METER, model: 'cpu' })
+  /** By the GPU's own name. */
+  #cards: Map<string, Meter>
+  #timer: NodeJS.Timeout | undefined
+  #unsubscribe = (): void => {}
+  #isOver = false
+  #last: { monoMs: number; cpuMs: number } | undefined
+  #taken: Taken = {}
+
+  constructor(options: LeaseUsageOptions) {
+    this.#options = options
+    const { effect, devices, clock } = options
+    this.#cards = new Map(
+      effect.units.flatMap(({ unit, model }) => {
+        const uuid = devices.get(unit)?.uuid
+        return uuid === undefined ? [] : [[uuid, new Meter({ unit, model })] as const]
+      })
+    )
+    this.feed = new UsageFeed(
+      [...this.#cards.values(), this.#cpu],
+      () => clock.wallMs(),
+      () => this.#dataPct()
+    )
+  }
+
+  begin(): void {
+    if (this.#timer !== undefined || this.#isOver) return
+    void this.#measure()
+    this.#timer = setInterval(() => void this.#measure(), EVERY_MS).unref()
+    this.#unsubscribe = this.#options.cards?.subscribe((samples) => this.#onCards(samples)) ?? this.#unsubscribe
+  }
+
+  /** Measures once more, so that short jobs have values too. */
+  async end(): Promise<void> {
+    if (this.#isOver) return
+    this.#isOver = true
+    clearInterval(this.#timer)
+    const { privileged, name, onEnd } = this.#options
+    const measured = privileged.diskUsageMib?.(name).catch(() => undefined)
+    const [diskMib] = await Promise.all([
+      measured && within(DISK_LIMIT_MS, measured),
+      this.#timer === undefined ? undefined : this.#measure()
+    ])
+    onEnd({ ...this.#taken, ...(diskMib === undefined ? {} : { diskMib }) })
+    this.#unsubscribe()
+    this.feed.end()
+  }
+
+  #onCards(samples: readonly CardSample[]): void {
+    const at = this.#options.clock.wallMs()
+    for (const sample of samples) {
+      const { utilisationPct, memoryUsedMib: memoryMib, temperatureC, powerW, memoryTotalMib } = sample
+      const levels = known({ utilisationPct, memoryMib, temperatureC, powerW })
+      this.#cards.get(sample.uuid)?.add(at, levels, memoryTotalMib)
+    }
+  }
+
+  /** The share of the lease's cores since the last time, and its memory now. */
+  async #measure(): Promise<void> {
+    const { privileged, name, clock, effect } = this.#options
+    const used = (await privileged.usage?.(name).catch(() => undefined)) ?? {}
+    const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
+    countTraffic(bytesOf(used) - bytesOf(this.#taken))
+    this.#taken = { ...this.#taken, ...used, memoryMib: Math.max(this.#taken.memoryMib ?? 0, used.memoryMib ?? 0) }
+    const monoMs = clock.monoMs()
+    const before = this.#last
+    if (before !== undefined && monoMs - before.monoMs < LEAST_MS) return
+    this.#last = { monoMs, cpuMs }
+    if (before === undefined) return
+    // A lease without cores has no share of them.
+    const cpus = effect.units.reduce((sum, unit) => sum + unit.cpus, 0) || Number.NaN
+    const share = (cpuMs - before.cpuMs) / (monoMs - before.monoMs) / cpus
+    const levels = { utilisationPct: rounded(Math.min(100, share * 100)), memoryMib: Math.round(memoryMib) }
+    const totalMib = effect.units.reduce((sum, unit) => sum + unit.memoryMib, 0)
+    this.#cpu.add(clock.wallMs(), known(levels), totalMib)
+    this.feed.tell()
+  }
+
+  /** Undefined if the lease has all of its data. */
+  #dataPct(): number | undefined {
+    const sets = this.#options.data()
+    const sum = (count: (set: SetProgress) => number): number => sets.reduce((all, set) => all + count(set), 0)
+    const [have, size] = [sum(({ haveBytes }) => haveBytes), sum(({ sizeBytes }) => sizeBytes)]
+    return have >= size ? undefined : Math.floor((have / size) * 100)
+  }
+}
+
+function bytesOf({ receivedBytes = 0, sentBytes = 0 }: Taken): number {
+  return receivedBytes + sentBytes
+}

@@ -1,0 +1,109 @@
+/**
+ * Runs the host's tools by absolute path and with a fixed environment. Their input goes to stdin and never into argv.
+ */
+import { execFile } from 'node:child_process'
+import { accessSync, constants } from 'node:fs'
+import { join } from 'node:path'
+import { PrivilegedError } from '../error.ts'
+
+/** Where tools are looked up. The list is fixed, so that the caller's PATH cannot choose what runs as root. */
+export const TOOL_FOLDERS = ['/usr/sbin', '/usr/bin', '/sbin', '/bin', '/usr/local/sbin', '/usr/local/bin']
+
+/** The whole environment of every tool. */
+export const TOOL_ENVIRONMENT: Readonly<Record<string, string>> = { LC_ALL: 'C', PATH: TOOL_FOLDERS.join(':') }
+
+/** Debian's packages of tools that are named otherwise, for the message that says how to install one. */
+const PACKAGES: Record<string, string> = {
+  ip: 'iproute2',
+  nft: 'nftables',
+  bwrap: 'bubblewrap',
+  nsenter: 'util-linux',
+  setpriv: 'util-linux',
+  mknod: 'coreutils',
+  wg: 'wireguard-tools',
+  sh: 'dash',
+  env: 'coreutils',
+  ldconfig: 'libc-bin'
+}
+
+const toolPaths = new Map<string, string>()
+
+/**
+ * Absolute path of a tool, or undefined if this host lacks it. Only tools that were found are remembered, so one that
+ * is installed later is found too.
+ */
+export function findTool(name: string): string | undefined {
+  const known = toolPaths.get(name)
+  if (known !== undefined) return known
+  for (const folder of TOOL_FOLDERS) {
+    const path = join(folder, name)
+    try {
+      accessSync(path, constants.X_OK)
+      toolPaths.set(name, path)
+      return path
+    } catch {}
+  }
+  return undefined
+}
+
+/** Absolute path of a tool. Throws `missing-tool` with the command that installs it. */
+export function tool(name: string): string {
+  const path = findTool(name)
+  if (path !== undefined) return path
+  throw new PrivilegedError('missing-tool', `${name} is not installed: ${installCommand(name)}`)
+}
+
+/** How to get tools that this host lacks, a line for each. */
+export function missingTools(...names: string[]): string[] {
+  return names.filter((name) => findTool(name) === undefined).map((name) => `${name}: ${installCommand(name)}`)
+}
+
+function installCommand(name: string): string {
+  return `apt-get install ${PACKAGES[name] ?? name}`
+}
+
+/** The result of a tool that ran to its end. */
+export interface CommandResult {
+  code: number | null
+  stdout: string
+  stderr: string
+}
+
+/**
+ * Runs a tool to its end and returns its result, whatever the exit code. Rejects only if the tool cannot be started.
+ */
+export function runAny([file, ...args]: [string, ...string[]], input = ''): Promise<CommandResult> {
+  return new Promise((resolve, reject) => {
+    const options = { cwd: '/', env: TOOL_ENVIRONMENT, maxBuffer: Infinity }
+    const child = execFile(tool(file), args, options, (error, stdout, stderr) => {
+      const code = error === null ? 0 : (error.code ?? null)
+      if (typeof code !== 'string') return resolve({ code, stdout, stderr })
+      reject(new PrivilegedError('tool-failed', `cannot start ${file}: ${error?.message}`, error))
+    })
+    child.stdin?.on('error', () => {}).end(input)
+  })
+}
+
+/**
+ * Runs a tool and returns its standard output. If it does not exit 0, rejects with `tool-failed` and its last lines.
+ */
+export async function run(argv: [string, ...string[]], input?: string): Promise<string> {
+  const result = await runAny(argv, input)
+  if (result.code !== 0) {
+    throw new PrivilegedError(
+      'tool-failed',
+      `${argv.slice(0, 4).join(' ')} exited ${result.code}: ${lastLines(result.stderr)}`
+    )
+  }
+  return result.stdout
+}
+
+/** The last four lines of a tool's output as one line, for an error message. */
+export function lastLines(output: string): string {
+  return output.trim().split('\n').slice(-4).join(' | ')
+}
+
+/** Runs a tool inside the network namespace at `namespacePath`. */
+export function runIn(namespacePath: string, argv: [string, ...string[]], input?: string): Promise<string> {
+  return run(['nsenter', `--net=${namespacePath}`, tool(argv[0]), ...argv.slice(1)], input)
+}

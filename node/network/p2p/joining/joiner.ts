@@ -1,0 +1,180 @@
+/**
+ * Connects the node to its network and keeps enough connections. `protocol/network/joining.ts` decides whom to ask and whom
+ * to dial; this does it.
+ */
+import { type Connection, KEEP_ALIVE, type PeerId as Libp2pPeerId } from '@libp2p/interface'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { Joining, type JoiningEffect, type JoiningInput } from '../../../../protocol/network/joining.ts'
+import type { Candidate } from '../../../../protocol/network/joining-candidates.ts'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { shuffled } from '../../../core/shuffled.ts'
+import { createRng } from '../../../../protocol/rng.ts'
+import { reasonOf } from '../errors.ts'
+import type { JoinerMemory } from './memory.ts'
+import { candidateOf, peerIn } from './places.ts'
+import { listName, resolveList, type ResolveTxt } from '../names.ts'
+import type { JoiningView } from '../p2p.ts'
+import type { Profile } from '../profile.ts'
+import type { PeerSource } from '../peer-source.ts'
+import type { SwarmLibp2p } from '../swarm-libp2p.ts'
+
+/** Most peers of one list that are tried in a row. */
+const MAX_LISTED_DIALS = 8
+const KEEP_TAG = `${KEEP_ALIVE}-bootstrap`
+const BOOTSTRAP = 'bootstrap'
+const REMEMBERED = 'remembered peers'
+const LOCAL = 'the local network'
+
+export type Joiner = ReturnType<typeof createJoiner>
+
+export interface JoinerOptions {
+  bootstrap: readonly Multiaddr[]
+  /** Asked for more addresses. */
+  sources?: readonly PeerSource[] | undefined
+  profile: Profile
+  memory: JoinerMemory
+  mayDial: (address: Multiaddr) => boolean
+  /** Called with the addresses that a configured name stands for. */
+  onResolved?: (addresses: Multiaddr[]) => void
+  /** @default that of the host */
+  resolveTxt?: ResolveTxt | undefined
+}
+
+/** libp2p dials nobody by itself. A node that can reach nobody stays up and keeps trying. */
+export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
+  const { profile, memory, mayDial, sources = [] } = options
+  const machine = new Joining(
+    [{ name: REMEMBERED, isLocal: true }, ...sources.map(({ name, delayMs }) => ({ name, delayMs }))],
+    profile
+  )
+  const rng = createRng(Math.floor(Math.random() * 2 ** 32))
+  const stopped = new AbortController()
+  const working = new Set<Promise<void>>()
+  const self = node.peerId.toString()
+  let timer: NodeJS.Timeout | undefined
+  let isStarted = false
+
+  const step = (input: JoiningInput): void => {
+    if (!isStarted || stopped.signal.aborted) return
+    for (const effect of machine.handle(input, { monoMs: performance.now(), rng })) run(effect)
+    clearTimeout(timer)
+    if (machine.dueAtMs === Infinity) return
+    timer = setTimeout(() => step({ type: 'time' }), Math.max(0, Math.ceil(machine.dueAtMs - performance.now())))
+    timer.unref()
+  }
+  const found = (source: string, ...addresses: readonly Multiaddr[]): void => {
+    const others = addresses.filter((address) => peerIn(address) !== self && mayDial(address))
+    if (others.length > 0) step({ type: 'found', source, candidates: others.map(candidateOf) })
+  }
+
+  const ask = async (name: string): Promise<void> => {
+    if (name === REMEMBERED) {
+      return step({ type: 'found', source: name, candidates: await memory.candidates() })
+    }
+    await sources.find((source) => source.name === name)?.find((address) => found(name, address), stopped.signal)
+  }
+  const connect = async (target: string, limitMs: number): Promise<Connection> => {
+    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(limitMs)])
+    return await node.dial(target.startsWith('/') ? multiaddr(target) : peerIdFromString(target), { signal })
+  }
+  /** Dials some peers of a list in random order, until one is connected. */
+  const connectAny = async (list: Multiaddr, limitMs: number): Promise<Connection> => {
+    const listed = await resolveList(list, options.resolveTxt)
+    options.onResolved?.(listed)
+    let lastError: unknown = new Error('no address is listed under that name')
+    for (const address of shuffled(listed).slice(0, MAX_LISTED_DIALS)) {
+      try {
+        return await connect(address.toString(), limitMs)
+      } catch (error) {
+        lastError = error
+      }
+    }
+    throw lastError
+  }
+  const dial = async ({ key, isPinned }: Candidate, limitMs: number): Promise<void> => {
+    try {
+      const isList = isPinned === true && listName(multiaddr(key)) !== undefined
+      const { remotePeer } = await (isList ? connectAny(multiaddr(key), limitMs) : connect(key, limitMs))
+      step({ type: 'reached', key, peer: remotePeer.toString() })
+      // Keeps the bootstrap connected. libp2p's own bootstrap tag neither reconnects nor lasts.
+      if (isPinned) await node.peerStore.merge(remotePeer, { tags: { [KEEP_TAG]: { value: 50 } } })
+    } catch (error) {
+      step({ type: 'failed', key, reason: dialProblem(error) })
+    }
+  }
+  const run = (effect: JoiningEffect): void => {
+    if (effect.type === 'doubt') return memory.doubted(effect.peer)
+    if (effect.type === 'keep') return memory.met(effect.peer)
+    const work = (effect.type === 'ask' ? ask(effect.source) : dial(effect.candidate, effect.limitMs))
+      .catch(() => undefined)
+      .finally(() => working.delete(work))
+    working.add(work)
+  }
+
+  const link = (peer: Libp2pPeerId): void => {
+    const [connection] = node.getConnections(peer)
+    if (connection === undefined) return
+    const { network, isRelayed = false } = candidateOf(connection.remoteAddr)
+    const isReached = connection.direction === 'outbound' && !isRelayed
+    step({ type: 'linked', peer: peer.toString(), network, isReached })
+  }
+  node.addEventListener('peer:connect', ({ detail: peer }) => link(peer))
+  node.addEventListener('peer:disconnect', ({ detail: peer }) => step({ type: 'unlinked', peer: peer.toString() }))
+  // From mDNS, and from the DHT once there is a connection.
+  node.addEventListener('peer:discovery', ({ detail: { id, multiaddrs } }) => {
+    const whole = (address: Multiaddr): Multiaddr =>
+      peerIn(address) === undefined ? address.encapsulate(`/p2p/${id.toString()}`) : address
+    found(LOCAL, ...multiaddrs.map(whole))
+  })
+
+  return {
+    start: (): void => {
+      isStarted = true
+      for (const peer of node.getPeers()) link(peer)
+      const bootstraps = options.bootstrap.filter((address) => peerIn(address) !== self)
+      const candidates = bootstraps.map((address) => ({ ...candidateOf(address), isPinned: true }))
+      step({ type: 'found', source: BOOTSTRAP, candidates })
+      step({ type: 'time' })
+    },
+    stop: async (): Promise<void> => {
+      stopped.abort(new Error('this node is stopping'))
+      clearTimeout(timer)
+      await Promise.all(working)
+    },
+    /** Bootstraps that are not connected, with the reason of the last failed dial. */
+    failures: () => machine.missing().map(({ candidate: { key }, reason }) => ({ address: key, reason })),
+    view: (): JoiningView => {
+      const { entry, aloneSinceMs, failed } = machine
+      if (aloneSinceMs === undefined) return entry === undefined ? {} : { through: entry }
+      return { alone: { forMs: Math.round(performance.now() - aloneSinceMs), unanswered: failed } }
+    },
+    /** Takes the addresses of others that a full peer has named, and stays away from that peer for a while. */
+    sentOn: (by: PeerId, addresses: readonly Multiaddr[]): void => {
+      found('a full node', ...addresses)
+      step({ type: 'sentOn', peer: by })
+      // libp2p reconnects to peers with these tags. kad-dht gives one to the closest peers, which a newcomer's few peers all are.
+      const tags = { [KEEP_TAG]: undefined, [`${KEEP_ALIVE}-kad-dht`]: undefined }
+      node.peerStore.merge(peerIdFromString(by), { tags }).catch(() => undefined)
+    },
+    /** Whether a peer is a configured bootstrap, to which this node stays connected. */
+    isBootstrap: (peer: PeerId) => machine.isPinned(peer)
+  }
+}
+
+/** The reason of a failed dial, in words that help. */
+function dialProblem(error: unknown): string {
+  const reason = reasonOf(error)
+  const text = `${(error as Error)?.name ?? ''} ${reason}`
+  if (/ECONNREFUSED/.test(text)) return 'connection refused: no node listens there'
+  if (/EHOSTUNREACH|ENETUNREACH/.test(text)) return 'no route to that address'
+  if (/ENOTFOUND|ENODATA|EAI_AGAIN/.test(text)) return 'that name does not resolve'
+  if (/Timeout|aborted due to timeout|ETIMEDOUT/i.test(text))
+    return 'no answer in time: the host is down, or a firewall drops the connection'
+  if (/UnexpectedPeer/i.test(text)) return `another peer has that address (${reason})`
+  if (/EncryptionFailed|Cipher|decrypt|noise|invalid tag|handshake/i.test(text)) {
+    return `it belongs to another network, which may have the same name, or is not a Swarm node (${reason})`
+  }
+  if (/DialDenied|denied|No valid addresses|gater/i.test(text)) return `the address rules forbid it (${reason})`
+  return reason
+}

@@ -1,0 +1,65 @@
+/** Bans peers that break the rules, for a time that doubles with each ban. */
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { RecentMap } from '../../../core/recent-map.ts'
+
+/** Times in ms. */
+export interface BansOptions {
+  monoMs?: () => number
+  /** Called for each ban, to close the peer's connections. */
+  onBan?: (peer: PeerId, ms: number, why: string) => void
+  /**
+   * Number of offences within a minute that lead to a ban.
+   * @default 10
+   */
+  strikes?: number
+}
+
+export type Bans = ReturnType<typeof createBans>
+
+interface Entry {
+  strikes: number[]
+  bans: number
+  until: number
+}
+
+/** Length of the first ban. Each further one is twice as long, up to `MAX_MS`. */
+const FIRST_MS = 15_000
+const MAX_MS = 3_600_000
+/** Offences that are older do not count. */
+const WINDOW_MS = 60_000
+/** Most peers that are remembered. Identities cost nothing, so there must be a limit. */
+const MAX_ENTRIES = 4096
+
+/** Bans last from 15 s to an hour. A peer without an offence for an hour starts anew. */
+export function createBans(options: BansOptions = {}) {
+  const { monoMs = () => performance.now(), onBan, strikes: most = 10 } = options
+  const entries = new RecentMap<PeerId, Entry>(MAX_ENTRIES)
+  const isBanned = (peer: PeerId): boolean => (entries.get(peer)?.until ?? 0) > monoMs()
+
+  return {
+    isBanned,
+    /** Peers that are banned now. */
+    list: () => [...entries.keys()].filter(isBanned),
+    /** Ends all bans, for a node whose peers are all banned: it is more likely to be wrong itself. The counts stay. */
+    lift: (): void => {
+      for (const entry of entries.values()) entry.until = 0
+    },
+    /** Counts an offence, which may lead to a ban. Returns whether the peer is banned now. */
+    strike: (peer: PeerId, why: string): boolean => {
+      const now = monoMs()
+      const before = entries.get(peer)
+      const forgiven = before === undefined || now - Math.max(before.until, before.strikes.at(-1) ?? 0) > MAX_MS
+      const entry = forgiven ? { strikes: [], bans: 0, until: 0 } : before
+      entries.set(peer, entry)
+      if (entry.until > now) return true
+      entry.strikes = [...entry.strikes.filter((at) => now - at < WINDOW_MS), now]
+      if (entry.strikes.length < most) return false
+      const ms = Math.min(MAX_MS, FIRST_MS * 2 ** entry.bans)
+      entry.strikes = []
+      entry.bans += 1
+      entry.until = now + ms
+      onBan?.(peer, ms, why)
+      return true
+    }
+  }
+}

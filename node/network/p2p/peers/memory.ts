@@ -1,0 +1,82 @@
+/** Remembers addresses of peers, and providers, in libp2p's peer store across restarts. */
+import { peerIdFromString } from '@libp2p/peer-id'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import type { AddressRules } from '../addresses.ts'
+import { readAddress } from '../names.ts'
+import type { SwarmLibp2p } from '../swarm-libp2p.ts'
+
+/** Most remembered providers, which each lookup asks directly. The ones seen least recently are forgotten first. */
+const MAX_PROVIDERS = 16
+/** Tag for providers in the peer store. */
+const PROVIDER_TAG = 'swarm-provider'
+const PROVIDER_MS = 7 * 86_400_000
+/** Most addresses from one message. */
+const MAX_ADDRESSES = 16
+/**
+ * The same addresses of a peer are stored again only after this time. Nearly every message of a job names them, and
+ * reading, merging and writing them each time took a seventh of a node's time between grant and tunnel.
+ */
+const REMEMBER_ADDRESSES_MS = 60_000
+const MAX_REMEMBERED = 1024
+
+export type PeerMemory = ReturnType<typeof createPeerMemory>
+
+export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
+  const writing = new Map<PeerId, Promise<void>>()
+  const providers = new Set<PeerId>()
+  const stored = new Map<PeerId, { addrs: string; atMs: number }>()
+  const self = node.peerId.toString()
+  // Identify replaces the stored addresses by those that it receives.
+  node.addEventListener('peer:identify', ({ detail }) => stored.delete(detail.peerId.toString()))
+
+  const isStored = (peer: PeerId, addrs: string): boolean => {
+    const last = stored.get(peer)
+    const atMs = performance.now()
+    if (last?.addrs === addrs && atMs - last.atMs < REMEMBER_ADDRESSES_MS) return true
+    if (stored.size >= MAX_REMEMBERED) stored.clear()
+    stored.set(peer, { addrs, atMs })
+    return false
+  }
+  const merge = (peer: PeerId, change: Parameters<typeof node.peerStore.merge>[1]): void => {
+    const before = writing.get(peer) ?? Promise.resolve()
+    const written = before
+      .then(() => node.peerStore.merge(peerIdFromString(peer), change))
+      .then(
+        () => undefined,
+        () => undefined
+      )
+      .finally(() => {
+        if (writing.get(peer) === written) writing.delete(peer)
+      })
+    writing.set(peer, written)
+  }
+  const touch = (peer: PeerId): boolean => {
+    const had = providers.delete(peer)
+    providers.add(peer)
+    if (providers.size > MAX_PROVIDERS) providers.delete(providers.values().next().value as PeerId)
+    return had
+  }
+
+  return {
+    providers: () => [...providers],
+    /** Resolves when the stored addresses of a peer are up to date. */
+    ready: async (peer: PeerId) => await writing.get(peer),
+    stop: async (): Promise<void> => {
+      await Promise.all(writing.values())
+    },
+    /** Reads the providers from the peer store. */
+    load: async (): Promise<void> => {
+      for (const peer of await node.peerStore.all()) if (peer.tags.has(PROVIDER_TAG)) touch(peer.id.toString())
+    },
+    rememberProvider: (peer: PeerId): void => {
+      if (peer === self || touch(peer)) return
+      merge(peer, { tags: { [PROVIDER_TAG]: { value: 1, ttl: PROVIDER_MS } } })
+    },
+    /** Stores addresses that a peer signed, except those that may not be dialled. */
+    learn: (peer: PeerId, addrs: string[]): void => {
+      if (peer === self || isStored(peer, addrs.join())) return
+      const multiaddrs = addrs.slice(0, MAX_ADDRESSES).flatMap(readAddress).filter(rules.mayDial)
+      if (multiaddrs.length > 0) merge(peer, { multiaddrs })
+    }
+  }
+}

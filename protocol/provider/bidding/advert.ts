@@ -1,0 +1,66 @@
+/**
+ * Publishes this node's advert: every 5 s after the start, then at half of the advert's life, and a tombstone at the
+ * end.
+ */
+import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../limits.ts'
+import type { ProviderSettings } from '../../machine.ts'
+import { imagesNote } from '../../fit/image.ts'
+import { udpNotes } from '../../fit/udp.ts'
+import { hoursNote } from '../hours.ts'
+import { freeUnits } from '../units.ts'
+import type { Turn } from '../turn.ts'
+import { egressNote } from '../demands.ts'
+
+/** Key of the timer for the next advert. */
+export const ADVERT_TIMER = 'provider/advert'
+
+/** An advert travels often, so its notes are short. */
+const MAX_NOTE_CHARS = 200
+
+/** Applies new settings. Publishes a new advert, or a tombstone if nothing is offered any more. */
+export function changeSettings(turn: Turn, settings: ProviderSettings): void {
+  const offered = turn.state.live.settings?.offering ?? false
+  turn.updateLive({ settings, announceMono: turn.at.monoMs })
+  if (settings.offering) return announce(turn)
+  turn.clearTimer(ADVERT_TIMER)
+  if (offered) advertise(turn, settings, 0)
+}
+
+/** Publishes an advert and starts the timer for the next one. */
+export function announce(turn: Turn): void {
+  const { settings, announceMono } = turn.state.live
+  if (settings === undefined || !settings.offering) return
+  advertise(turn, settings, ADVERT_TTL_MS)
+  const eager = turn.at.monoMs - announceMono < ANNOUNCE_FOR_MS
+  turn.setTimer(ADVERT_TIMER, eager ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
+}
+
+/** Says which GPUs are not offered now, for people who look at this provider. */
+function withheldNote({ withheld = [] }: ProviderSettings): Record<string, string> {
+  const text = withheld.map(({ model, reason }) => `${model}: ${reason}`).join('; ')
+  return text === '' ? {} : { withheld: text.slice(0, MAX_NOTE_CHARS) }
+}
+
+/** The sequence number follows the wall clock, so it grows across restarts without being stored. */
+function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void {
+  const seq = Math.max(turn.state.live.advertSeq + 1, turn.at.wallMs)
+  const { name, region, units, diskMib, priceMicroPerGpuHour, versions, addrs } = settings
+  const notes = {
+    ...settings.notes,
+    ...egressNote(settings),
+    ...imagesNote(settings.images),
+    ...udpNotes(settings),
+    ...withheldNote(settings),
+    ...hoursNote(settings)
+  }
+  const described = { name, region, units, diskMib, priceMicroPerGpuHour, versions, addrs, notes }
+  turn.updateLive({ advertSeq: seq })
+  const advert = {
+    type: 'resourceAdvert',
+    seq,
+    ...described,
+    freeUnits: freeUnits(turn, settings).length,
+    ttlMs
+  } as const
+  turn.effects.push({ type: 'advertise', advert })
+}

@@ -1,0 +1,211 @@
+/** Bids: compares a job's offer with what this node offers and has free. */
+import { BID_VALID_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
+import type { ProviderSettings } from '../../machine.ts'
+import { jobIdOf } from '../../job-id.ts'
+import { answersTo } from '../../market/answers.ts'
+import { imageMismatch, hubMismatch } from '../../fit/image.ts'
+import { mismatch } from '../../fit/mismatch.ts'
+import { minorVersion, satisfiesMinor } from '../../fit/versions.ts'
+import {
+  type JobOffer,
+  type MessageOf,
+  type PeerId,
+  type Requirements,
+  type UnitOffer,
+  RefusalCode
+} from '../../messages/messages.ts'
+import { bidFor, withBid } from '../bids.ts'
+import { driverMismatch } from '../../fit/nvidia.ts'
+import { closedText, fitsIn, hoursProblem } from '../hours.ts'
+import { udpWord } from '../../fit/udp.ts'
+import { selectUnits, unitMismatch } from '../../fit/units.ts'
+import { introduce } from '../introductions.ts'
+import { notesFor } from '../speed-notes.ts'
+import type { Attempt, LeaseRow } from '../state.ts'
+import { LeasePhase, takesUnits } from '../lease-phases.ts'
+import type { Turn } from '../turn.ts'
+import { addOrphaned, idleUnits, isTested, isWeaker, reachableUnits, rows } from '../units.ts'
+import { dequeue } from '../waiting.ts'
+import { isAtHome } from './waiting-order.ts'
+import { keptMs, waitInLine, withoutKept } from './waiting-calls.ts'
+import { type RefusalReason, refusal } from '../../messages/make.ts'
+import {
+  environmentProblem,
+  startWaitMs,
+  egressProblem,
+  dataProblem,
+  imageBytes,
+  imageProblem,
+  imageWaitMs
+} from '../demands.ts'
+
+/** Assumed download rate before any rate was measured (100 Mbit/s). */
+export const ASSUMED_BYTES_PER_SECOND = 12_500_000
+
+/** Disk space that a job needs for its unpacked archive and its outputs, as a multiple of the archive's size. */
+const DISK_PER_ARCHIVE = 4
+
+/**
+ * Answers an offer. Asked directly: with a Bid or a Refusal. By gossip: with a Bid, or not at all if the job does not
+ * fit or other providers are selected to answer.
+ */
+export function onJobOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
+  const { from, body } = message
+  if (via === 'gossip' && !answersTo(body)(turn.options.self)) return
+  if (via === 'direct') introduce(turn, from, body)
+  const asking = { requester: from, job: body.job, attempt: body.attempt }
+  const known = bidFor(turn.state.live.bids, asking)
+  if (known !== undefined && turn.at.monoMs - known.mono < BID_VALID_MS) {
+    if (via === 'direct') turn.send(from, known.bid)
+    return
+  }
+  const problem = requestProblem(turn, from, body)
+  if (problem !== undefined) return via === 'direct' ? turn.send(from, refusal('jobOffer', body, problem)) : undefined
+  makeBid(turn, asking, body, via)
+}
+
+function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
+  const { requester: from } = asking
+  const settings = turn.state.live.settings as ProviderSettings
+  const reachable = reachableUnits(turn, settings, asking)
+  const select = (free: UnitOffer[]): UnitOffer[] | undefined =>
+    selectUnits(body.needs, withoutKept(turn, asking, body.needs, free), settings.units)
+  const units = select(reachable) ?? select(addOrphaned(turn, settings, reachable))
+  if (units === undefined) {
+    const busy = busyReason(turn, asking)
+    const inLine = waitInLine(turn, asking, body, busy.retryAfterMs ?? 0)
+    if (via === 'gossip') return
+    const isWaiting = select([...reachable, ...idleUnits(turn, settings).filter(isTested(settings))]) !== undefined
+    return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...inLine }))
+  }
+  dequeue(turn, asking)
+  const notes = notesFor(turn.state.live.speeds, from, body.needs.family)
+  // Notes name those who have worked here. A stranger only learns of those that run the same program.
+  const isOpen = turn.options.edition !== 2 || isAtHome(turn, from) || turn.standing.accounts[from] !== undefined
+  const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
+  const transferBytesPerSecond = expectedRate(turn, from)
+  const missing = imageBytes(settings, body.needs)
+  const bid = {
+    type: 'bid',
+    job: body.job,
+    attempt: body.attempt,
+    units,
+    priceMicroPerGpuHour: settings.priceMicroPerGpuHour,
+    // The units are ready, else the offer is refused as busy. Only an environment or an image may still be missing.
+    startWaitMs: startWaitMs(settings, body.needs) + imageWaitMs(settings, body.needs, transferBytesPerSecond),
+    transferBytesPerSecond,
+    validMs: BID_VALID_MS,
+    name: settings.name,
+    region: settings.region,
+    versions: settings.versions,
+    addrs: settings.addrs,
+    ...udpWord(settings),
+    ...(speeds.length === 0 ? {} : { speeds }),
+    ...(missing === 0 ? {} : { imageBytes: missing })
+  } as const
+  turn.updateLive({ bids: withBid(turn.state.live.bids, { requester: from, bid, mono: turn.at.monoMs }) })
+  turn.send(from, bid)
+}
+
+/**
+ * The rate measured with this requester, else with the last one (usually this node's own connection is the limit), else
+ * the assumed one.
+ */
+function expectedRate({ state }: Turn, requester: PeerId): number {
+  const { rates } = state.live
+  return rates[requester] ?? Object.values(rates).at(-1) ?? ASSUMED_BYTES_PER_SECOND
+}
+
+/** Why this provider refuses a job no matter how busy it is, or undefined. */
+export function requestProblem(
+  turn: Turn,
+  from: PeerId,
+  body: Pick<JobOffer, 'job' | 'trace' | 'needs'>
+): RefusalReason | undefined {
+  const { settings } = turn.state.live
+  const own = jobIdOf(turn.options.hash, from, body.trace)
+  if (body.job !== own) {
+    turn.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
+    return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: own }
+  }
+  if (settings === undefined || !settings.offering) {
+    return { code: RefusalCode.draining, field: 'provider', have: closedText(settings), retryAfterMs: 0 }
+  }
+  if (!isWelcome(settings, from)) {
+    return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
+  }
+  if (settings.runtimeMissing !== '') {
+    return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
+  }
+  return needsProblem(settings, body.needs) ?? hoursProblem(settings, body.needs, turn.at.wallMs)
+}
+
+/** Whether this provider runs jobs of a requester. */
+export function isWelcome({ allow, friends = [], banned = [] }: ProviderSettings, requester: PeerId): boolean {
+  if (banned.includes(requester)) return false
+  return allow.includes('*') || allow.includes(requester) || friends.includes(requester)
+}
+
+/** Compares the requirements with the provider's units and settings. */
+export function needsProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
+  const { region, versions, maxTermMs, priceMicroPerGpuHour: price } = settings
+  const gpus = needs.gpus
+  if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
+    return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
+  }
+  const hardware = unitMismatch(needs, settings.units) ?? driverMismatch(gpus, versions)
+  if (hardware !== undefined) return hardware
+  if (needs.region !== '' && needs.region !== region)
+    return mismatch(RefusalCode.region, 'region', needs.region, region)
+  if (needs.maxPriceMicroPerGpuHour !== 0 && price > needs.maxPriceMicroPerGpuHour) {
+    return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', needs.maxPriceMicroPerGpuHour, price)
+  }
+  if (needs.termMs < 1 || !fitsIn(needs, maxTermMs))
+    return mismatch(RefusalCode.term, 'termMs', needs.termMs, maxTermMs)
+  if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)
+  if (needs.python !== '' && minorVersion(needs.python) !== minorVersion(versions.python)) {
+    return mismatch(RefusalCode.versions, 'python', needs.python, versions.python)
+  }
+  return (
+    egressProblem(settings, needs) ??
+    environmentProblem(settings, needs) ??
+    archiveProblem(settings, needs.archiveBytes) ??
+    dataProblem(settings, needs) ??
+    hubMismatch(needs, versions) ??
+    imageMismatch(needs, versions) ??
+    imageProblem(settings, needs)
+  )
+}
+
+/** Whether an archive of this size is accepted and fits on the disk. */
+export function archiveProblem(settings: ProviderSettings, bytes: number): RefusalReason | undefined {
+  const { maxArchiveBytes, diskMib } = settings
+  if (bytes > maxArchiveBytes) return mismatch(RefusalCode.archive, 'archiveBytes', bytes, maxArchiveBytes)
+  if (bytes * DISK_PER_ARCHIVE > diskMib * 1024 * 1024)
+    return mismatch(RefusalCode.archive, 'diskMib', bytes, `${diskMib}MiB free`)
+  return undefined
+}
+
+/** A refusal because the units are in use, with the time after which asking again may help. */
+export function busyReason(turn: Turn, asking: Attempt): RefusalReason {
+  const waits = rows(turn).flatMap((row) =>
+    takesUnits(row.phase) && !isWeaker(turn, row, asking) ? [remainingMs(turn, row)] : []
+  )
+  const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...keptMs(turn))
+  return { code: RefusalCode.busy, field: 'units', have: `${waits.length} in use`, retryAfterMs, final: false }
+}
+
+/**
+ * How long a hold or lease will probably still take. Without a declared duration a lease is expected to last as long
+ * again as it has lasted. One that is late is expected to need as long again as it is late, and one that is being ended
+ * as long again as that has taken.
+ */
+function remainingMs(turn: Turn, row: LeaseRow): number {
+  const { monoMs } = turn.at
+  const { durationMs } = row.needs
+  const heldMs = monoMs - row.heldMono
+  if (row.phase === LeasePhase.held) return Math.max(1, HOLD_TTL_MS - heldMs)
+  if (row.phase === LeasePhase.stopping) return Math.max(ENDING_SOON_MS, monoMs - row.sinceMono)
+  const leftMs = durationMs === 0 ? heldMs : Math.abs(durationMs - (monoMs - (row.startedMono ?? monoMs)))
+  return Math.max(ENDING_SOON_MS, leftMs)
+}

@@ -1,0 +1,51 @@
+/** Answers that a member gives for the requester: renewals for other members, and the state of an attempt. */
+import { type MessageOf, RefusalCode } from '../../messages/messages.ts'
+import { leaseOf } from '../lease/commit.ts'
+import { USAGE_TOLERANCE_MS } from '../../limits.ts'
+import type { LeaseRow } from '../state.ts'
+import { isLive, isRunning } from '../lease-phases.ts'
+import type { Turn } from '../turn.ts'
+import { refusal } from '../../messages/make.ts'
+import { sendLatest } from './gang.ts'
+import { isKnownLost } from './losses.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { elapsedUnitMs } from '../units.ts'
+
+/** Signs a renewal for another member, for at most the time since Started that this member has counted itself. */
+export function onRenewAsk(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'renewAsk'>): void {
+  const { self } = turn.options
+  if (row?.requester === self || from === self) return
+  const about = { job: body.job, attempt: body.attempt }
+  if (row === undefined || !isRunning(row.phase)) {
+    return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.unknown, field: 'job' }))
+  }
+  const member = row.commit?.members.find(({ peer }) => peer === from)
+  const isOut = member === undefined || isKnownLost(turn, row, from)
+  if (isOut || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
+    return turn.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
+  }
+  const units = member.grant.body.units.length
+  const mine = elapsedUnitMs(turn, row) / row.grant.units.length
+  const unitMs = Math.min(body.unitMs, Math.round(mine * units) + USAGE_TOLERANCE_MS * units)
+  const { signed } = turn.member(row.lease)
+  const number = (signed[from] ?? 0) + 1
+  turn.updateMember(row.lease, { signed: { ...signed, [from]: number } })
+  turn.send(from, { type: 'leaseRenew', ...about, epoch: body.epoch, number, unitMs })
+  turn.emit('lease:signed', row, { peer: from, unitMs })
+}
+
+/** Sends the latest that is known here: Result, Finish, Started, the end of this lease, or the lease itself. */
+export function onStatusAsk(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'statusAsk'>): void {
+  const { table } = turn.state
+  const lease = `${body.job}/${body.attempt}`
+  const [gang, copy] = [turn.gang(lease), table.copies[lease]]
+  const requester = gang?.requester ?? copy?.requester ?? row?.requester
+  if (requester !== from) return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
+  const result = gang?.result ?? copy?.result
+  if (result !== undefined) return turn.send(from, result)
+  if (gang !== undefined && (gang.outcome ?? gang.started) !== undefined) return sendLatest(turn, gang, from)
+  if (row === undefined) return
+  if (row.end !== undefined) return turn.send(from, row.end)
+  if (row.commit !== undefined && isLive(row.phase)) return turn.send(from, leaseOf(row))
+  turn.send(from, row.refusal ?? row.grant)
+}

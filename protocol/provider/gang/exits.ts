@@ -1,0 +1,136 @@
+/**
+ * With `perNode` every member runs the command (README, section 9.2). Each member reports to the lead how its process
+ * ended. The first failure decides the outcome, or success if all ended with 0.
+ */
+import { outcomeOf } from '../../messages/make.ts'
+import { BACKOFF_END_CAP_MS, RANK_START_MS } from '../../limits.ts'
+import type { Report } from '../../machine.ts'
+import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import { isRunning } from '../lease-phases.ts'
+import { timerKey, type Turn } from '../turn.ts'
+import { sendLatest, decideOutcome } from './gang.ts'
+import { inspectOrDecide } from './inspection.ts'
+import { isLost } from './losses.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { rankOf } from '../lease/ranks.ts'
+import { GangPhase } from '../gang-phases.ts'
+
+/**
+ * At any member but the lead: its own process has ended. This is journalled and then repeated to the lead until Finish.
+ */
+export function onRankExited(turn: Turn, row: LeaseRow, report: Report & { type: 'programExited' }): void {
+  if (row.commit?.perNode !== true || !isRunning(row.phase) || row.exited !== undefined) return
+  const { lease, epoch } = row
+  const outcome = rankOutcome(turn.options.self, report.outcome)
+  turn.record({ type: 'provider/rankExited', lease, epoch, outcome })
+  const { cause, exitCode } = outcome
+  turn.emit('program:exited', row, { exitCode, cause, rank: rankOf(row.commit, turn.options.self) })
+  sendExited(turn, lease)
+}
+
+/** Sends Exited and schedules the next repeat. */
+export function sendExited(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  if (row?.commit === undefined || row.exited === undefined || !isRunning(row.phase)) return
+  const { job, attempt, epoch, exited } = row
+  turn.send(row.commit.driver, { type: 'exited', job, attempt, epoch, outcome: exited })
+  turn.scheduleRepeat(timerKey('exited', lease), BACKOFF_END_CAP_MS)
+}
+
+/** At the lead: the process of a member has ended. After the outcome, the answer is Finish. */
+export function onExited(turn: Turn, gang: Gang, { from, body }: MessageOf<'exited'>): void {
+  const mine = body.epoch === epochOf(gang.commit, from)
+  if (!mine || !gang.commit.perNode || gang.started === undefined || from === turn.options.self)
+    return turn.drop(from, body, 'not of a member’s own process under its epoch')
+  if (gang.phase !== GangPhase.running) return sendLatest(turn, gang, from)
+  recordExit(turn, gang, from, rankOutcome(from, body.outcome))
+}
+
+/** Journals how a member's process ended. `settleExits` decides what follows from it. */
+export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcome): void {
+  if (exitsOf(gang).some((exit) => exit.peer === peer)) return
+  const { lease, epoch } = gang
+  turn.record({ type: 'provider/gangExited', lease, epoch, peer, outcome, mono: turn.at.monoMs })
+}
+
+/**
+ * Decides the outcome: success once all processes have ended with 0, or the first failure as soon as every other member
+ * was heard after it. If a provider is lost, processes on other members fail before the loss can be noticed, and the
+ * loss is then the real cause.
+ */
+export function settleExits(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
+  const exits = exitsOf(gang)
+  const first = firstFailure(gang)
+  const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
+  if (first === undefined) return left.length === 0 ? decideOutcome(turn, gang, allSucceeded(gang)) : undefined
+  const { heard } = turn.member(lease)
+  const isSilent = (peer: PeerId): boolean => peer !== turn.options.self && (heard[peer] ?? 0) <= first.mono
+  if (!left.some(({ peer }) => isSilent(peer))) inspectOrDecide(turn, gang, first.outcome)
+}
+
+/** The first process that did not succeed. */
+export function firstFailure(gang: Gang): NonNullable<Gang['exits']>[number] | undefined {
+  return exitsOf(gang).find(({ outcome }) => outcome.cause !== EndCause.succeeded)
+}
+
+/**
+ * The last lines of a member's process: from its own report, else from what the lead has read of its log, else those of
+ * the first failure.
+ */
+export function lastLinesOf(turn: Turn, gang: Gang, peer: PeerId): string[] {
+  const own = exitsOf(gang).find((exit) => exit.peer === peer)?.outcome.lastLines
+  return own ?? turn.member(gang.lease).lastLines[peer] ?? firstFailure(gang)?.outcome.lastLines ?? []
+}
+
+/** At the lead: stores the last lines of another member's log, in case that member is lost. */
+export function onRankSaid(turn: Turn, row: LeaseRow, report: Report & { type: 'rankSaid' }): void {
+  const { lastLines: earlier } = turn.member(row.lease)
+  const { lastLines } = truncated({ detail: '', lastLines: report.lastLines })
+  turn.updateMember(row.lease, { lastLines: { ...earlier, [report.peer]: lastLines } })
+}
+
+/** A member that has not confirmed Started long after the others. Its process will not start any more. */
+export function findNeverStarted(turn: Turn, gang: Gang): PeerId | undefined {
+  if (!gang.commit.perNode || gang.startedMono === undefined) return undefined
+  if (turn.at.monoMs - gang.startedMono <= RANK_START_MS) return undefined
+  const { confirmed } = turn.member(gang.lease)
+  const { self } = turn.options
+  const isLate = (peer: PeerId): boolean => peer !== self && !confirmed.includes(peer) && !isLost(gang, peer)
+  return gang.commit.members.find(({ peer }) => isLate(peer))?.peer
+}
+
+function exitsOf(gang: Gang): NonNullable<Gang['exits']> {
+  return gang.exits ?? []
+}
+
+function allSucceeded({ commit }: Gang): Outcome {
+  const detail = commit.members.length === 1 ? '' : `on all ${commit.members.length} members`
+  return outcomeOf(EndCause.succeeded, detail)
+}
+
+/**
+ * The outcome of a member's own process. A member cannot report causes that a process does not have, nor speak for
+ * another peer.
+ */
+function rankOutcome(peer: PeerId, outcome: Outcome): Outcome {
+  const own: EndCause[] = [EndCause.succeeded, EndCause.outOfMemory]
+  const cause = own.includes(outcome.cause) ? outcome.cause : EndCause.failed
+  return { ...outcome, ...truncated(outcome), cause, peer }
+}
+
+/**
+ * A Finish has at most 64 KiB and a LeaseEnd 16 KiB (`messages/codec.ts`). A character takes at most 3 bytes for each UTF-16
+ * unit.
+ */
+const MAX_LINES = 30
+const MAX_LINE_CHARS = 500
+const MAX_DETAIL_CHARS = 1000
+
+/** Keeps the last 30 lines with at most 500 characters each, and 1000 characters of the detail. */
+export function truncated(output: { detail: string; lastLines: string[] }): { detail: string; lastLines: string[] } {
+  const lastLines = output.lastLines.slice(-MAX_LINES).map((line) => line.slice(0, MAX_LINE_CHARS))
+  return { detail: output.detail.slice(0, MAX_DETAIL_CHARS), lastLines }
+}

@@ -1,0 +1,242 @@
+/** After the outcome: every member ends its lease, and the lead collects the outputs and sends the Result. */
+import { outcomeOf } from '../../messages/make.ts'
+import { ANSWER_TTL_MS, BACKOFF_END_CAP_MS, LOST_MS, REFETCH_MS } from '../../limits.ts'
+import type { Report } from '../../machine.ts'
+import {
+  type Blob,
+  type MessageOf,
+  type Outcome,
+  type Output,
+  type PeerId,
+  EndCause,
+  RefusalCode
+} from '../../messages/messages.ts'
+import { endLease } from '../lease/ending.ts'
+import { dropHold } from '../lease/hold.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
+import { distinct, timerKey, type Turn } from '../turn.ts'
+import { lastLinesOf, recordExit, truncated } from './exits.ts'
+import { decideOutcome, failBeforeStart } from './gang.ts'
+import { canContinueWithout, isLost, recordLoss } from './losses.ts'
+import { inspectOrDecide } from './inspection.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { isSomebodyPacking } from './preparing.ts'
+import { rankField } from '../lease/ranks.ts'
+import { GangPhase } from '../gang-phases.ts'
+import { unbilledUsage } from '../units.ts'
+
+/** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
+export function onFinish(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
+  if (row.commit === undefined || from !== row.commit.driver || from === turn.options.self) return
+  if (isLive(row.phase)) return endLease(turn, row, body.outcome.cause, body.outcome.detail, { afterLead: true })
+  if (row.phase === LeasePhase.ended && row.end !== undefined) turn.send(from, row.end)
+}
+
+/**
+ * At the lead: a member's lease has ended. Before the outcome this is the loss of the member. If this peer is the
+ * requester too, its other machine sends the acknowledgement.
+ */
+export function onLeaseEnd(turn: Turn, gang: Gang, { from, body }: MessageOf<'leaseEnd'>): void {
+  if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
+  const { job, attempt, lease, epoch } = gang
+  const { cause, detail, output, apart } = body
+  if (gang.ends[from] === undefined) {
+    const why = cause === EndCause.outOfMemory ? { detail } : {}
+    turn.record({ type: 'provider/gangEnded', lease, epoch, peer: from, cause, ...why, ...(output ? { output } : {}) })
+    if (!isLost(gang, from)) onMemberLost(turn, gang, from, cause, detail, apart)
+  }
+  if (turn.options.self === gang.requester) return
+  turn.send(from, { type: 'leaseEndAck', job, attempt, epoch: body.epoch, signature: undefined, dispute: '' })
+}
+
+/**
+ * Ends the attempt after the loss of a member, unless it can continue without. Some causes go into the outcome
+ * unchanged: a failed runtime, a lack of memory, failed data sets, and the term, which is the same for all members.
+ */
+export function onMemberLost(
+  turn: Turn,
+  gang: Gang,
+  peer: PeerId,
+  cause: EndCause,
+  detail: string,
+  apart?: PeerId
+): void {
+  if (gang.started === undefined) return failBeforeStart(turn, gang, { cause, detail, apart }, peer)
+  if (canContinueWithout(turn, gang, peer, cause)) return recordLoss(turn, gang, peer, cause, detail)
+  const own: EndCause[] = [EndCause.runtimeFailed, EndCause.outOfMemory, EndCause.termOver, EndCause.dataFailed]
+  const told = own.includes(cause) ? cause : EndCause.providerLost
+  const lastLines = lastLinesOf(turn, gang, peer)
+  decideOutcome(turn, gang, outcomeOf(told, detail || cause, peer, lastLines))
+}
+
+/** At the lead: the program has ended. */
+export function onProgramExited(turn: Turn, gang: Gang, report: Report & { type: 'programExited' }): void {
+  if (gang.phase !== GangPhase.running) return
+  const { cause, exitCode } = report.outcome
+  const outcome = { ...report.outcome, ...truncated(report.outcome) }
+  turn.emit('program:exited', gang, { exitCode, cause, ...rankField(turn, gang.commit) })
+  if (gang.commit.perNode) recordExit(turn, gang, turn.options.self, outcome)
+  else inspectOrDecide(turn, gang, outcome)
+}
+
+/**
+ * Preparation, a tunnel or Ray failed. The hold or lease ends, and with it the attempt: here if this is the lead, else
+ * when the lead gets LeaseEnd. If preparation fails while the program runs (a tunnel, a full cache, Ray's start), it
+ * counts as a failure of the runtime.
+ */
+export function onWorkFailed(turn: Turn, row: LeaseRow, report: Report & { type: 'workFailed' }): void {
+  const isEarly = report.cause === EndCause.preparing || report.cause === EndCause.notStarted
+  const late = isRunning(row.phase) && isEarly
+  const cause = late ? EndCause.runtimeFailed : report.cause
+  const { detail, lastLines } = truncated(report)
+  if (row.phase === LeasePhase.held) return dropHold(turn, row, RefusalCode.noRuntime, 'hold:released', detail)
+  if (!isLive(row.phase)) return
+  const gang = turn.gang(row.lease)
+  const { self } = turn.options
+  if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(turn, gang, { cause, detail, lastLines }, self)
+  else if (gang !== undefined) decideOutcome(turn, gang, outcomeOf(cause, detail, self, lastLines))
+  const used = report.unbilled === true ? unbilledUsage(turn, row) : undefined
+  endLease(turn, row, cause, detail, used === undefined ? {} : { used })
+}
+
+/**
+ * After the outcome: ends the lead's own lease, and fetches the outputs once all members have ended or are given up.
+ */
+export function settleFinish(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.finishing || gang.outcome === undefined) return
+  const row = turn.row(lease)
+  if (row !== undefined && isLive(row.phase)) return endLease(turn, row, gang.outcome.cause, gang.outcome.detail)
+  const { stragglersOver, answered } = turn.member(lease)
+  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(gang, peer))
+  if (gang.ends[turn.options.self] === undefined || waiting) return
+  if (gang.started === undefined) return answered ? closeGang(turn, gang) : undefined
+  turn.record({ type: 'provider/gangKeeping', lease, epoch: gang.epoch })
+  keepOutputs(turn, lease)
+}
+
+/** Whether a LeaseEnd of this member may still come. A member that was lost by its silence is not waited for. */
+function isAwaited(gang: Gang, peer: PeerId): boolean {
+  const lost = gang.outcome?.cause === EndCause.providerLost && gang.outcome.peer === peer
+  return gang.ends[peer] === undefined && !lost && !isLost(gang, peer)
+}
+
+/** Fetches outputs and log to this disk, and again until they are reported as kept. Idempotent. */
+export function keepOutputs(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.keeping) return
+  const { job, attempt, requester, log } = gang
+  const outputs = outputsOf(gang)
+  const from = distinct(outputs.map(({ peer }) => peer))
+  turn.effects.push({ type: 'keepOutputs', job, attempt, outputs, log, from, requester })
+  turn.setTimer(timerKey('gang', lease), REFETCH_MS)
+}
+
+function outputsOf(gang: Gang): Output[] {
+  return gang.commit.members.flatMap(({ peer, name }) => {
+    const blob = gang.ends[peer]?.output
+    return blob === undefined ? [] : [{ peer, name, blob }]
+  })
+}
+
+/** The log of an attempt whose program never ran. */
+const NO_LOG: Blob = Object.freeze({ sha256: '', sizeBytes: 0 })
+
+/**
+ * All outputs that can be had are on this disk. Sends the Result to the requester and to the holder of the copy. It
+ * also names missing outputs, because their own members may still have them; what nobody has is then reported as
+ * missing.
+ */
+export function onKept(turn: Turn, gang: Gang): void {
+  if (gang.phase !== GangPhase.keeping || gang.outcome === undefined) return
+  const { lease, epoch, job, attempt, lastReport } = gang
+  const outcome = finalOutcome(gang, gang.outcome)
+  const copy = copyHolder(turn, gang)
+  const holders = [turn.options.self, ...(copy === undefined ? [] : [copy])]
+  const log = gang.log ?? NO_LOG
+  const result = { type: 'result', job, attempt, outcome, outputs: outputsOf(gang), log, holders, lastReport } as const
+  turn.record({ type: 'provider/gangResult', lease, epoch, result })
+  turn.setTimer(timerKey('gang', lease), gang.commit.terms.retentionMs)
+  sendResult(turn, lease)
+}
+
+/**
+ * If the program failed and a member ran out of memory, that is the cause, on whichever member. A launcher or the
+ * caller of an actor fails with its own exit code long before the reason is known.
+ */
+function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
+  const { commit, ends } = gang
+  // A member that was lost earlier has no part in the failure.
+  const isStarved = (peer: PeerId): boolean => ends[peer]?.cause === EndCause.outOfMemory && !isLost(gang, peer)
+  const starved = commit.members.find(({ peer }) => isStarved(peer))
+  const may = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
+  if (starved === undefined || !may) return outcome
+  const { peer } = starved
+  return { ...outcome, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
+}
+
+/** The next delegate that is still there. The requester needs no second copy. */
+function copyHolder(turn: Turn, gang: Gang): PeerId | undefined {
+  const { self } = turn.options
+  const isThere = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
+  return gang.commit.delegates.find((peer) => peer !== self && peer !== gang.requester && isThere(peer))
+}
+
+/** Sends the Result to those that have not acknowledged it. */
+export function sendResult(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.serving || gang.result === undefined) return
+  const waiting = resultReceivers(turn, gang).filter((peer) => !gang.acked.includes(peer))
+  for (const peer of waiting) turn.send(peer, gang.result)
+  if (waiting.length > 0) turn.scheduleRepeat(timerKey('result', lease), BACKOFF_END_CAP_MS)
+}
+
+function resultReceivers(turn: Turn, gang: Gang): PeerId[] {
+  const copies = (gang.result?.holders ?? []).filter((peer) => peer !== turn.options.self)
+  return distinct([gang.requester, ...copies])
+}
+
+/** The requester has everything, so neither the lead nor the holder of the copy needs to keep the files. */
+export function onResultAck(turn: Turn, gang: Gang, from: PeerId): void {
+  if (gang.phase !== GangPhase.serving || !resultReceivers(turn, gang).includes(from) || gang.acked.includes(from))
+    return
+  const { lease, epoch, job, attempt } = gang
+  turn.record({ type: 'provider/gangAcked', lease, epoch, peer: from })
+  if (from !== gang.requester) return
+  for (const peer of resultReceivers(turn, gang)) {
+    if (peer !== gang.requester) turn.send(peer, { type: 'resultAck', job, attempt })
+  }
+  closeGang(turn, gang)
+}
+
+/** Ends all repeats. Late questions are still answered for a while. */
+export function closeGang(turn: Turn, gang: Gang): void {
+  const { lease, epoch, job, attempt } = gang
+  turn.record({ type: 'provider/gangClosed', lease, epoch })
+  turn.clearTimers(lease, 'finish', 'result')
+  turn.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
+  if (gang.started !== undefined) turn.effects.push({ type: 'dropOutputs', job, attempt })
+  turn.emit('gang:closed', gang, { cause: gang.outcome?.cause })
+}
+
+/** What happens when a phase of a gang lasts too long (`GANG_TRANSITIONS`). */
+export function onGangTimer(turn: Turn, gang: Gang): void {
+  const { lease, epoch, phase, commit } = gang
+  if (phase === GangPhase.finishing) return giveUpStragglers(turn, gang)
+  const old = turn.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
+  if (phase === GangPhase.serving || (phase === GangPhase.keeping && old)) return closeGang(turn, gang)
+  if (phase === GangPhase.keeping) return keepOutputs(turn, lease)
+  if (phase === GangPhase.closed) turn.record({ type: 'provider/gangForgotten', lease, epoch })
+}
+
+/**
+ * At the first call, stops waiting for members. At the second one, an attempt that never started stops waiting for its
+ * requester's answer.
+ */
+function giveUpStragglers(turn: Turn, gang: Gang): void {
+  if (turn.member(gang.lease).stragglersOver) return closeGang(turn, gang)
+  if (isSomebodyPacking(turn, gang)) return turn.setTimer(timerKey('gang', gang.lease), LOST_MS)
+  turn.updateMember(gang.lease, { stragglersOver: true })
+  turn.setTimer(timerKey('gang', gang.lease), gang.commit.terms.retentionMs)
+}

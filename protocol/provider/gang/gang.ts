@@ -1,0 +1,172 @@
+/** The lead's decisions: it collects the Readys, starts the attempt or ends it, and tells the others. */
+import { outcomeOf } from '../../messages/make.ts'
+import { BACKOFF_END_CAP_MS, STRAGGLERS_MS } from '../../limits.ts'
+import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
+import type { Gang } from '../state.ts'
+import { isLive } from '../lease-phases.ts'
+import { distinct, timerKey, type Turn } from '../turn.ts'
+import { rankField, startRank } from '../lease/ranks.ts'
+import { isLost, sendMemberList } from './losses.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { startRunningTimers, isLeaseOf } from '../lease/start.ts'
+import { GangPhase } from '../gang-phases.ts'
+import { graceMs } from '../lease/ending.ts'
+
+/** Journals a member's Ready. A late one is answered with what was decided since. */
+export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready'>): void {
+  if (body.epoch !== epochOf(gang.commit, from) || !isLeaseOf(gang, from, body.lease))
+    return turn.drop(from, body, 'not a member’s lease under this Commit')
+  if (gang.phase !== GangPhase.forming) return sendCurrent(turn, gang, from)
+  if (gang.readys[from] !== undefined) return
+  turn.record({ type: 'provider/gangReady', lease: gang.lease, epoch: gang.epoch, peer: from, ready: body.lease })
+}
+
+/** How long the sandbox of a program that fails is kept. Not at all by a provider that lets nobody into its jobs, because nobody could look. */
+export function inspectionMs({ state }: Turn, { commit }: Gang): number {
+  return state.live.settings?.attach === false ? 0 : (commit.terms.holdMs ?? 0)
+}
+
+/** Sends Finish if there is an outcome, else Started. */
+export function sendLatest(turn: Turn, gang: Gang, to: PeerId): void {
+  const { job, attempt, outcome, started } = gang
+  if (outcome !== undefined) return turn.send(to, { type: 'finish', job, attempt, outcome })
+  const holdMs = inspectionMs(turn, gang)
+  const more = holdMs > 0 ? { holdMs } : {}
+  if (started !== undefined) turn.send(to, { type: 'started', job, attempt, leases: started, ...more })
+}
+
+/** Sends a member what it needs to know now: the member list if it is lost, else Started or Finish. */
+export function sendCurrent(turn: Turn, gang: Gang, to: PeerId): void {
+  if (gang.outcome === undefined && isLost(gang, to)) sendMemberList(turn, gang, to)
+  else sendLatest(turn, gang, to)
+}
+
+/** Once all Readys are there: journals Started, sends it, and starts the program, once (I7). */
+export function settleStart(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  const row = turn.row(lease)
+  if (gang?.phase !== GangPhase.forming || row === undefined || !isLive(row.phase)) return
+  const leases = gang.commit.members.flatMap(({ peer }) => gang.readys[peer] ?? [])
+  if (leases.length < gang.commit.members.length) return
+  const { epoch, commit } = gang
+  turn.record({ type: 'provider/gangStarted', lease, epoch, leases, mono: turn.at.monoMs, wall: turn.at.wallMs })
+  sendStarted(turn, lease)
+  if (commit.perNode) startRank(turn, gang, commit)
+  else turn.effects.push({ type: 'startProgram', lease, epoch, command: commit.command, requester: gang.requester })
+  turn.emit('program:started', gang, { members: leases.length, ...rankField(turn, commit) })
+  startRunningTimers(turn, row)
+}
+
+/** Sends Started to those that have not confirmed it. If this peer is the requester too, it sends one to itself. */
+export function sendStarted(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.running || gang.started === undefined) return
+  const { confirmed } = turn.member(lease)
+  const knows = (peer: PeerId): boolean => confirmed.includes(peer) || (isLost(gang, peer) && peer !== gang.requester)
+  const waiting = recipients(turn, gang).filter((peer) => !knows(peer))
+  for (const peer of waiting) sendLatest(turn, gang, peer)
+  if (waiting.length > 0) turn.scheduleRepeat(timerKey('started', lease))
+}
+
+/** All other members and the requester, each once. The lead itself is only included as the requester. */
+function recipients(turn: Turn, gang: Gang): PeerId[] {
+  const others = gang.commit.members.map(({ peer }) => peer).filter((peer) => peer !== turn.options.self)
+  return distinct([...others, gang.requester])
+}
+
+/** A member wants to cancel its Ready. Before Started the lead agrees; after it, it answers with what was decided. */
+export function onWithdraw(turn: Turn, gang: Gang, { from, body }: MessageOf<'withdraw'>): void {
+  if (body.epoch !== epochOf(gang.commit, from)) return turn.drop(from, body, 'another epoch')
+  if (gang.started !== undefined) return sendCurrent(turn, gang, from)
+  endUnstarted(turn, gang, 'a member withdrew at its phase timeout', firstUnready(gang) ?? from)
+  turn.send(from, { type: 'withdrawn', job: gang.job, attempt: gang.attempt })
+}
+
+/** Ends the attempt without a start. `peer` is the provider that the requester shall exclude. */
+export function endUnstarted(turn: Turn, gang: Gang, detail: string, peer: PeerId): void {
+  decideOutcome(turn, gang, outcomeOf(EndCause.notStarted, detail, peer))
+}
+
+/** How a member failed before the start. */
+export interface FailedStart {
+  cause: EndCause
+  detail: string
+  lastLines?: string[]
+  /** The member that it could not be joined to. The requester then excludes the pair, and neither of the two. */
+  apart?: PeerId | undefined
+}
+
+/**
+ * A member failed before the start. If the reason is what the job brought, that becomes the cause, because another
+ * attempt would fail in the same way.
+ */
+export function failBeforeStart(turn: Turn, gang: Gang, failed: FailedStart, peer: PeerId): void {
+  const { cause, detail, lastLines = [], apart } = failed
+  const own: EndCause[] = [EndCause.environmentFailed, EndCause.dataFailed]
+  const told = own.includes(cause)
+    ? outcomeOf(cause, detail, peer, lastLines)
+    : outcomeOf(EndCause.notStarted, detail || cause, peer, lastLines)
+  const isPair = apart !== undefined && apart !== peer && epochOf(gang.commit, apart) !== undefined
+  decideOutcome(turn, gang, { ...told, ...(isPair ? { apart } : {}) })
+}
+
+/** The first member whose Ready is missing. */
+export function firstUnready(gang: Gang): PeerId | undefined {
+  return gang.commit.members.find(({ peer }) => gang.readys[peer] === undefined)?.peer
+}
+
+/**
+ * Journals the outcome, once. A program whose sandbox is kept for inspection has its own. Finish is then repeated until each member has ended
+ * and the requester has answered.
+ */
+export function decideOutcome(turn: Turn, gang: Gang, given: Outcome): void {
+  if (gang.outcome !== undefined) return
+  const { lease, epoch } = gang
+  const outcome = gang.held?.outcome ?? given
+  const { lastReport } = turn.member(lease)
+  turn.record({ type: 'provider/gangOutcome', lease, epoch, outcome, lastReport, wall: turn.at.wallMs })
+  turn.clearTimers(lease, 'started', 'members', 'inspection')
+  turn.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
+  turn.updateMember(lease, { answered: false })
+  turn.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, detail: outcome.detail })
+  if (gang.startedMono !== undefined && turn.member(lease).joinedMono !== undefined)
+    turn.span(gang, 'driver', gang.startedMono)
+  sendFinish(turn, lease)
+}
+
+/** Sends Finish to members that have not ended, and to the requester until it answers or there is a Result for it. */
+export function sendFinish(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.outcome === undefined || gang.phase === GangPhase.closed) return
+  const { answered } = turn.member(lease)
+  const told = answered || gang.result !== undefined
+  const waiting = recipients(turn, gang).filter((peer) => {
+    const member = epochOf(gang.commit, peer) !== undefined && peer !== turn.options.self
+    return (member && gang.ends[peer] === undefined) || (peer === gang.requester && !told)
+  })
+  for (const peer of waiting) sendLatest(turn, gang, peer)
+  if (waiting.length > 0) turn.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)
+}
+
+/** If the lead's own lease has ended by itself (its work, its term, its provider), the attempt ends as well. */
+export function settleOutcome(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  const row = turn.row(lease)
+  if (gang === undefined || gang.outcome !== undefined || (row !== undefined && isLive(row.phase))) return
+  const { self } = turn.options
+  const detail = row?.ending?.detail ?? 'the driver’s member lost its lease'
+  if (gang.started === undefined) return endUnstarted(turn, gang, detail, self)
+  decideOutcome(turn, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
+}
+
+/** Causes that say what happened are kept. If the provider stopped or restarted, the lead is lost. */
+function leadCause(cause: EndCause | undefined): EndCause {
+  const plain: Array<EndCause | undefined> = [
+    EndCause.termOver,
+    EndCause.lapsed,
+    EndCause.runtimeFailed,
+    EndCause.outOfMemory,
+    EndCause.dataFailed
+  ]
+  return cause !== undefined && plain.includes(cause) ? cause : EndCause.driverLost
+}

@@ -1,0 +1,168 @@
+/**
+ * Heartbeats between the lead, the other members and the requester, and how the lead finds lost members (README,
+ * section 9).
+ */
+import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
+import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import { LeasePhase } from '../lease-phases.ts'
+import { timerKey, type Turn } from '../turn.ts'
+import { checkTunnels, restartTunnelClocks } from './apart.ts'
+import { findNeverStarted } from './exits.ts'
+import { onMemberLost } from './finish.ts'
+import { sendLatest } from './gang.ts'
+import { inspectionField } from './inspection.ts'
+import { leavingField } from '../hours.ts'
+import { isLost, sendMemberList } from './losses.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { notePreparing, preparingField } from './preparing.ts'
+import { rankOf } from '../lease/ranks.ts'
+import { GangPhase } from '../gang-phases.ts'
+
+/** Sends the heartbeats of this second. Then the lead checks who is silent, and each member checks its tunnels. */
+export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
+  const { lease, commit } = row
+  if (commit === undefined || row.phase === LeasePhase.ended) return
+  const { beats, beatMono } = turn.member(lease)
+  const { monoMs } = turn.at
+  const stalled = monoMs - beatMono > STALLED_MS
+  const started = row.startedMono !== undefined
+  turn.updateMember(lease, { beatMono: monoMs, beats: started ? beats + 1 : 0 })
+  if (stalled) {
+    restartSilence(turn, lease)
+    restartTunnelClocks(turn, lease)
+  }
+  const isLead = commit.driver === turn.options.self
+  const isInspected = turn.gang(lease)?.held !== undefined
+  const toRequester = started
+    ? beats % 2 === 1 || isInspected
+    : isLead && preparingField(turn, row).preparing !== undefined
+  for (const peer of heartbeatTargets(turn, row, toRequester)) sendHeartbeat(turn, row, peer)
+  turn.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
+  const gang = turn.gang(lease)
+  if (gang !== undefined && gang.outcome === undefined) checkSilence(turn, gang)
+  checkTunnels(turn, turn.row(lease) ?? row)
+}
+
+/**
+ * The lead sends to all members that are not lost, the others to the lead. From Started on, every other heartbeat also
+ * goes to the requester. Before, the lead tells the requester if an environment is being made.
+ */
+function heartbeatTargets(turn: Turn, row: LeaseRow, toRequester: boolean): PeerId[] {
+  const { self } = turn.options
+  const { driver = self, members = [] } = row.commit ?? {}
+  const gang = turn.gang(row.lease)
+  const others = members.map(({ peer }) => peer).filter((peer) => peer !== self && !(gang && isLost(gang, peer)))
+  const mesh = driver === self ? others : [driver]
+  return [...new Set(toRequester ? [...mesh, row.requester] : mesh)]
+}
+
+/** A `count` of 0 means that this member has not started yet. Only a higher one confirms Started. */
+function sendHeartbeat(turn: Turn, row: LeaseRow, to: PeerId): void {
+  const { job, attempt, epoch } = row
+  const { beats: count, stored } = turn.member(row.lease)
+  const more = { ...(stored === undefined ? {} : { stored }), ...preparingField(turn, row) }
+  const { settings } = turn.state.live
+  const ofRequester =
+    to !== row.requester
+      ? {}
+      : {
+          ...inspectionField(turn, row),
+          ...hearsLeadField(turn, row),
+          ...(settings && leavingField(settings, turn.at.wallMs))
+        }
+  turn.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester })
+}
+
+/** The line between the lead and the requester may be cut while the lead works on. */
+function hearsLeadField(turn: Turn, { lease, commit }: LeaseRow): { hearsLead?: true } {
+  const { driver = turn.options.self } = commit ?? {}
+  const heardMonoMs = turn.member(lease).heard[driver]
+  const isHeard = heardMonoMs !== undefined && turn.at.monoMs - heardMonoMs <= LEAD_HEARD_MS
+  return driver !== turn.options.self && isHeard ? { hearsLead: true } : {}
+}
+
+function checkSilence(turn: Turn, gang: Gang): void {
+  const { lease, commit, ends } = gang
+  const { self } = turn.options
+  const others = commit.members
+    .map(({ peer }) => peer)
+    .filter((peer) => peer !== self && ends[peer] === undefined && !isLost(gang, peer))
+  const { heard, cutOff } = turn.member(lease)
+  const silence = (peer: PeerId): number => turn.at.monoMs - (heard[peer] ?? turn.at.monoMs)
+  const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
+  const silent = others.filter((peer) => silence(peer) >= limitMs)
+  const allSilent = others.length > 1 && silent.length === others.length
+  if (allSilent !== cutOff) turn.updateMember(lease, { cutOff: allSilent })
+  if (cutOff && !allSilent) return restartSilence(turn, lease)
+  const [first] = silent
+  const late = findNeverStarted(turn, gang)
+  if (late !== undefined)
+    return onMemberLost(
+      turn,
+      gang,
+      late,
+      EndCause.runtimeFailed,
+      `rank ${rankOf(commit, late)} did not start its process`
+    )
+  if (first === undefined || (allSilent && silent.some((peer) => silence(peer) < LOST_ALL_MS))) return
+  for (const peer of silent) {
+    const now = turn.gang(lease)
+    if (now === undefined || now.outcome !== undefined) return
+    onMemberLost(turn, now, peer, EndCause.providerLost, `silent for ${Math.round(silence(peer) / 1000)} s`)
+  }
+}
+
+/** Begins to count everybody's silence again, because this peer itself was cut off or stood still. */
+function restartSilence(turn: Turn, lease: string): void {
+  const { heard } = turn.member(lease)
+  turn.updateMember(lease, { heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, turn.at.monoMs])) })
+}
+
+/**
+ * Messages that a requester sends only after it has heard of the start. Other members confirm the start by the count of
+ * their heartbeats.
+ */
+const AFTER_START: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 'resultAck'])
+
+/**
+ * Records that a peer of this attempt was heard. Some messages of the requester also confirm Started or the outcome.
+ */
+export function noteHeard(turn: Turn, row: LeaseRow, from: PeerId, type: string): void {
+  const { lease, commit, requester } = row
+  if (from !== requester && epochOf(commit, from) === undefined) return
+  const gang = turn.gang(lease)
+  // After the start this may be a late copy of an old message, and no sign of life. Heartbeats still arrive.
+  if (type === 'ready' && gang?.started !== undefined) return
+  const { heard, confirmed, answered } = turn.member(lease)
+  turn.updateMember(lease, { heard: { ...heard, [from]: turn.at.monoMs } })
+  if (from !== requester || gang === undefined) return
+  const isMember = epochOf(commit, from) !== undefined
+  const knows =
+    from !== turn.options.self &&
+    !isMember &&
+    gang.started !== undefined &&
+    !confirmed.includes(from) &&
+    AFTER_START.has(type)
+  if (knows) turn.updateMember(lease, { confirmed: [...confirmed, from] })
+  const answers = gang.outcome !== undefined && (type === 'release' || type === 'leaseEndAck' || type === 'resultAck')
+  if (answers && !answered) turn.updateMember(lease, { answered: true })
+}
+
+/** A heartbeat shows that a member lives and whether it has started. It must have the epoch of the member's grant. */
+export function onHeartbeat(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'heartbeat'>): void {
+  const gang = turn.gang(row.lease)
+  const epoch = epochOf(row.commit, from)
+  if (epoch !== undefined && epoch !== body.epoch && from !== row.requester)
+    return turn.drop(from, body, 'another epoch')
+  if (epoch === undefined && from !== row.requester) return turn.drop(from, body, 'not of this attempt')
+  if (from !== turn.options.self && epoch !== undefined) notePreparing(turn, row, body)
+  if (gang === undefined) return
+  const { confirmed } = turn.member(row.lease)
+  const confirms = body.count > 0 && gang.started !== undefined && !confirmed.includes(from)
+  if (confirms) turn.updateMember(row.lease, { confirmed: [...confirmed, from] })
+  if (gang.outcome === undefined && isLost(gang, from) && from !== gang.requester)
+    return sendMemberList(turn, gang, from)
+  if (gang.phase === GangPhase.closed && gang.ends[from] === undefined && from !== gang.requester)
+    sendLatest(turn, gang, from)
+}

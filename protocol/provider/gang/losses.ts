@@ -1,0 +1,139 @@
+/**
+ * With `minNodes` an attempt continues after the loss of a member if enough others are left (README, section 9.1). The
+ * lead journals the loss, closes its tunnel to that member and sends the new member list. The others close their
+ * tunnels too. A lost member that comes back finds itself in the list and ends its lease.
+ */
+import { BACKOFF_END_CAP_MS } from '../../limits.ts'
+import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { endLease } from '../lease/ending.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import { isLive } from '../lease-phases.ts'
+import { distinct, timerKey, type Turn } from '../turn.ts'
+import { epochOf } from '../lease/mesh.ts'
+import { GangPhase } from '../gang-phases.ts'
+import { signedUsage } from '../units.ts'
+
+/**
+ * Causes with which the whole attempt is over: its term, the requester's decision, or something that the job brought
+ * and no member can use. Such an end is not the loss of one member.
+ */
+const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
+  EndCause.termOver,
+  EndCause.driverLost,
+  EndCause.released,
+  EndCause.dataFailed,
+  EndCause.environmentFailed
+])
+/** Details in a member list are cut to this length, so that 255 losses fit into a message. */
+const MAX_DETAIL_CHARS = 200
+
+/** Members that were lost while the program ran, in this order. Their number is the number of the list. */
+export function lossesOf(gang: Gang): readonly Loss[] {
+  return gang.lost ?? []
+}
+
+/** Whether the lead counts this member as lost. */
+export function isLost(gang: Gang, peer: PeerId): boolean {
+  return lossesOf(gang).some((loss) => loss.peer === peer)
+}
+
+/** Members that are neither lost nor ended, including the lead. */
+function remainingMembers(gang: Gang): PeerId[] {
+  const { members } = gang.commit
+  return members.map(({ peer }) => peer).filter((peer) => gang.ends[peer] === undefined && !isLost(gang, peer))
+}
+
+/** Whether this member knows that another one is lost: as the lead, or from the latest list. */
+export function isKnownLost(turn: Turn, { lease }: LeaseRow, peer: PeerId): boolean {
+  const gang = turn.gang(lease)
+  return gang === undefined ? turn.member(lease).lost.includes(peer) : isLost(gang, peer)
+}
+
+/**
+ * Whether the attempt can continue without this member. With `perNode` it cannot, because each process is a part of the
+ * program. During the inspection of a failed program only the lead and the member where it failed are needed.
+ */
+export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause): boolean {
+  const { minNodes, perNode, head } = gang.commit
+  if (gang.held !== undefined)
+    return peer !== turn.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDS.has(cause)
+  if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDS.has(cause)) return false
+  if (peer === head || peer === turn.options.self) return false
+  return remainingMembers(gang).filter((left) => left !== peer).length >= minNodes
+}
+
+/** Journals the loss of a member, and sends the new list until everybody has sent it back. */
+export function recordLoss(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
+  const { lease, epoch, commit } = gang
+  const why = { peer, cause, detail: detail.slice(0, MAX_DETAIL_CHARS) }
+  turn.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
+  closeTunnelTo(turn, lease, peer)
+  const now = turn.gang(lease) ?? gang
+  const [left, nodes, fewest] = [remainingMembers(now).length, commit.members.length, commit.minNodes]
+  turn.emit('member:lost', gang, { ...why, left, nodes, fewest })
+  turn.clearTimers(lease, 'members')
+  sendMemberList(turn, now, peer)
+  repeatMemberList(turn, lease)
+}
+
+/**
+ * Sends the list to the requester and to remaining members that have not sent it back. Lost members only get it as an
+ * answer to their messages.
+ */
+export function repeatMemberList(turn: Turn, lease: string): void {
+  const gang = turn.gang(lease)
+  if (gang?.phase !== GangPhase.running || lossesOf(gang).length === 0) return
+  const { listed } = turn.member(lease)
+  const others = remainingMembers(gang).filter((peer) => peer !== turn.options.self)
+  const waiting = distinct([...others, gang.requester]).filter((peer) => (listed[peer] ?? 0) < lossesOf(gang).length)
+  for (const peer of waiting) sendMemberList(turn, gang, peer)
+  if (waiting.length > 0) turn.scheduleRepeat(timerKey('members', lease), BACKOFF_END_CAP_MS)
+}
+
+/** Sends the current member list. */
+export function sendMemberList(turn: Turn, gang: Gang, to: PeerId): void {
+  const { job, attempt } = gang
+  const lost = [...lossesOf(gang)]
+  turn.send(to, { type: 'members', job, attempt, number: lost.length, lost })
+}
+
+/** At the lead: a peer has sent the list back. At another member: the lead sends a list. */
+export function onMembers(turn: Turn, row: LeaseRow, message: MessageOf<'members'>): void {
+  const gang = turn.gang(row.lease)
+  if (gang === undefined) return applyMemberList(turn, row, message)
+  const { from, body } = message
+  if (from !== gang.requester && epochOf(gang.commit, from) === undefined)
+    return turn.drop(from, body, 'not of this attempt')
+  const { listed } = turn.member(row.lease)
+  if ((listed[from] ?? 0) < body.number) turn.updateMember(row.lease, { listed: { ...listed, [from]: body.number } })
+}
+
+/**
+ * Closes the tunnels to members that are newly lost. If this member itself is lost, it ends its lease and bills only
+ * what was signed.
+ */
+function applyMemberList(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'members'>): void {
+  const { lease, commit } = row
+  if (from !== commit?.driver) return turn.drop(from, body, 'not from the lead')
+  if (!isLive(row.phase)) return
+  if (body.lost.some(({ peer }) => peer === turn.options.self)) {
+    const used = signedUsage(turn, row)
+    return endLease(turn, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
+  }
+  turn.send(from, body)
+  const lost = distinct(body.lost.map(({ peer }) => peer))
+  if (lost.length <= turn.member(lease).lost.length) return
+  turn.updateMember(lease, { lost })
+  for (const peer of lost) closeTunnelTo(turn, lease, peer)
+}
+
+/** Closes this member's tunnel to another one for good. */
+function closeTunnelTo(turn: Turn, lease: string, peer: PeerId): void {
+  const row = turn.row(lease)
+  const { [peer]: tunnel, ...tunnels } = turn.member(lease).tunnels
+  if (row === undefined || tunnel === undefined) return
+  turn.updateMember(lease, { tunnels })
+  turn.clearTimer(timerKey('offer', lease, peer))
+  turn.effects.push({ type: 'closeTunnel', lease, epoch: row.epoch, peer })
+  turn.emit('tunnel:closed', row, { peer })
+}

@@ -1,0 +1,241 @@
+/**
+ * The end of a lease. First its work must be confirmed dead. Then LeaseEnd is journalled and repeated until it is
+ * acknowledged.
+ */
+import {
+  ANSWER_TTL_MS,
+  BACKOFF_END_CAP_MS,
+  RESTOP_MS,
+  SLOWEST_FETCH_BYTES_PER_MS,
+  STRAGGLERS_MS,
+  GRACE_MS,
+  MAX_GRACE_MS
+} from '../../limits.ts'
+import type { Report } from '../../machine.ts'
+import {
+  type LeaseEnd,
+  type MessageOf,
+  type PeerId,
+  type ReceiptSignature,
+  type Signed,
+  type UsageReceipt,
+  EndCause,
+  type Commit
+} from '../../messages/messages.ts'
+import { noteIn, noteSpeeds } from '../speed-notes.ts'
+import { tellUse, worthOfUse } from '../introductions.ts'
+import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
+import type { LeaseRow, Usage } from '../state.ts'
+import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
+import { distinct, timerKey, type Turn } from '../turn.ts'
+
+/** What else is known when a lease ends. */
+interface EndingMore {
+  /** Replaces the usage that this process has counted. */
+  used?: Usage
+  /** The member that this one could not be joined to. */
+  apart?: PeerId
+  /** The attempt ends at the lead too, whose program may need this member's actors and storage while it saves its work. */
+  afterLead?: boolean
+}
+
+/** Begins the end of a live lease. Only the first cause counts. Heartbeats continue until the end is journalled. */
+export function endLease(
+  turn: Turn,
+  row: LeaseRow,
+  cause: EndCause,
+  detail: string,
+  { used, apart, afterLead = false }: EndingMore = {}
+): void {
+  if (!isLive(row.phase)) return
+  const { lease, epoch } = row
+  const usage = isRunning(row.phase) ? (used ?? usageOf(turn, row)) : undefined
+  const more = { ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
+  turn.record({ type: 'provider/leaseEnding', lease, epoch, cause, detail, mono: turn.at.monoMs, ...more })
+  turn.updateMember(lease, { endingMono: turn.at.monoMs })
+  turn.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
+  for (const peer of Object.keys(turn.member(lease).tunnels)) turn.clearTimer(timerKey('offer', lease, peer))
+  stopWork(turn, turn.row(lease) ?? row, usage !== undefined, afterLead)
+}
+
+/** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
+export function stopWork(turn: Turn, row: LeaseRow, pack: boolean, afterLead = false): void {
+  const ms = pack ? graceMs(row.commit, row.ending?.cause) : 0
+  const goesOn = mayGoOn(row.commit, row.ending?.cause)
+  const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
+  turn.effects.push({ type: 'stopWork', lease: row.lease, epoch: row.epoch, pack, ...saving })
+  turn.setTimer(timerKey('phase', row.lease), RESTOP_MS)
+}
+
+/**
+ * The usage up to now: the signed part, and beyond it at most the lease's ttl. What runs on after the lapse is not
+ * billed.
+ */
+function usageOf(turn: Turn, row: LeaseRow): Usage {
+  const { monoMs } = turn.at
+  const elapsed = monoMs - (row.startedMono ?? monoMs)
+  const startedAt = row.startedAt ?? turn.at.wallMs
+  const { unitMs: signedUnitMs } = row.renewals
+  const unitMs = Math.min(elapsedUnitMs(turn, row), signedUnitMs + maxUnsignedUnitMs(row))
+  return { startedAt, endedAt: startedAt + elapsed, unitMs, signedUnitMs }
+}
+
+/** Everything of the lease is dead. With this record its units are free. */
+export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 'stopped' }): void {
+  if (row.phase !== LeasePhase.stopping || row.ending === undefined) {
+    if (row.phase === LeasePhase.over) turn.emit('work:stopped', row, { units: unitIds(row) })
+    return
+  }
+  const { lease, epoch, job, attempt, ending } = row
+  const { cause, detail } = whyEnded(ending, report.outOfMemory)
+  const receipt = ending.usage && turn.signed(receiptOf(turn, row, cause, ending.usage))
+  const { output } = report
+  const more = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
+  const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...more }
+  const about = { lease, epoch, end, self: turn.options.self, mono: turn.at.monoMs, wall: turn.at.wallMs }
+  turn.record(
+    report.log ? { type: 'provider/leaseEnded', ...about, log: report.log } : { type: 'provider/leaseEnded', ...about }
+  )
+  turn.clearTimers(lease, 'beat')
+  turn.setTimer(timerKey('phase', lease), row.commit?.terms.retentionMs ?? ANSWER_TTL_MS)
+  sendEnd(turn, lease)
+  for (const peer of Object.keys(turn.member(lease).tunnels)) turn.emit('tunnel:closed', row, { peer })
+  turn.emit('work:stopped', row, { units: unitIds(row) })
+  turn.emit('lease:ended', row, { units: unitIds(row), cause, detail })
+  if (receipt) turn.emit('receipt:issued', row, { unitMs: receipt.body.unitMs, amountMicro: receipt.body.amountMicro })
+  const { endingMono } = turn.member(lease)
+  if (endingMono !== 0) turn.span(row, 'teardown', endingMono)
+}
+
+/**
+ * If the kernel killed a process for lack of memory, that is why the program failed. The exit code (137, or 1 from a
+ * launcher) does not say so.
+ */
+function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Pick<LeaseEnd, 'cause' | 'detail'> {
+  const { cause, detail } = ending
+  const may = cause === EndCause.failed || cause === EndCause.runtimeFailed
+  return may && outOfMemory !== '' ? { cause: EndCause.outOfMemory, detail: outOfMemory } : { cause, detail }
+}
+
+function receiptOf(turn: Turn, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {
+  const { job, attempt, epoch, requester } = row
+  const { priceMicroPerGpuHour } = row.grant
+  const amountMicro = Number((BigInt(priceMicroPerGpuHour) * BigInt(usage.unitMs)) / 3_600_000n)
+  const units = unitIds(row)
+  const provider = turn.options.self
+  return {
+    type: 'usageReceipt',
+    job,
+    attempt,
+    epoch,
+    provider,
+    requester,
+    units,
+    ...usage,
+    priceMicroPerGpuHour,
+    amountMicro,
+    cause,
+    ...unitTimeOf(turn, row, usage)
+  }
+}
+
+/** Sends LeaseEnd to those that have not acknowledged it. */
+export function sendEnd(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  if (row?.phase !== LeasePhase.ended || row.end === undefined) return
+  const waiting = endTargets(turn, row).filter((peer) => !row.acked.includes(peer))
+  if (waiting.length === 0) return
+  for (const peer of waiting) turn.send(peer, row.end)
+  turn.scheduleRepeat(timerKey('leaseEnd', lease), BACKOFF_END_CAP_MS)
+}
+
+/** The requester, and for as long as it waits for members also the lead. */
+function endTargets(turn: Turn, row: LeaseRow): PeerId[] {
+  const driver = row.commit?.driver
+  const late = turn.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
+  const told = driver === undefined || driver === turn.options.self || late ? [] : [driver]
+  return distinct([row.requester, ...told])
+}
+
+/**
+ * The requester's answer ends the repeats. It contains its signature under the receipt or the reason against it. The
+ * lead's answer only confirms that it knows of the end.
+ */
+export function onLeaseEndAck(turn: Turn, row: LeaseRow, message: MessageOf<'leaseEndAck'>): void {
+  const { from, body } = message
+  const known = from === row.requester || from === row.commit?.driver
+  if (row.phase !== LeasePhase.ended || body.epoch !== row.epoch || !known) return turn.drop(from, body, 'no such end')
+  const signature = from === row.requester && row.end?.receipt ? body.signature : undefined
+  if (signature !== undefined && !isUnderOwnReceipt(turn, row, signature))
+    return turn.drop(from, body, 'not the requester’s signature under this receipt')
+  if (row.acked.includes(from) && (signature === undefined || row.signature !== undefined)) return
+  const about = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
+  if (signature === undefined) turn.record({ type: 'provider/leaseAcked', ...about })
+  else {
+    const worthMs = worthOfUse(row, signature)
+    const { by, unitMs = 0 } = row.introduced ?? {}
+    const introduced = by === undefined ? {} : { introduced: { by, to: from, at: turn.options.self, unitMs } }
+    turn.record({ type: 'provider/leaseAcked', ...about, signature, worthMs, ...introduced })
+    tellUse(turn, turn.row(row.lease) ?? row)
+  }
+  if (signature) noteSpeeds(turn, noteIn(message))
+  if (signature) turn.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
+  if (body.dispute !== '') turn.emit('receipt:disputed', row, { reason: body.dispute })
+  if (from === row.requester) turn.setTimer(timerKey('phase', row.lease), answerMs(row))
+  const waiting = endTargets(turn, row).some((peer) => peer !== from && !row.acked.includes(peer))
+  if (!waiting) turn.clearTimers(row.lease, 'leaseEnd')
+}
+
+/**
+ * Whether the requester itself signed exactly the receipt that was sent. A signature under another receipt proves
+ * nothing.
+ */
+function isUnderOwnReceipt(turn: Turn, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
+  const { receipt } = signature.body
+  const sent = row.end?.receipt?.body
+  if (sent === undefined || signature.from !== row.requester || receipt.from !== turn.options.self) return false
+  // This provider has signed both, and makes one unit time for a lease.
+  const { unitTime: _, ...own } = sent
+  return Object.entries(own).every(
+    ([field, value]) => String(receipt.body[field as keyof typeof own]) === String(value)
+  )
+}
+
+/**
+ * How long an ended lease is kept after its requester has heard of the end. The lead does not take large outputs from the
+ * other members, so the requester fetches them here.
+ */
+export function answerMs({ end }: LeaseRow): number {
+  return Math.max(ANSWER_TTL_MS, Math.ceil((end?.output?.sizeBytes ?? 0) / SLOWEST_FETCH_BYTES_PER_MS))
+}
+
+/** Removes a lease when no repeated message about it can arrive any more. */
+export function forgetLease(turn: Turn, row: LeaseRow): void {
+  turn.record({ type: 'provider/leaseForgotten', lease: row.lease, epoch: row.epoch })
+  turn.clearTimers(row.lease, 'leaseEnd')
+}
+
+/**
+ * Causes with which a program ends that did nothing wrong. If a program has failed somewhere, its other processes are
+ * ended at once.
+ */
+const SAVES: ReadonlySet<EndCause> = new Set([
+  EndCause.stopped,
+  EndCause.termOver,
+  EndCause.withdrawn,
+  EndCause.released,
+  EndCause.lapsed,
+  EndCause.providerLost,
+  EndCause.driverLost
+])
+
+/** Whether another attempt of the job may follow an end with this cause. */
+export function mayGoOn(commit: Commit | undefined, cause: EndCause | undefined): boolean {
+  const isOver = cause === EndCause.stopped || cause === EndCause.termOver
+  return (commit?.minNodes ?? 0) > 0 && cause !== undefined && SAVES.has(cause) && !isOver
+}
+
+/** The time that the programs of a gang get after an end with this cause. Jobs of older versions name none. */
+export function graceMs(commit: Commit | undefined, cause: EndCause | undefined): number {
+  return cause !== undefined && SAVES.has(cause) ? Math.min(commit?.terms.graceMs || GRACE_MS, MAX_GRACE_MS) : 0
+}

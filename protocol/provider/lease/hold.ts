@@ -1,0 +1,257 @@
+/** Awards turn free units into a hold. The LeaseGrant is sent before anything is prepared. */
+import { mismatch } from '../../fit/mismatch.ts'
+import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
+import type { ProviderSettings } from '../../machine.ts'
+import { NO_RAY } from '../../fit/versions.ts'
+import {
+  type LeaseGrant,
+  type MessageOf,
+  type Refusal,
+  type UnitOffer,
+  EndCause,
+  RefusalCode,
+  type Message,
+  type Signed
+} from '../../messages/messages.ts'
+import { validBids } from '../bids.ts'
+import { endLease } from './ending.ts'
+import { selectUnits } from '../../fit/units.ts'
+import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
+import { freeUnits, isWeaker, reachableUnits, rows, unitIds, isOrphan } from '../units.ts'
+import { type Attempt, attemptKey, type Introducer, type LeaseRow, leaseKey } from '../state.ts'
+import { isLive, LeasePhase } from '../lease-phases.ts'
+import { timerKey, type Turn } from '../turn.ts'
+import { endWait, withoutKept } from '../bidding/waiting-calls.ts'
+import { type RefusalReason, refusal } from '../../messages/make.ts'
+
+/** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
+export function onAward(turn: Turn, message: MessageOf<'award'>): void {
+  const { from, body } = message
+  const asking = { requester: from, job: body.job, attempt: body.attempt }
+  const known = turn.row(leaseKey(body.job, body.attempt))
+  if (known !== undefined && known.requester === from) return turn.send(from, known.refusal ?? known.grant)
+  const attempt = attemptKey(from, body.job, body.attempt)
+  const before = turn.state.live.refused.find(({ key }) => key === attempt)
+  if (before !== undefined) return turn.send(from, before.refusal)
+  expireHolds(turn)
+  const reason = known === undefined ? awardProblem(turn, message, asking) : FOREIGN_JOB
+  if (reason !== undefined) return refuse(turn, asking, reason)
+  grantOrRefuse(turn, message, asking)
+}
+
+const FOREIGN_JOB: RefusalReason = {
+  code: RefusalCode.badRequest,
+  field: 'job',
+  have: 'another requester’s job has this id'
+}
+
+function awardProblem(turn: Turn, { from, body }: MessageOf<'award'>, asking: Attempt): RefusalReason | undefined {
+  const problem = requestProblem(turn, from, body) ?? priceProblem(turn, body.priceMicroPerGpuHour, asking)
+  if (problem !== undefined) return problem
+  const archive = archiveProblem(turn.state.live.settings as ProviderSettings, body.archive.sizeBytes)
+  if (archive !== undefined) return archive
+  const others = rows(turn).filter((row) => row.requester === from && row.job === body.job)
+  if (others.some((row) => row.attempt > body.attempt)) return { code: RefusalCode.superseded, field: 'attempt' }
+  const busyWith = others.find((row) => row.phase === LeasePhase.stopping || isLive(row.phase))
+  if (busyWith === undefined) return quotaProblem(turn, from, body.job)
+  const have = `attempt ${busyWith.attempt} is ${busyWith.phase}`
+  return { code: RefusalCode.busy, field: 'attempt', have, retryAfterMs: ENDING_SOON_MS, final: false }
+}
+
+/** Most holds of one requester that wait for a Commit, so that nobody reserves many units without using them. */
+const MAX_HOLDS = 4
+/** Most ended holds and leases of one requester that are remembered. */
+const MAX_PAST_ROWS = 512
+/** Most refused Awards whose answers are remembered. */
+const MAX_REFUSED = 256
+/** Most LeaseEnds that one requester has not acknowledged. */
+const MAX_UNANSWERED_ENDS = 64
+
+/**
+ * Whether a requester exceeds its share of this provider. Each hold costs a journal record, a network and a sandbox.
+ */
+function quotaProblem(turn: Turn, requester: string, job: string): RefusalReason | undefined {
+  const own = rows(turn).filter((row) => row.requester === requester)
+  const held = own.filter((row) => row.phase === LeasePhase.held && row.job !== job).length
+  const past = own.filter((row) => row.phase === LeasePhase.over || row.phase === LeasePhase.ended)
+  const unanswered = past.filter((row) => row.phase === LeasePhase.ended && !row.acked.includes(requester)).length
+  const again = { code: RefusalCode.busy, retryAfterMs: HOLD_TTL_MS, final: false }
+  const busyFor = (field: string, have: string): RefusalReason => ({ ...again, field, have })
+  if (held >= MAX_HOLDS) return busyFor('holds', `${held} holds that wait for a Commit`)
+  if (unanswered >= MAX_UNANSWERED_ENDS) return busyFor('leaseEnd', `${unanswered} LeaseEnds that wait for an answer`)
+  if (past.length >= MAX_PAST_ROWS) return busyFor('holds', `${past.length} holds and leases in the last minutes`)
+  return undefined
+}
+
+/**
+ * The offered price must reach the lowest valid bid for this job, which a later attempt may still use, or the current
+ * price.
+ */
+function priceProblem(turn: Turn, offered: number, { requester, job }: Attempt): RefusalReason | undefined {
+  const { bids, settings } = turn.state.live
+  const valid = validBids(bids, requester, job, turn.at.monoMs)
+  const price = Math.min(settings?.priceMicroPerGpuHour ?? 0, ...valid.map((bid) => bid.priceMicroPerGpuHour))
+  if (offered >= price) return undefined
+  return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', offered, price)
+}
+
+/**
+ * Refuses an Award and remembers the answer for repeats. Refusals of invalid requests and of requesters that are not
+ * allowed are not remembered, because these could fill the memory.
+ */
+function refuse(turn: Turn, { requester, job, attempt }: Attempt, reason: RefusalReason): void {
+  const answer = refusal('award', { job, attempt }, reason)
+  if (reason.code !== RefusalCode.notAllowed && reason.code !== RefusalCode.badRequest) {
+    const key = attemptKey(requester, job, attempt)
+    const before = turn.state.live.refused.slice(1 - MAX_REFUSED)
+    turn.updateLive({ refused: [...before, { key, refusal: answer, mono: turn.at.monoMs }] })
+  }
+  turn.send(requester, answer)
+}
+
+function grantOrRefuse(turn: Turn, message: MessageOf<'award'>, asking: Attempt): void {
+  const settings = turn.state.live.settings as ProviderSettings
+  const { needs } = message.body
+  const older = rows(turn).find((row) => row.job === asking.job && isWeaker(turn, row, asking) && isOlder(row, asking))
+  if (older !== undefined) dropHold(turn, older, RefusalCode.superseded, 'hold:released')
+  const select = (free: UnitOffer[]): UnitOffer[] | undefined =>
+    selectUnits(needs, withoutKept(turn, asking, needs, free), settings.units)
+  const units = select(freeUnits(turn, settings)) ?? select(reachableUnits(turn, settings, asking))
+  if (units !== undefined) {
+    return grantHold(turn, message, units, endWait(turn, asking))
+  }
+  reclaimOrphans(turn, message, settings)
+  refuse(turn, asking, busyReason(turn, asking))
+}
+
+function isOlder(row: LeaseRow, asking: Attempt): boolean {
+  return row.requester === asking.requester && row.attempt < asking.attempt
+}
+
+function grantHold(
+  turn: Turn,
+  { from, body }: MessageOf<'award'>,
+  units: UnitOffer[],
+  introduced: Introducer | undefined
+): void {
+  const { job, attempt, trace, name, needs, archive } = body
+  const settings = turn.state.live.settings as ProviderSettings
+  const wanted = new Set(units.map(({ unit }) => unit))
+  for (const row of rows(turn)) {
+    if (row.phase !== LeasePhase.held || !unitIds(row).some((unit) => wanted.has(unit))) continue
+    dropHold(turn, row, RefusalCode.preempted, 'hold:preempted')
+  }
+  const epoch = nextEpoch(turn)
+  const lease = leaseKey(job, attempt)
+  const grant: LeaseGrant = {
+    type: 'leaseGrant',
+    job,
+    attempt,
+    requester: from,
+    units,
+    epoch,
+    holdTtlMs: HOLD_TTL_MS,
+    priceMicroPerGpuHour: body.priceMicroPerGpuHour,
+    versions: settings.versions,
+    addrs: settings.addrs,
+    ...(introduced === undefined ? {} : { introducedBy: introduced.by })
+  }
+  const about = { lease, epoch, job, attempt, requester: from, name, trace }
+  turn.record({
+    type: 'provider/holdGranted',
+    ...about,
+    grant,
+    needs,
+    archive,
+    ...(introduced && { introduced }),
+    mono: turn.at.monoMs
+  })
+  turn.send(from, grant)
+  const work = { lease, epoch, requester: from, units, archive, job, attempt, trace, egress: needs.egress }
+  turn.effects.push({ type: 'prepareWork', ...work, ...(needs.ray === NO_RAY ? { withoutRay: true } : {}) })
+  turn.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
+  turn.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
+  turn.emit('work:preparing', about, { units: [...wanted] })
+}
+
+/** Reasons that the requester cannot expect: a stronger gang took the units, or the preparation failed. */
+const TOLD_AT_ONCE: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode.noRuntime]
+
+/**
+ * Ends a hold. Its units are free at once and its preparation is stopped. The requester is told if it cannot know the
+ * reason.
+ */
+export function dropHold(turn: Turn, row: LeaseRow, code: RefusalCode, event: string, have = ''): void {
+  const { lease, epoch } = row
+  const final = code === RefusalCode.noRuntime
+  const answer: Refusal = refusal('award', row, { code, field: 'hold', asked: lease, have, final })
+  turn.record({ type: 'provider/holdOver', lease, epoch, refusal: answer, mono: turn.at.monoMs })
+  turn.clearTimers(lease, 'phase')
+  if (TOLD_AT_ONCE.includes(code)) turn.send(row.requester, answer)
+  turn.effects.push({ type: 'stopWork', lease, epoch, pack: false })
+  turn.setTimer(timerKey('phase', lease), ANSWER_TTL_MS)
+  turn.emit(event, row, { units: unitIds(row), code })
+}
+
+/** Ends holds whose time is over, even if their timers are late (I8). */
+export function expireHolds(turn: Turn): void {
+  for (const row of rows(turn)) {
+    if (row.phase !== LeasePhase.held || turn.at.monoMs - row.heldMono < HOLD_TTL_MS) continue
+    dropHold(turn, row, RefusalCode.holdExpired, 'hold:expired')
+  }
+}
+
+/**
+ * Ends lapsed leases that had no signature for `orphanMs` if this Award needs their units. The Award itself is refused,
+ * since the old work must end first.
+ */
+function reclaimOrphans(turn: Turn, { body }: MessageOf<'award'>, settings: ProviderSettings): void {
+  const orphans = rows(turn).filter((row) => isOrphan(turn, row))
+  const units = new Set([...freeUnits(turn, settings).map(({ unit }) => unit), ...orphans.flatMap(unitIds)])
+  const chosen = selectUnits(
+    body.needs,
+    settings.units.filter(({ unit }) => units.has(unit)),
+    settings.units
+  )
+  for (const row of orphans) {
+    if (!chosen?.some(({ unit }) => unitIds(row).includes(unit))) continue
+    endLease(turn, row, EndCause.lapsed, 'its units were asked for after it had lapsed')
+  }
+}
+
+/**
+ * The number of the next hold (README, section 6). It grows even if this node's data folder was restored from an older
+ * copy, whose journal does not know the last ones. A node grants far less than one hold a millisecond, so its epochs stay behind the wall
+ * clock, and the clock is above all that the node ever granted. If the clock was set back, what others show counts.
+ */
+export function nextEpoch(turn: Turn): number {
+  const { table, live } = turn.state
+  return Math.max(table.epoch, live.epochSeen ?? 0, turn.at.wallMs - 1) + 1
+}
+
+/**
+ * Remembers a higher epoch than any in the journal, if a message shows it with this node's own signature. A number that
+ * somebody else writes proves nothing.
+ */
+export function noteOwnEpochs(turn: Turn, { body }: Signed<Message>): void {
+  const own = signedParts(body).filter(({ from }) => from === turn.options.self)
+  const epoch = Math.max(0, ...own.map((part) => part.body.epoch))
+  if (epoch <= Math.max(turn.state.table.epoch, turn.state.live.epochSeen ?? 0)) return
+  turn.updateLive({ epochSeen: epoch })
+}
+
+/** Signed messages of providers inside this one. The envelope's reader has checked their signatures. */
+function signedParts(body: Message): Array<Signed<{ epoch: number }>> {
+  switch (body.type) {
+    case 'commit':
+      return body.members.map(({ grant }) => grant)
+    case 'started':
+      return body.leases
+    case 'ready':
+      return [body.lease]
+    case 'leaseEndAck':
+      return body.signature === undefined ? [] : [body.signature.body.receipt]
+    default:
+      return []
+  }
+}

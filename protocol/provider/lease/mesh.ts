@@ -1,0 +1,198 @@
+/**
+ * The mesh of a lease: a tunnel for each pair of members. The member with the smaller SHA-256 of its peer id initiates
+ * it.
+ */
+import type { Report } from '../../machine.ts'
+import type { Commit, MessageOf, PathHints, PeerId, TunnelAnswer, TunnelOffer } from '../../messages/messages.ts'
+import type { LeaseRow, MemberState, Tunnel } from '../state.ts'
+import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
+import { timerKey, type Turn } from '../turn.ts'
+import { type TunnelEvent, TunnelPhase, TUNNEL_TRANSITIONS } from '../gang-phases.ts'
+
+/**
+ * Most TunnelOffers that are kept until this member can answer them. They come early because Commits do not arrive
+ * everywhere at the same time.
+ */
+const MAX_EARLY_OFFERS = 64
+/** The length of a preshared key and of the Ray token. */
+const SECRET_BYTES = 32
+const NO_TOKEN = new Uint8Array(0)
+
+/** Keys and device exist. The sandbox may still be starting. */
+export function onPrepared(turn: Turn, row: LeaseRow, report: Report & { type: 'prepared' }): void {
+  const { lease } = row
+  if (turn.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
+  const { publicKey, endpoints } = report
+  turn.updateMember(lease, { prepared: { publicKey, endpoints, ...pathHints(report) } })
+  turn.span(row, 'sandbox', row.heldMono)
+}
+
+/**
+ * Once the member is leased and prepared: joins the mesh, offers its tunnels, and answers offers that came too early.
+ */
+export function settleMesh(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  const { prepared, joinedMono, earlyOffers: early, commitBytes } = turn.member(lease)
+  if (row?.commit === undefined || row.phase !== LeasePhase.leased || !prepared || joinedMono !== undefined) return
+  const { members, head } = row.commit
+  const { self } = turn.options
+  const named = members.map(({ peer, index, name }) => ({ peer, index, name }))
+  const proof = commitBytes === undefined ? {} : { commit: commitBytes }
+  turn.effects.push({ type: 'joinMesh', lease, epoch: row.epoch, self, members: named, head, ...proof })
+  const token = head === self ? { token: turn.at.rng.bytes(SECRET_BYTES) } : {}
+  const tunnels = Object.fromEntries(
+    members.filter(({ peer }) => peer !== self).map(({ peer }) => [peer, newTunnel(turn, peer)])
+  )
+  turn.updateMember(lease, { joinedMono: turn.at.monoMs, tunnels, earlyOffers: {}, ...token })
+  for (const tunnel of Object.values(tunnels)) if (tunnel.initiate) sendOffer(turn, lease, tunnel.peer)
+  for (const offer of Object.values(early)) onTunnelOffer(turn, row, offer)
+}
+
+function newTunnel(turn: Turn, peer: PeerId): Tunnel {
+  const initiate = turn.compareHashes(turn.options.self, peer) < 0
+  const presharedKey = initiate ? turn.at.rng.bytes(SECRET_BYTES) : NO_TOKEN
+  return { peer, phase: initiate ? TunnelPhase.offering : TunnelPhase.waiting, initiate, presharedKey }
+}
+
+/** Sends the offer of a tunnel, and schedules the next repeat, until it is answered. */
+export function sendOffer(turn: Turn, lease: string, peer: PeerId): void {
+  const row = turn.row(lease)
+  const { tunnels, prepared } = turn.member(lease)
+  const tunnel = tunnels[peer]
+  if (row === undefined || !isLive(row.phase) || tunnel?.phase !== TunnelPhase.offering || !prepared) return
+  const { job, attempt, epoch } = row
+  const { presharedKey } = tunnel
+  const token = ownToken(turn, row)
+  turn.send(peer, { type: 'tunnelOffer', job, attempt, epoch, ...prepared, presharedKey, token })
+  turn.scheduleRepeat(timerKey('offer', lease, peer))
+}
+
+/**
+ * At the responder: opens the tunnel, and answers once its device has the peer. A repeated offer gets another answer.
+ */
+export function onTunnelOffer(turn: Turn, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
+  const { from, body } = message
+  const { lease } = row
+  const state = turn.member(lease)
+  if (state.joinedMono === undefined) return keepEarlyOffer(turn, row, message)
+  const tunnel = state.tunnels[from]
+  if (!isLive(row.phase) || tunnel === undefined || tunnel.initiate || body.epoch !== epochOf(row.commit, from))
+    return turn.drop(from, body, 'not from the pair’s initiator under its epoch')
+  if (isOpen(tunnel.phase)) return answerAgain(turn, row, tunnel)
+  if (move(turn, lease, tunnel, 'offered', body.presharedKey)) openTunnel(turn, row, from, body)
+}
+
+/** A repeated offer says that the initiator has not opened its side yet, so the wait for a packet begins anew. */
+function answerAgain(turn: Turn, row: LeaseRow, tunnel: Tunnel): void {
+  if (tunnel.phase === TunnelPhase.open) replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
+  sendAnswer(turn, row, tunnel.peer)
+}
+
+function keepEarlyOffer(turn: Turn, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
+  const { earlyOffers: early } = turn.member(row.lease)
+  if (row.phase !== LeasePhase.held && row.phase !== LeasePhase.leased) return
+  if (Object.keys(early).length >= MAX_EARLY_OFFERS && early[message.from] === undefined) return
+  turn.updateMember(row.lease, { earlyOffers: { ...early, [message.from]: message } })
+}
+
+/** At the initiator: the responder is ready, so this side of the tunnel can open. */
+export function onTunnelAnswer(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'tunnelAnswer'>): void {
+  const tunnel = turn.member(row.lease).tunnels[from]
+  if (!isLive(row.phase) || !tunnel?.initiate || body.epoch !== epochOf(row.commit, from))
+    return turn.drop(from, body, 'not from the pair’s responder under its epoch')
+  if (!move(turn, row.lease, tunnel, 'answered', tunnel.presharedKey)) return
+  turn.clearTimer(timerKey('offer', row.lease, from))
+  openTunnel(turn, row, from, body)
+}
+
+/**
+ * Opens a tunnel with the keys that this pair has exchanged. Its addresses and allowed-ips only follow from the signed
+ * member list.
+ */
+function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer | TunnelAnswer): void {
+  const { lease, epoch, commit } = row
+  const { tunnels, token } = turn.member(lease)
+  const isHead = commit?.head === peer
+  if (isHead && token === undefined && body.token.length > 0) turn.updateMember(lease, { token: body.token })
+  const index = commit?.members.find((member) => member.peer === peer)?.index ?? 0
+  const { initiate = false, presharedKey = NO_TOKEN } = tunnels[peer] ?? {}
+  const spec = {
+    peer,
+    index,
+    publicKey: body.publicKey,
+    presharedKey,
+    endpoints: body.endpoints,
+    initiate,
+    isHead,
+    ...pathHints(body)
+  }
+  turn.effects.push({ type: 'openTunnel', lease, epoch, peer: spec })
+}
+
+/** Only what was said, so that messages without hints keep their size. */
+function pathHints({ relays = [], paths = 0 }: PathHints): PathHints {
+  return { ...(relays.length > 0 ? { relays } : {}), ...(paths > 0 ? { paths } : {}) }
+}
+
+/** The device has the peer. The responder answers only now. */
+export function onTunnelOpen(turn: Turn, row: LeaseRow, peer: PeerId): void {
+  const tunnel = turn.member(row.lease).tunnels[peer]
+  if (!isLive(row.phase) || !tunnel || !move(turn, row.lease, tunnel, 'opened', tunnel.presharedKey)) return
+  turn.emit('tunnel:opened', row, { peer })
+  if (!tunnel.initiate) sendAnswer(turn, row, peer)
+}
+
+/** The first authenticated packet has arrived: the two members reach each other. */
+export function onTunnelUp(turn: Turn, row: LeaseRow, peer: PeerId): void {
+  const tunnel = turn.member(row.lease).tunnels[peer]
+  if (!isLive(row.phase) || !tunnel || !move(turn, row.lease, tunnel, 'packet', tunnel.presharedKey)) return
+  turn.emit('tunnel:up', row, { peer })
+  checkMeshed(turn, row)
+}
+
+function sendAnswer(turn: Turn, row: LeaseRow, peer: PeerId): void {
+  const { prepared } = turn.member(row.lease)
+  if (prepared === undefined) return
+  const { job, attempt, epoch } = row
+  turn.send(peer, { type: 'tunnelAnswer', job, attempt, epoch, ...prepared, token: ownToken(turn, row) })
+}
+
+/** The attempt's Ray token if this member is the head. No other member passes it on. */
+function ownToken(turn: Turn, row: LeaseRow): Uint8Array {
+  return row.commit?.head === turn.options.self ? (turn.member(row.lease).token ?? NO_TOKEN) : NO_TOKEN
+}
+
+function move(turn: Turn, lease: string, tunnel: Tunnel, event: TunnelEvent, presharedKey: Uint8Array): boolean {
+  const phase = TUNNEL_TRANSITIONS[tunnel.phase][event]
+  if (phase === undefined) return false
+  const opened = event === 'opened' ? { openMono: turn.at.monoMs } : {}
+  replaceTunnel(turn, lease, { ...tunnel, phase, presharedKey, ...opened })
+  return true
+}
+
+function replaceTunnel(turn: Turn, lease: string, tunnel: Tunnel): void {
+  const { tunnels } = turn.member(lease)
+  turn.updateMember(lease, { tunnels: { ...tunnels, [tunnel.peer]: tunnel } })
+}
+
+function checkMeshed(turn: Turn, row: LeaseRow): void {
+  const state = turn.member(row.lease)
+  if (state.meshed || !isMeshed(state)) return
+  turn.updateMember(row.lease, { meshed: true })
+  if (!isRunning(row.phase)) turn.span(row, 'tunnel', state.joinedMono ?? turn.at.monoMs)
+}
+
+/** Whether a packet has come from every other member. */
+export function isMeshed(state: Readonly<MemberState>): boolean {
+  return state.joinedMono !== undefined && Object.values(state.tunnels).every(({ phase }) => phase === TunnelPhase.up)
+}
+
+/** Whether the device has the peer in this phase. */
+export function isOpen(phase: TunnelPhase): boolean {
+  return phase === TunnelPhase.open || phase === TunnelPhase.up
+}
+
+/** The epoch of a member, from its grant in the signed member list. */
+export function epochOf(commit: Commit | undefined, peer: PeerId): number | undefined {
+  return commit?.members.find((member) => member.peer === peer)?.grant.body.epoch
+}

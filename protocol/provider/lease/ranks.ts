@@ -1,0 +1,20 @@
+/** With `perNode` every member runs the command: the rank of a member, and the start of its process. */
+import type { Commit, PeerId } from '../../messages/messages.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import type { Turn } from '../turn.ts'
+
+/** A member's place in the signed list, from 0. The head is the first, so it has rank 0. */
+export function rankOf(commit: Commit, peer: PeerId): number {
+  return commit.members.findIndex((member) => member.peer === peer)
+}
+
+/** Starts this member's own process. The caller has just journalled Started, so this happens once (I7). */
+export function startRank(turn: Turn, { lease, epoch, requester }: LeaseRow | Gang, commit: Commit): void {
+  const rank = rankOf(commit, turn.options.self)
+  turn.effects.push({ type: 'startProgram', lease, epoch, command: commit.command, requester, rank })
+}
+
+/** The rank for events about a process, if there is more than one. */
+export function rankField(turn: Turn, commit: Commit): { rank?: number } {
+  return commit.perNode ? { rank: rankOf(commit, turn.options.self) } : {}
+}

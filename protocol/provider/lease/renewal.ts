@@ -1,0 +1,122 @@
+/** Renewals of a running lease: how they are accepted and asked for, and what happens without them. */
+import { ASK_EVERY_MS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
+import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { endLease } from './ending.ts'
+import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
+import type { LeaseRow } from '../state.ts'
+import { isRunning, LeasePhase } from '../lease-phases.ts'
+import { distinct, timerKey, type Turn } from '../turn.ts'
+
+/**
+ * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
+ * unsigned. At most the time since Started counts.
+ */
+export function onLeaseRenew(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'leaseRenew'>): void {
+  const problem = renewalProblem(turn, row, from, body)
+  if (problem !== undefined) return turn.drop(from, body, problem, { number: body.number })
+  const { lease, epoch } = row
+  const revived = row.phase === LeasePhase.lapsed
+  const unitMs = Math.min(body.unitMs, elapsedUnitMs(turn, row))
+  turn.record({
+    type: 'provider/leaseRenewed',
+    lease,
+    epoch,
+    by: from,
+    number: body.number,
+    unitMs,
+    mono: turn.at.monoMs
+  })
+  turn.emit(revived ? 'lease:revived' : 'lease:renewed', row, { units: unitIds(row), peer: from, unitMs })
+  turn.clearTimers(lease, 'orphan')
+  startRenewalTimers(turn, row)
+}
+
+function renewalProblem(
+  turn: Turn,
+  row: LeaseRow,
+  from: PeerId,
+  body: MessageOf<'leaseRenew'>['body']
+): string | undefined {
+  const { numbers, unitMs } = row.renewals
+  const most = elapsedUnitMs(turn, row)
+  if (!isRunning(row.phase)) return 'the lease is not running'
+  if (body.epoch !== row.epoch) return 'another epoch'
+  if (!maySign(turn, row, from)) return 'not the requester nor a delegate'
+  if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
+  if (Math.min(body.unitMs, most) <= unitMs) return 'no more than what was signed before'
+  if (most - body.unitMs >= maxUnsignedUnitMs(row)) return 'leaves more than the lease’s ttl unsigned'
+  return undefined
+}
+
+/** Nobody signs for its own lease as a delegate; the other delegates do. A requester may sign for its own provider. */
+function maySign(turn: Turn, row: LeaseRow, from: PeerId): boolean {
+  if (from === row.requester) return true
+  return from !== turn.options.self && (row.commit?.delegates.includes(from) ?? false)
+}
+
+/** After Started and each renewal: starts the timers for the lapse and for a late renewal. */
+export function startRenewalTimers(turn: Turn, { lease }: LeaseRow): void {
+  const row = turn.row(lease)
+  if (row?.commit === undefined) return
+  const { leaseTtlMs, renewEveryMs } = row.commit.terms
+  const unsigned = unsignedMs(turn, row)
+  turn.setTimer(timerKey('lapse', lease), leaseTtlMs - unsigned)
+  turn.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
+  turn.updateMember(lease, { renewAsks: 0 })
+}
+
+/**
+ * Asks the next peer for a renewal: the requester, then each delegate 2 s later, then again in rounds with growing
+ * pauses.
+ */
+export function askRenewal(turn: Turn, row: LeaseRow): void {
+  if (!isRunning(row.phase)) return
+  const { lease, job, attempt, epoch } = row
+  const signers = signersOf(turn, row)
+  const { renewAsks: asked } = turn.member(lease)
+  const to = signers[asked % signers.length] ?? row.requester
+  turn.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(turn, row) })
+  turn.updateMember(lease, { renewAsks: asked + 1 })
+  const round = Math.floor(asked / signers.length)
+  const roundEnds = (asked + 1) % signers.length === 0
+  turn.setTimer(
+    timerKey('late', lease),
+    roundEnds ? Math.min(MAX_ASK_ROUND_MS, ASK_EVERY_MS * 2 ** Math.min(round, 8)) : ASK_EVERY_MS
+  )
+}
+
+/** If the peer that was asked last refuses, the next one is asked at once. */
+export function onAskRefused(turn: Turn, row: LeaseRow, from: PeerId): void {
+  const signers = signersOf(turn, row)
+  const { renewAsks: asked } = turn.member(row.lease)
+  const wasLast = asked > 0 && signers[(asked - 1) % signers.length] === from
+  if (wasLast && asked % signers.length !== 0) askRenewal(turn, row)
+}
+
+function signersOf(turn: Turn, row: LeaseRow): PeerId[] {
+  const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== turn.options.self)
+  return distinct([row.requester, ...delegates])
+}
+
+/** Nobody has signed for the lease's ttl. The work continues, unbilled. */
+export function lapse(turn: Turn, row: LeaseRow): void {
+  if (row.phase !== LeasePhase.running || row.commit === undefined) return
+  const { lease, epoch, commit } = row
+  turn.record({ type: 'provider/leaseLapsed', lease, epoch, mono: turn.at.monoMs })
+  turn.emit('lease:lapsed', row, { units: unitIds(row) })
+  const { orphanMs, leaseTtlMs } = commit.terms
+  turn.setTimer(timerKey('orphan', lease), Math.max(1, orphanMs - leaseTtlMs))
+}
+
+/**
+ * Ends the lease if there was neither a signature nor a sign of the lead for `orphanMs`: nobody needs this work any
+ * more.
+ */
+export function checkOrphan(turn: Turn, row: LeaseRow): void {
+  if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return
+  const { terms, driver } = row.commit
+  const heard = turn.member(row.lease).heard[driver] ?? row.startedMono ?? turn.at.monoMs
+  const alone = driver !== turn.options.self && turn.at.monoMs - heard >= terms.orphanMs
+  if (alone) return endLease(turn, row, EndCause.lapsed, 'neither a signature nor the driver’s member for orphanMs')
+  turn.setTimer(timerKey('orphan', row.lease), ORPHAN_CHECK_MS)
+}

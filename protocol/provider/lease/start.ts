@@ -1,0 +1,131 @@
+/** A member's steps from the mesh to Started: Ray, Ready, the wait for the others, and Withdraw. */
+import { WITHDRAW_MS } from '../../limits.ts'
+import type { MessageOf, Signed } from '../../messages/messages.ts'
+import { EndCause, type Lease } from '../../messages/messages.ts'
+import { leaseOf } from './commit.ts'
+import { endLease } from './ending.ts'
+import { unitIds } from '../units.ts'
+import { startRenewalTimers } from './renewal.ts'
+import type { Gang, LeaseRow } from '../state.ts'
+import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
+import { timerKey, type Turn } from '../turn.ts'
+import { isMeshed, isOpen } from './mesh.ts'
+import { rankField, startRank } from './ranks.ts'
+
+/**
+ * Starts Ray on this member: the head as soon as it is in the mesh, the others as soon as their device has the head and
+ * they know its token. They need not wait for a packet, because a worker's Ray waits for the head's by itself, and makes
+ * its imports meanwhile.
+ */
+export function settleWork(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  const { joinedMono, work, token, tunnels } = turn.member(lease)
+  if (row?.phase !== LeasePhase.leased || !row.commit || joinedMono === undefined || work !== 'none' || !token) return
+  const { head } = row.commit
+  const isHead = head === turn.options.self
+  const toHead = tunnels[head]
+  if (!isHead && (toHead === undefined || !isOpen(toHead.phase))) return
+  turn.effects.push({ type: 'startWork', lease, epoch: row.epoch, role: isHead ? 'head' : 'worker', token })
+  turn.updateMember(lease, { work: 'starting', workMono: turn.at.monoMs })
+  turn.emit('work:started', row, { units: unitIds(row), role: isHead ? 'head' : 'worker' })
+}
+
+/** Ray runs on this member. */
+export function onWorkReady(turn: Turn, row: LeaseRow): void {
+  const { work, workMono } = turn.member(row.lease)
+  if (work !== 'starting' || !isLive(row.phase)) return
+  turn.updateMember(row.lease, { work: 'ready' })
+  turn.span(row, row.commit?.head === turn.options.self ? 'head' : 'workers', workMono)
+}
+
+/** Once Ray runs and a packet has come from every other member: sends Ready to the lead, repeated until Started or the end. */
+export function settleReady(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  const state = turn.member(lease)
+  if (row?.phase !== LeasePhase.leased || !row.commit || state.readySent || state.work !== 'ready' || !isMeshed(state))
+    return
+  turn.updateMember(lease, { readySent: true })
+  if (row.commit.driver === turn.options.self) return recordOwnReady(turn, row)
+  sendReady(turn, row)
+}
+
+function recordOwnReady(turn: Turn, row: LeaseRow): void {
+  const { lease, epoch } = row
+  turn.record({ type: 'provider/gangReady', lease, epoch, peer: turn.options.self, ready: turn.signed(leaseOf(row)) })
+}
+
+/** Sends Ready and schedules the next repeat. */
+export function sendReady(turn: Turn, row: LeaseRow): void {
+  if (row.phase !== LeasePhase.leased || row.commit === undefined) return
+  const { lease, job, attempt, epoch } = row
+  turn.send(row.commit.driver, { type: 'ready', job, attempt, epoch, lease: turn.signed(leaseOf(row)) })
+  turn.scheduleRepeat(timerKey('ready', lease))
+}
+
+/** From the lead, with the leases of all members under the same Commit. Billing begins when it arrives. */
+export function onStarted(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'started'>): void {
+  const { commit } = row
+  if (commit === undefined || from !== commit.driver || from === turn.options.self) return
+  if (isRunning(row.phase)) return confirmStarted(turn, row)
+  if (!isLive(row.phase)) return
+  const missing = commit.members.find(({ peer }) => !body.leases.some((lease) => isLeaseOf(row, peer, lease)))
+  if (missing !== undefined) return turn.emitDropped('started', 'lacks a lease', { peer: missing.peer, job: row.job })
+  const { lease, epoch } = row
+  turn.record({ type: 'provider/leaseStarted', lease, epoch, mono: turn.at.monoMs, wall: turn.at.wallMs })
+  turn.clearTimers(lease, 'ready', 'withdraw')
+  if (commit.perNode) {
+    startRank(turn, row, commit)
+    turn.emit('program:started', row, { members: commit.members.length, ...rankField(turn, commit) })
+  }
+  startRunningTimers(turn, row)
+  const running = turn.row(lease)
+  if (running !== undefined) confirmStarted(turn, running)
+}
+
+/** Sends a heartbeat that tells the lead that its Started has arrived. */
+function confirmStarted(turn: Turn, row: LeaseRow): void {
+  if (row.commit === undefined) return
+  const count = Math.max(1, turn.member(row.lease).beats)
+  turn.send(row.commit.driver, { type: 'heartbeat', job: row.job, attempt: row.attempt, epoch: row.epoch, count })
+}
+
+/** After Started: starts the timers for the term, the lapse and a late renewal. */
+export function startRunningTimers(turn: Turn, row: LeaseRow): void {
+  if (row.commit === undefined) return
+  // The owner's limit counts for jobs that do not say how long they take.
+  const { maxTermMs = Infinity } = turn.state.live.settings ?? {}
+  turn.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
+  startRenewalTimers(turn, row)
+}
+
+/** Whether this is the peer's own lease in the same attempt, with the epoch of its grant and the same Commit. */
+export function isLeaseOf(about: LeaseRow | Gang, peer: string, { from, body }: Signed<Lease>): boolean {
+  const member = about.commit?.members.find((each) => each.peer === peer)
+  if (member === undefined || from !== peer || body.commit !== about.digest) return false
+  return body.job === about.job && body.attempt === about.attempt && body.epoch === member.grant.body.epoch
+}
+
+/** There was no Started within `phaseTimeoutMs`. Asks the lead to cancel Ready. */
+export function withdraw(turn: Turn, row: LeaseRow): void {
+  if (row.phase !== LeasePhase.leased || row.commit === undefined) return
+  const { lease, epoch } = row
+  turn.record({ type: 'provider/leaseWithdrawing', lease, epoch, mono: turn.at.monoMs })
+  turn.clearTimers(lease, 'ready')
+  turn.setTimer(timerKey('phase', lease), WITHDRAW_MS)
+  sendWithdraw(turn, lease)
+}
+
+/** Sends Withdraw and schedules the next repeat. */
+export function sendWithdraw(turn: Turn, lease: string): void {
+  const row = turn.row(lease)
+  if (row?.phase !== LeasePhase.withdrawing || row.commit === undefined) return
+  const { job, attempt, epoch } = row
+  turn.send(row.commit.driver, { type: 'withdraw', job, attempt, epoch })
+  turn.scheduleRepeat(timerKey('withdraw', lease))
+}
+
+/** The lead agrees: nothing was started, and nothing is billed. */
+export function onWithdrawn(turn: Turn, row: LeaseRow, from: string): void {
+  if (row.phase !== LeasePhase.withdrawing || from !== row.commit?.driver) return
+  endLease(turn, row, EndCause.withdrawn, 'not started within the phase timeout')
+}

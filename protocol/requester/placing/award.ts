@@ -1,0 +1,184 @@
+/** Awards and grants: from a plan to the holds of a whole gang. */
+import { GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
+import { bidFault } from '../../market/bid.ts'
+import { isTie } from '../../market/ranker.ts'
+import { versionGroups } from '../../fit/versions.ts'
+import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } from '../../messages/messages.ts'
+import { EndCause, RefusalCode } from '../../messages/messages.ts'
+import { failAttempt, release } from '../attempt.ts'
+import { commitGang, onCommitRefused } from './commit.ts'
+import { type Job, memberOf, type PlanRow } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
+import { outcomeOf, refusal } from '../../messages/make.ts'
+import type { Turn } from '../turn.ts'
+
+/** Refusals of an Award that say nothing against the provider: it, or this gang, was too late. */
+const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
+
+/** Journals which providers get an Award, then sends it. */
+export function sendAwards(turn: Turn, id: JobId): void {
+  const rows = turn.job(id).plan.filter((row) => row.role !== 'reserve')
+  turn.record({ type: 'requester/awarded', job: id, attempt: turn.job(id).attempt, peers: rows.map((row) => row.peer) })
+  const job = turn.job(id)
+  turn.emit(job, 'job:awarded', { peers: job.awards })
+  for (const row of rows) turn.send(row.peer, awardOf(job, row))
+  turn.scheduleRepeat(id)
+}
+
+/** Sends the Award again to providers that have not answered. */
+export function repeatAwards(turn: Turn, job: Job): void {
+  const { grants, refused } = turn.live(job.job)
+  for (const row of job.plan) {
+    if (job.awards.includes(row.peer) && grants[row.peer] === undefined && refused[row.peer] === undefined) {
+      turn.send(row.peer, awardOf(job, row))
+    }
+  }
+  turn.scheduleRepeat(job.job)
+}
+
+/** A hold for this gang. One that is no longer needed is released at once. */
+export function onGrant(turn: Turn, message: Signed<LeaseGrant>): void {
+  const { body: grant, from } = message
+  const job = turn.state.jobs[grant.job]
+  if (job === undefined || grant.requester !== turn.context.self) return
+  if (job.attempt !== grant.attempt || job.state !== JobState.awarding || !job.awards.includes(from)) {
+    if (memberOf(job.gangs[grant.attempt], from) === undefined) release(turn, grant, [from], EndCause.released)
+    return
+  }
+  if (turn.live(job.job).grants[from] !== undefined) return
+  const fault = grantFault(job, grant, from)
+  if (fault !== undefined) {
+    release(turn, grant, [from], EndCause.released)
+    return noteRefusal(turn, job, from, fault)
+  }
+  turn.note(job.job, 'grants', from, message)
+  turn.emit(job, 'job:granted', { peer: from, epoch: grant.epoch, units: grant.units.map((unit) => unit.unit) })
+  commitWhenReady(turn, job, false)
+}
+
+/** A refused Award, or a hold that a gang with a larger hash took before the Commit. */
+export function onAwardRefused(turn: Turn, message: Signed<Refusal>): void {
+  const { body: refusal, from } = message
+  const job = turn.state.jobs[refusal.job]
+  if (job?.attempt !== refusal.attempt || !job.awards.includes(from)) return
+  if (job.state === JobState.awarding) noteRefusal(turn, job, from, refusal.code, refusal)
+  else onCommitRefused(turn, message)
+}
+
+/** No stream could be opened to the provider. This counts as a refusal. */
+export function onAwardUnreachable(turn: Turn, job: Job, peer: PeerId): void {
+  if (job.awards.includes(peer)) noteRefusal(turn, job, peer, RefusalCode.unknown)
+}
+
+/** The short wait for better ranked providers is over. */
+export function onGrantsGrace(turn: Turn, job: Job): void {
+  commitWhenReady(turn, job, true)
+}
+
+/** Half of the hold's time is over without n grants. After a loss the gang may be smaller, as far as grants reach. */
+export function onAwardTimeout(turn: Turn, job: Job): void {
+  const { grants, refused: refusals } = turn.live(job.job)
+  for (let nodes = chosenNodes(job); nodes >= fewestNodes(job); nodes--) {
+    const group = groupOf(granted(turn, job), nodes, job.spec.needs)
+    if (group !== undefined) return commitGang(turn, job.job, group)
+  }
+  const silent = job.awards.filter((peer) => grants[peer] === undefined && refusals[peer] === undefined)
+  const detail = `${Object.keys(grants).length} of ${chosenNodes(job)} holds granted, ${silent.length} did not answer the award`
+  fail(turn, job, [...silent, ...Object.keys(refusals)], outcomeOf(EndCause.noProvider, detail), true)
+}
+
+function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
+  const { grants, refused: refusals } = turn.live(job.job)
+  const left = job.awards.filter((peer) => refusals[peer] === undefined).length
+  const nodes = Math.max(fewestNodes(job), Math.min(chosenNodes(job), left))
+  const group = groupOf(granted(turn, job), nodes, job.spec.needs)
+  if (group === undefined) return
+  const worst = group.at(-1)?.from ?? ''
+  const open = job.awards
+    .slice(0, job.awards.indexOf(worst))
+    .some((peer) => grants[peer] === undefined && refusals[peer] === undefined && isBetter(job, peer, worst))
+  const graceMs = restartsOf(job) > 0 ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
+  if (open && !graceOver) return turn.timer(graceMs, job.job, 'grants')
+  commitGang(turn, job.job, group)
+}
+
+/**
+ * Whether it is worth waiting for the first provider, which is ranked above the other. After a loss it is, because
+ * providers that may hold the run's storage come first.
+ */
+function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
+  const [a, b] = [first, then].map((peer) => job.plan.find((row) => row.peer === peer))
+  if (restartsOf(job) > 0 || a === undefined || b === undefined) return true
+  return a.isTrial === true || a.failedAgoMs !== b.failedAgoMs || !isTie(a, b)
+}
+
+/** Grants that were not refused later, in rank order. */
+function granted(turn: Turn, job: Job): Array<Signed<LeaseGrant>> {
+  const { grants, refused: refusals } = turn.live(job.job)
+  return job.awards.flatMap((peer) =>
+    grants[peer] === undefined || refusals[peer] !== undefined ? [] : [grants[peer]]
+  )
+}
+
+/** The best n grants whose versions fit together, in rank order. */
+function groupOf(
+  ranked: Array<Signed<LeaseGrant>>,
+  nodes: number,
+  needs: Requirements
+): Array<Signed<LeaseGrant>> | undefined {
+  const groups = versionGroups(ranked, ({ body }) => body.versions, needs).flat()
+  return groups.find((group) => group.length >= nodes)?.slice(0, nodes)
+}
+
+function noteRefusal(
+  turn: Turn,
+  job: Job,
+  peer: PeerId,
+  code: RefusalCode,
+  answer = refusal('award', job, { code, final: false })
+): void {
+  turn.note(job.job, 'refused', peer, answer)
+  turn.emit(job, 'job:refused', { peer, of: 'award', code, retryAfterMs: answer.retryAfterMs })
+  const refusals = turn.live(job.job).refused
+  const left = job.awards.filter((one) => refusals[one] === undefined)
+  if (left.length >= fewestNodes(job)) return commitWhenReady(turn, job, false)
+  const codes = Object.values(refusals).map((one) => one.code)
+  const counted = codes.some((one) => !BUSY_CODES.includes(one)) || !mayWait(turn, job)
+  const detail = `${Object.keys(refusals).length} of ${job.awards.length} awarded providers refused (${codes.join(', ')})`
+  fail(turn, job, Object.keys(refusals), outcomeOf(EndCause.noProvider, detail), counted)
+}
+
+function fail(turn: Turn, job: Job, soft: PeerId[], outcome: ReturnType<typeof outcomeOf>, counted: boolean): void {
+  failAttempt(turn, job.job, { outcome, soft, hard: [], counted, settled: true })
+}
+
+/**
+ * Whether the job may still wait for busy providers. If so, losing them to another gang does not count as a failed
+ * attempt.
+ */
+function mayWait(turn: Turn, job: Job): boolean {
+  return turn.at.wallMs - job.submittedAt < job.spec.waitMs
+}
+
+function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
+  const row = job.plan.find((one) => one.peer === from)
+  if (row === undefined) return RefusalCode.unknown
+  if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
+  return bidFault(job.spec.needs, grant)
+}
+
+function awardOf(job: Job, row: PlanRow): Award {
+  const { name, needs, archive } = job.spec
+  const { job: id, attempt, trace } = job
+  return {
+    type: 'award',
+    job: id,
+    attempt,
+    name,
+    needs,
+    priceMicroPerGpuHour: row.priceMicroPerGpuHour,
+    archive,
+    trace
+  }
+}

@@ -1,0 +1,271 @@
+/** Offers: a job's call for proposals, and the collection of bids. */
+import { BID_GRACE_MS, COME_BACK_MS, ENOUGH_BIDS, GOSSIP_GRACE_MS, MAX_ASKED, OFFER_TTL_MS } from '../../limits.ts'
+import { offerTopics } from '../../advert/keys.ts'
+import type { Command, Report } from '../../machine.ts'
+import { oneInFor } from '../../market/answers.ts'
+import { backoffMs } from '../../market/backoff.ts'
+import { bidFault, type ReceivedBid } from '../../market/bid.ts'
+import { describeFunnel, type Funnel } from '../../market/funnel.ts'
+import type { Bid, JobId, PeerId, Refusal, Signed } from '../../messages/messages.ts'
+import { EndCause } from '../../messages/messages.ts'
+import { hasFailed } from '../apart.ts'
+import { endJob, retryAttempt } from '../attempt.ts'
+import type { Job } from '../job.ts'
+import { seekIntroductions } from '../introductions.ts'
+import { offerOf } from '../job-offer.ts'
+import { JobState } from '../job-states.ts'
+import { fewestNodes, lastStarted, restartsOf, storageHolders } from '../losses.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type PlanChoice } from './plan.ts'
+import { relax } from '../relax.ts'
+import { funnelOf, type JobLive } from '../state.ts'
+import type { Turn } from '../turn.ts'
+import { BUSY_AT_MOST_MS, busyRefusals, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+
+/** When providers that could not be reached are asked once more, in ms. One behind a router needs relays after its start. */
+const SILENT_RETRY_MS = 2_000
+
+/** Submits a job. A job that exists already is not changed, so the command may be repeated. */
+export function submitJob(turn: Turn, command: Extract<Command, { type: 'submitJob' }>): void {
+  if (turn.state.jobs[command.job] !== undefined) return
+  const { job: id, trace, spec } = command
+  turn.record({ type: 'requester/submitted', job: id, spec, trace, at: turn.at.wallMs })
+  const job = turn.job(id)
+  turn.emit(job, 'job:submitted', { name: job.spec.name, nodes: job.spec.needs.nodes, dryRun: job.spec.dryRun })
+  openOffer(turn, id)
+}
+
+/** Begins a new attempt with a new call for proposals. */
+export function openOffer(turn: Turn, id: JobId): void {
+  const attempt = turn.job(id).attempt + 1
+  // A provider that is to take the place of a slow one has bid before. It does not answer the same offer by gossip again.
+  const early = Object.values(turn.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
+  turn.record({ type: 'requester/offered', job: id, attempt })
+  const job = turn.job(id)
+  const needs = job.spec.needs
+  const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
+  const oneIn = oneInFor(needs.nodes, turn.state.networkNodes)
+  publish(turn, job, oneIn)
+  turn.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit })
+  turn.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })
+  // Peers that may hold the run's storage are asked directly, because gossip reaches only some providers in a large
+  // network.
+  const holders = restartsOf(job) > 0 ? storageHolders(job) : []
+  const wanted = [...early.map(({ peer }) => peer), ...holders].filter((peer) => !isRuledOut(job, peer))
+  const known = new Set(turn.state.offering ? [turn.context.self, ...wanted] : wanted)
+  if (known.size > 0) ask(turn, job, [...known])
+  turn.scheduleRepeat(id)
+}
+
+/**
+ * Sends the offer by gossip and starts the timer for its answers. One in `oneIn` of the fitting providers shall answer;
+ * 0: all.
+ */
+function publish(turn: Turn, job: Job, oneIn: number): void {
+  const topics = offerTopics(job.spec.needs)
+  const bidsBefore = feasibleBids(turn, job).length
+  turn.updateLive(job.job, { publishedMonoMs: turn.at.monoMs, oneIn, bidsBefore })
+  turn.effects.push({ type: 'publish', topics, body: { ...offerOf(turn, job), oneIn }, ttlMs: OFFER_TTL_MS })
+  turn.timer(GOSSIP_GRACE_MS, job.job, 'window')
+}
+
+/** The lookup's candidates are asked directly, so that a lost gossip message costs time and not the job. */
+export function onCandidates(turn: Turn, report: Extract<Report, { type: 'candidates' }>): void {
+  const job = offeredJob(turn, report.job, report.attempt)
+  if (job === undefined) return
+  const peers = report.peers.map((row) => row.peer).filter((peer) => !isRuledOut(job, peer))
+  const { seen, matched, unfit = [] } = report
+  ask(turn, job, peers, { lookupDone: true, seen, matched, unfit })
+  closeWhenDone(turn, job)
+}
+
+/** A peer has one bid for each attempt. A later one replaces it. */
+export function onBid(turn: Turn, message: Signed<Bid>): void {
+  const job = offeredJob(turn, message.body.job, message.body.attempt)
+  if (job === undefined) return
+  const received: ReceivedBid = { peer: message.from, bid: message.body, atMonoMs: turn.at.monoMs }
+  const before = feasibleBids(turn, job).length
+  turn.note(job.job, 'bids', message.from, received)
+  const after = feasibleBids(turn, job).length
+  turn.emit(job, 'job:bid', {
+    peer: message.from,
+    name: message.body.name,
+    fault: bidFault(job.spec.needs, message.body)
+  })
+  const nodes = job.spec.needs.nodes
+  // After a loss it is worth waiting longer for a bid of a peer that may hold the run's storage.
+  const graceMs = restartsOf(job) > 0 ? GOSSIP_GRACE_MS : BID_GRACE_MS
+  if (before < nodes && after >= nodes) turn.timer(graceMs, job.job, 'window')
+  closeWhenDone(turn, job)
+}
+
+/** A refused offer. Other refusals go to the phase that sent the request. */
+export function onOfferRefused(turn: Turn, message: Signed<Refusal>): void {
+  const job = offeredJob(turn, message.body.job, message.body.attempt)
+  if (job === undefined) return
+  turn.note(job.job, 'refused', message.from, message.body)
+  turn.emit(job, 'job:refused', refusalFields(message))
+  closeWhenDone(turn, job)
+}
+
+/** No stream could be opened to a candidate. This counts as an answer. */
+export function onOfferUnreachable(turn: Turn, job: Job, peer: PeerId): void {
+  turn.updateLive(job.job, { unreachable: [...new Set([...turn.live(job.job).unreachable, peer])] })
+  closeWhenDone(turn, job)
+}
+
+/** Sends the offer again to candidates that have not answered. */
+export function repeatOffer(turn: Turn, job: Job): void {
+  const live = turn.live(job.job)
+  for (const peer of live.asked.filter(isAwaited(live))) turn.send(peer, offerOf(turn, job))
+  turn.scheduleRepeat(job.job)
+}
+
+/** The time for more bids after the n-th fitting one is over, or the time for answers by gossip. */
+export function onWindow(turn: Turn, job: Job): void {
+  const enough = feasibleBids(turn, job).length >= job.spec.needs.nodes
+  if (enough || turn.live(job.job).oneIn > 1 || allAnswered(turn, job)) closeBids(turn, job.job, true)
+}
+
+/**
+ * Ranks the bids. If there are too few, the offer goes to all providers if only some were to answer. Otherwise the job
+ * waits for busy providers if it may, or ends with the funnel.
+ * @param isEarly whether the window for bids is still open
+ */
+export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
+  const job = turn.job(id)
+  const bids = feasibleBids(turn, job)
+  const choice = chooseGang(turn, job, bids)
+  if (turn.live(id).oneIn > 1 && mayImprove(job, choice)) {
+    publish(turn, job, 0)
+    turn.emit(job, 'job:offered-to-all', { bids: bids.length })
+    return turn.exitTimer(id)
+  }
+  if (isEarly && mayBeJoined(turn, job, choice)) return turn.timer(BID_GRACE_MS, id, 'window')
+  const funnel: Funnel = { ...funnelOf(turn.live(id), bids.length, job.spec.needs), ...excludedBids(choice) }
+  if (choice.ranked !== undefined)
+    return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
+  const busy = busyRefusals(turn, id)
+  const leftMs = waitLeftMs(turn, job)
+  const restarts = restartsOf(job)
+  if (turn.live(id).calledBy !== undefined)
+    // One provider says nothing about the others, which were busy before.
+    return retryAttempt(turn, id, {
+      failure: undefined,
+      counted: false,
+      waitMs: 1 + turn.at.rng.below(250),
+      funnel: job.funnel
+    })
+  if (busy.length > 0 && mayWait(turn, job)) {
+    waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !mayComeBack(turn, job), funnel })
+    const callers = busy
+      .filter(([, { line = 0 }]) => line > 0)
+      .toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs)
+    return seekIntroductions(
+      turn,
+      turn.job(id),
+      callers.map(([peer]) => peer)
+    )
+  }
+  const silent = silentPeers(turn, job).length
+  if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
+    return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
+  const none = outcomeOf(EndCause.noProvider, `${fewestNodes(job)} needed: ${describeFunnel(funnel)}`)
+  if (relax(turn, id, job.lastFailure?.detail ?? none.detail))
+    return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
+  // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
+  const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))
+  if (isPatient || mayComeBack(turn, job)) {
+    const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, BUSY_AT_MOST_MS)
+    return retryAttempt(turn, id, {
+      failure: none,
+      counted: false,
+      waitMs: isPatient ? Math.min(waitMs, leftMs) : waitMs,
+      funnel
+    })
+  }
+  if (restarts > 0) return retryAttempt(turn, id, { failure: none, counted: true, funnel })
+  endJob(turn, id, job.lastFailure ?? none, { funnel })
+}
+
+/** Whether the providers of a job that had run and was lost may still come back: then finding none is no failure. */
+function mayComeBack(turn: Turn, job: Job): boolean {
+  const { lostAt } = job
+  return restartsOf(job) > 0 && lostAt !== undefined && turn.at.wallMs - lostAt < COME_BACK_MS
+}
+
+/**
+ * Whether to wait for a provider that makes the gang complete, because UDP keeps too many of the bidders apart. Gossip
+ * may bring one, or somebody that was asked has not answered.
+ */
+function mayBeJoined(turn: Turn, job: Job, { ranked, nodes, excludedByUdp }: PlanChoice): boolean {
+  if (excludedByUdp === 0 || (ranked !== undefined && nodes >= job.spec.needs.nodes)) return false
+  const { publishedMonoMs } = turn.live(job.job)
+  return turn.at.monoMs - publishedMonoMs < GOSSIP_GRACE_MS || !allAnswered(turn, job)
+}
+
+/**
+ * Whether more bids could lead to a better gang: one with as many members as the job asks for, and without peers that
+ * failed it.
+ */
+function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
+  if (ranked === undefined || nodes < job.spec.needs.nodes) return true
+  return ranked.slice(0, nodes).some(({ peer }) => hasFailed(job, peer))
+}
+
+/** Bids of this attempt that fit the job, from any peer. */
+export function feasibleBids(turn: Turn, job: Job): ReceivedBid[] {
+  return Object.values(turn.live(job.job).bids).filter((row) => bidFault(job.spec.needs, row.bid) === undefined)
+}
+
+/** The fields of a `job:refused` event. */
+export function refusalFields(message: Signed<Refusal>): Record<string, unknown> {
+  const { of, code, field, asked, have, retryAfterMs, final } = message.body
+  return { peer: message.from, of, code, field, asked, have, retryAfterMs, final }
+}
+
+function closeWhenDone(turn: Turn, job: Job): void {
+  const live = turn.live(job.job)
+  const nodes = job.spec.needs.nodes
+  // Bids from before the offer went to all do not count, because they did not suffice for a gang.
+  const feasible = feasibleBids(turn, job).length - live.bidsBefore
+  const patient = feasible < nodes && turn.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS
+  if (feasible >= Math.max(ENOUGH_BIDS, nodes) || (!patient && allAnswered(turn, job))) closeBids(turn, job.job, true)
+}
+
+/** Whether all peers that were asked have answered. If the directory knows nobody, gossip gets its whole time. */
+function allAnswered(turn: Turn, job: Job): boolean {
+  const live = turn.live(job.job)
+  const { lookupDone, asked, seen } = live
+  return lookupDone && (asked.length > 0 || seen > 0) && !asked.some(isAwaited(live))
+}
+
+/** Peers that were asked and said nothing, because they could not be reached or take their time. */
+function silentPeers(turn: Turn, job: Job): PeerId[] {
+  const live = turn.live(job.job)
+  return live.asked.filter(isSilent(live))
+}
+
+function isSilent({ bids, refused }: JobLive): (peer: PeerId) => boolean {
+  return (peer) => bids[peer] === undefined && refused[peer] === undefined
+}
+
+/** Whether a peer that was asked may still answer. */
+function isAwaited(live: JobLive): (peer: PeerId) => boolean {
+  const silent = isSilent(live)
+  return (peer) => silent(peer) && !live.unreachable.includes(peer)
+}
+
+/** Sends the offer to these peers, except to those that have already bid after hearing it by gossip. */
+export function ask(turn: Turn, job: Job, peers: PeerId[], found: Partial<JobLive> = {}): void {
+  const { asked, bids } = turn.live(job.job)
+  turn.updateLive(job.job, { ...found, asked: [...new Set([...asked, ...peers])] })
+  for (const peer of peers) {
+    if (bids[peer] === undefined && !asked.includes(peer)) turn.send(peer, offerOf(turn, job))
+  }
+}
+
+function offeredJob(turn: Turn, id: JobId, attempt: number): Job | undefined {
+  const job = turn.state.jobs[id]
+  return job?.state === JobState.offered && job.attempt === attempt ? job : undefined
+}

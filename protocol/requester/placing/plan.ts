@@ -1,0 +1,196 @@
+/** Plans: which providers an attempt shall use. */
+import { BID_VALID_MS, MAX_PLANS } from '../../limits.ts'
+import type { JobSpec } from '../../machine.ts'
+import type { ReceivedBid } from '../../market/bid.ts'
+import type { Funnel } from '../../market/funnel.ts'
+import { hasOwnSystem } from '../../fit/image.ts'
+import { failedAgoMs, failedLast } from '../../market/past-failures.ts'
+import { chooseGroup, countExcluded } from '../../market/gang.ts'
+import { type MarketView, type RankedBid, transferMs } from '../../market/ranker.ts'
+import { learnSpeeds } from '../../market/speeds.ts'
+import { EndCause, type JobId, type PeerId, type Requirements } from '../../messages/messages.ts'
+import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
+import { apartIn, hasFailed } from '../apart.ts'
+import { endJob, retryAttempt } from '../attempt.ts'
+import { sendAwards } from './award.ts'
+import type { Job, PlanRow } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { fewestNodes, holdersFirst } from '../losses.ts'
+import { isHardFailure } from '../outcome.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import type { Turn } from '../turn.ts'
+
+/** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
+export interface PlanChoice {
+  ranked: RankedBid[] | undefined
+  /** How many of them are needed. */
+  nodes: number
+  excludedByVersions: number
+  excludedByUdp: number
+  excludedByFailure: number
+}
+
+/**
+ * Providers that failed this job come after all others and are only used if the others do not suffice, because a job
+ * may depend on them. Those whose preparation or runtime failed are never used again, and neither are two in one gang
+ * that could not be joined. After a loss the gang may be smaller, as far as bids reach. Providers that failed earlier
+ * jobs are taken only if the others do not suffice.
+ */
+export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoice {
+  const usable = bids.filter((row) => !isRuledOut(job, row.peer))
+  const fresh = usable.filter((row) => !hasFailed(job, row.peer))
+  const { needs } = job.spec
+  const { pastFailures } = turn.state
+  const { wallMs } = turn.at
+  const view = viewFor(turn, job, usable)
+  const pools = [fresh, usable].map((pool) =>
+    failedLast(turn.context.ranker.rank(pool, needs, job.job, view), pastFailures, wallMs)
+  )
+  const trusted = pools[0]?.filter(({ peer }) => failedAgoMs(pastFailures, peer, wallMs) === undefined) ?? []
+  const fewest = fewestNodes(job)
+  const areApart = apartIn(job)
+  for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
+    for (const pool of pools) {
+      const all = chooseGroup(pool, nodes, needs, areApart)
+      const risky = all?.ranked.slice(0, nodes).some(({ peer }) => pastFailures[peer] !== undefined) === true
+      const choice = risky ? (chooseGroup(trusted, nodes, needs, areApart) ?? all) : all
+      if (choice === undefined) continue
+      return {
+        ...choice,
+        ranked: holdersFirst(job, choice.ranked),
+        nodes,
+        excludedByFailure: bids.length - pool.length
+      }
+    }
+  }
+  const excludedByFailure = bids.length - usable.length
+  const [, all = []] = pools
+  return {
+    ranked: undefined,
+    nodes: needs.nodes,
+    ...countExcluded(all, fewest, needs, areApart),
+    excludedByFailure
+  }
+}
+
+/** What this peer knows of the providers' speeds, and what the job's user wants. */
+export function viewFor({ state, at, context }: Turn, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
+  const { prefer, doneBy } = spec
+  // Strangers can praise each other with any number of identities.
+  const told = context.onlyProved ? [] : bids
+  const heard = told.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
+    notes
+      .slice(0, MAX_SPEED_NOTES)
+      .flatMap(({ from, body: { type: _, ...run } }) =>
+        run.provider === peer && from !== peer && from !== context.self ? [{ ...run, by: from }] : []
+      )
+  )
+  const speeds = learnSpeeds([...state.pastRuns, ...heard])
+  return { speeds, prefer, withinMs: doneBy === undefined ? undefined : doneBy - at.wallMs }
+}
+
+/** Whether a peer cannot run this job, because its preparation or runtime failed before. */
+export function isRuledOut(job: Job, peer: PeerId): boolean {
+  if (job.excluded[peer]?.hard === true) return true
+  // A lease with a receipt had started. Its failure may come from another member: all of Ray fails with a lost head.
+  return Object.values(job.ends).some(
+    ({ attempt, peer: from, end }) =>
+      attempt > (job.relaxed ?? 0) && from === peer && end.receipt === undefined && isHardFailure(end.cause)
+  )
+}
+
+/** Whether a provider is known that fits this job and has not been ruled out. */
+export function hasFitting(job: Job): boolean {
+  return job.fitting?.some((peer) => !isRuledOut(job, peer)) === true
+}
+
+/** What the job brings of a system, by name: a container image, or packages. */
+export function systemOf({ image, needs }: Pick<JobSpec, 'image' | 'needs'>): { image?: string; apt?: string } {
+  if (image === undefined) return {}
+  return hasOwnSystem(needs.image) ? { image: image.name } : { apt: image.name }
+}
+
+/** Records the plan and logs it. Awards follow at once, unless the job is a dry run or waits for a confirmation. */
+export function choosePlan(
+  turn: Turn,
+  id: JobId,
+  attempt: number,
+  { ranked, nodes }: { ranked: RankedBid[]; nodes: number },
+  funnel: Funnel
+): void {
+  const plan = planRows(ranked, nodes, turn.job(id).spec.needs).map((row) => {
+    const agoMs = failedAgoMs(turn.state.pastFailures, row.peer, turn.at.wallMs)
+    return agoMs === undefined ? row : { ...row, failedAgoMs: agoMs }
+  })
+  turn.record({ type: 'requester/planned', job: id, attempt, plan, funnel, nodes })
+  const job = turn.job(id)
+  turn.emit(job, 'job:planned', {
+    plan,
+    funnel,
+    dryRun: job.spec.dryRun,
+    ...(job.spec.needs.requirements === '' ? {} : { requirements: job.spec.needs.requirements }),
+    confirm: job.spec.confirm,
+    ...systemOf(job.spec),
+    ...(job.spec.driverReason === undefined ? {} : { driver: job.spec.driverReason }),
+    ...((job.spec.needs.dataBytes ?? 0) === 0 || job.spec.needs.hub === true ? {} : { data: true }),
+    ...(job.spec.needs.egress === '' ? {} : { egress: job.spec.needs.egress })
+  })
+  if (job.spec.dryRun)
+    return endJob(turn, id, outcomeOf(EndCause.succeeded, 'dry run: nothing was committed'), { funnel })
+  if (!job.spec.confirm) return sendAwards(turn, id)
+  const validMs = Math.min(...ranked.slice(0, nodes).map((row) => row.atMonoMs + row.bid.validMs - turn.at.monoMs))
+  turn.timer(Math.max(1, Math.min(validMs, BID_VALID_MS)), id, 'phase')
+}
+
+/** The user's answer to a plan that waits for it. */
+export function onConfirm(turn: Turn, id: JobId, accept: boolean): void {
+  const job = turn.state.jobs[id]
+  if (job?.state !== JobState.planned) return
+  if (accept) sendAwards(turn, id)
+  else endJob(turn, id, outcomeOf(EndCause.stopped, 'the plan was declined'), { funnel: job.funnel })
+}
+
+/** The bids of an unconfirmed plan have expired. Asks for new ones, a limited number of times. */
+export function onPlanStale(turn: Turn, job: Job): void {
+  if (job.replans + 1 >= MAX_PLANS) {
+    return endJob(turn, job.job, outcomeOf(EndCause.stopped, 'the plan was not confirmed in time'), {
+      funnel: job.funnel
+    })
+  }
+  retryAttempt(turn, job.job, { failure: undefined, counted: false, replanned: true, waitMs: 1, funnel: job.funnel })
+}
+
+/** How many more providers than needed get an Award: 1 for up to 4 nodes, else 2 (README section 5). */
+export function spares(nodes: number): number {
+  return nodes <= 4 ? 1 : 2
+}
+
+function planRows(ranked: RankedBid[], nodes: number, { dataBytes, hub }: Requirements): PlanRow[] {
+  return ranked.map((row, at) => ({
+    peer: row.peer,
+    name: row.bid.name,
+    region: row.bid.region,
+    role: roleAt(at, nodes),
+    units: row.bid.units.map((unit) => unit.unit),
+    model: row.bid.units[0]?.model ?? '',
+    priceMicroPerGpuHour: row.bid.priceMicroPerGpuHour,
+    startWaitMs: row.bid.startWaitMs,
+    ...((row.bid.imageBytes ?? 0) === 0 ? {} : { imageBytes: row.bid.imageBytes }),
+    transferMs: row.transferMs,
+    ...(dataBytes > 0 && hub !== true ? { dataMs: transferMs(dataBytes, row.bid.transferBytesPerSecond) } : {}),
+    completionMs: row.completionMs,
+    ...(row.expected === undefined ? {} : { expected: row.expected }),
+    ...(row.isTrial === true && at < nodes ? { isTrial: true } : {}),
+    versions: row.bid.versions
+  }))
+}
+
+function roleAt(at: number, nodes: number): PlanRow['role'] {
+  if (at < nodes) return 'member'
+  return at < nodes + spares(nodes) ? 'spare' : 'reserve'
+}
+
+/** How many bids were passed over, as the funnel has it. */
+export function excludedBids({ excludedByVersions, excludedByUdp, excludedByFailure }: PlanChoice): Partial<Funnel> {
+  return { excludedByVersions, ...(excludedByUdp > 0 ? { excludedByUdp } : {}), excludedByFailure }
+}

@@ -1,0 +1,71 @@
+/** Ends of leases at the requester. */
+import { EndCause, type LeaseEnd, type OfAttempt, type Signed } from '../../messages/messages.ts'
+import { pairOf } from '../apart.ts'
+import { failAttempt, outcomeFields } from '../attempt.ts'
+import { attemptOver, endUnrunnable, salvageWhenDone } from './finishing.ts'
+import { endKey, type Gang, gangOf, type Job } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { isFinalFault, isHardFailure } from '../outcome.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { acknowledgeEnd, emitReceipt, journalEnd, sendAck } from './receipts.ts'
+import type { Turn } from '../turn.ts'
+
+/**
+ * A lease has ended. This is journalled once. The acknowledgement has this peer's signature under the receipt, or the
+ * reason why it does not sign (README section 10).
+ */
+export function onLeaseEnd(turn: Turn, message: Signed<LeaseEnd>): void {
+  const { body: end, from } = message
+  const job = turn.state.jobs[end.job]
+  const gang = job?.gangs[end.attempt]
+  const member = gang?.members.find((one) => one.peer === from && one.epoch === end.epoch)
+  if (job === undefined || gang === undefined || member === undefined) {
+    sendAck(turn, from, end, undefined, end.receipt === undefined ? '' : 'this requester has no such lease')
+    onLeadAnswer(turn, message)
+    return
+  }
+  const before = job.ends[endKey(end.attempt, from)]
+  if (before !== undefined) return acknowledgeEnd(turn, job, before)
+  const ended = journalEnd(turn, job, gang, member, end)
+  turn.emit(job, 'job:lease-ended', {
+    attempt: end.attempt,
+    peer: from,
+    epoch: end.epoch,
+    cause: end.cause,
+    detail: end.detail
+  })
+  emitReceipt(turn, job, ended)
+  acknowledgeEnd(turn, job, ended)
+  if (job.attempt === end.attempt) applyLeaseEnd(turn, turn.job(job.job), gang, message)
+}
+
+/** The lead has answered a Release of this attempt in any way, so nothing of it starts any more. */
+export function onLeadAnswer(turn: Turn, { from, body }: Signed<OfAttempt>): void {
+  const job = turn.state.jobs[body.job]
+  if (job?.state !== JobState.withdrawing || body.attempt !== job.attempt || gangOf(job)?.driver !== from) return
+  attemptOver(turn, job, outcomeOf(EndCause.released, ''))
+}
+
+/** What the end of a lease means for its job. */
+function applyLeaseEnd(turn: Turn, job: Job, gang: Gang, message: Signed<LeaseEnd>): void {
+  const { body: end, from } = message
+  const isDriver = from === gang.driver
+  switch (job.state) {
+    case JobState.committing:
+    case JobState.forming: {
+      const pair = pairOf(job, end.attempt, { ...end, peer: from })
+      const outcome = { ...outcomeOf(end.cause, end.detail, from), ...(pair === undefined ? {} : { apart: end.apart }) }
+      const hard = isHardFailure(end.cause) ? [from] : []
+      const soft = pair === undefined ? [from] : []
+      turn.emit(job, 'job:member-failed', outcomeFields(outcome))
+      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(turn, job, outcome, isDriver)
+      return failAttempt(turn, job.job, { outcome, soft, hard, counted: true, settled: isDriver })
+    }
+    case JobState.withdrawing:
+      return onLeadAnswer(turn, message)
+    case JobState.salvaging:
+      return salvageWhenDone(turn, job.job)
+    default:
+      return undefined
+  }
+}

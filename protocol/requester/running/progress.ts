@@ -1,0 +1,70 @@
+/** Progress that the program reports. */
+import type { PeerId, ProgramReport, Progress, Result, Signed } from '../../messages/messages.ts'
+import { gangOf, type Job, memberOf } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { notePace } from '../pace.ts'
+import { nameSlowMember } from './slow-member.ts'
+import type { Turn } from '../turn.ts'
+
+/** States in which the program may run or may just have ended. */
+const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
+  JobState.committing,
+  JobState.forming,
+  JobState.running,
+  JobState.finishing,
+  JobState.fetching,
+  JobState.salvaging
+])
+
+/**
+ * Stores the newest report from any member of the current attempt. It is only a claim of the job. What others learn from it
+ * about speeds has limits (`market/speeds.ts`).
+ */
+export function onProgress(turn: Turn, message: Signed<Progress>): void {
+  const { body, from: peer } = message
+  const job = turn.state.jobs[body.job]
+  const member = memberOf(job?.gangs[body.attempt], peer)
+  if (
+    job === undefined ||
+    job.attempt !== body.attempt ||
+    member?.epoch !== body.epoch ||
+    !PROGRESS_STATES.has(job.state)
+  )
+    return
+  const last = turn.state.progress[job.job]
+  if (last?.attempt === body.attempt && last.peer === peer && last.number >= body.number) return
+  recordProgress(turn, job, peer, body)
+  if (job.state !== JobState.running) return
+  notePace(turn, job, peer, body)
+  nameSlowMember(turn, job)
+}
+
+/**
+ * The Result contains the last report of the lead. It is news if this peer was away. A newer report of another member
+ * is kept.
+ */
+export function takeLastReport(turn: Turn, job: Job, { attempt, lastReport }: Result): void {
+  const driver = gangOf(job)?.driver
+  const last = turn.state.progress[job.job]
+  if (driver === undefined || lastReport === undefined) return
+  if (last?.attempt === attempt && (last.peer !== driver || last.number >= lastReport.number)) return
+  recordProgress(turn, job, driver, lastReport, true)
+}
+
+/** @param isLate whether it may have waited for this peer, so that its arrival says nothing about the program's speed */
+function recordProgress(
+  turn: Turn,
+  job: Job,
+  peer: PeerId,
+  { number, metrics, step }: ProgramReport,
+  isLate = false
+): void {
+  const at = turn.at.wallMs
+  const last = turn.state.progress[job.job]
+  const before = last?.attempt === job.attempt && last.peer === peer ? last.timed : undefined
+  const latest = { step, at }
+  const timed = isLate ? before : { first: before?.first ?? latest, latest }
+  const progress = { attempt: job.attempt, peer, number, metrics, step, at, ...(timed && { timed }) }
+  turn.record({ type: 'requester/progressed', volatile: true, job: job.job, progress })
+  turn.emit(job, 'job:progress', { peer, number, step, metrics })
+}

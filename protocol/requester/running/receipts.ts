@@ -1,0 +1,176 @@
+/** Receipts for ended leases: whether the requester countersigns them. */
+import { MESSAGE_TTL_MS, UNIT_TIME_SLACK_MS, USAGE_TOLERANCE_MS } from '../../limits.ts'
+import type { LeaseEnd, LeaseEndAck, PeerId, ReceiptSignature, Signed, UsageReceipt } from '../../messages/messages.ts'
+import { type EndedLease, endKey, type Gang, type GangMember, type Job } from '../job.ts'
+import type { Introduced } from '../../standing/ledger.ts'
+import { provenSpeed } from '../../standing/proven-speed.ts'
+import { provedUnitMs } from '../../standing/receipts.ts'
+import { seenRun, speedNoteFor } from './seen-run.ts'
+import type { Turn } from '../turn.ts'
+
+/** How late the timer of a busy provider may end a term. */
+const TERM_SLACK_MS = 10_000
+/**
+ * How much faster than this peer's clock another one may run: 43 s a day, the most for an oscillator that nobody
+ * corrects.
+ */
+const MAX_DRIFT = 1.0005
+
+/**
+ * Journals the end of a lease, with the signature under its receipt or the reason against it. If this peer has not
+ * heard of a start, the receipt waits until it does.
+ */
+export function journalEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
+  const ended = assessEnd(turn, job, gang, member, end)
+  const receipt = ended.signature?.body.receipt.body
+  const unitMs = receipt && (turn.context.onlyProved ? provedUnitMs(receipt) : receipt.unitMs)
+  const worth = unitMs === undefined ? {} : { worthMs: Math.round(unitMs * speedOfMember(turn, job, member)) }
+  turn.record({
+    type: 'requester/leaseEnded',
+    job: job.job,
+    attempt: gang.attempt,
+    ended,
+    ...worth,
+    ...introducedBy(turn, member)
+  })
+  return ended
+}
+
+function introducedBy({ context }: Turn, { peer, introduced }: GangMember): { introduced?: Introduced } {
+  return introduced === undefined ? {} : { introduced: { ...introduced, to: context.self, at: peer } }
+}
+
+/** How much an hour at this member counts for the ledger of standing. */
+function speedOfMember({ state }: Turn, job: Job, { peer, speed = 1 }: GangMember): number {
+  const gpu = job.plan.find((row) => row.peer === peer)?.model ?? ''
+  const run = seenRun(job, state.progress[job.job])
+  const runs = run === undefined ? state.pastRuns : [...state.pastRuns, run]
+  return provenSpeed(runs, { provider: peer, gpu, speed })
+}
+
+/**
+ * Answers a LeaseEnd, which ends its repeats. While a receipt waits for news of the start there is no answer, and the
+ * lead is asked instead.
+ */
+export function acknowledgeEnd(turn: Turn, job: Job, ended: EndedLease): void {
+  const { end, peer, signature, dispute } = ended
+  if (ended.pending) return turn.send(leadOf(job, ended), { type: 'statusAsk', job: job.job, attempt: ended.attempt })
+  sendAck(turn, peer, end, signature, dispute)
+}
+
+/** Sends a LeaseEndAck. */
+export function sendAck(
+  turn: Turn,
+  to: PeerId,
+  end: LeaseEnd,
+  signature: LeaseEndAck['signature'],
+  dispute: string
+): void {
+  const { job, attempt, epoch } = end
+  turn.send(to, { type: 'leaseEndAck', job, attempt, epoch, signature, dispute })
+}
+
+/** Logs the decision about a receipt. */
+export function emitReceipt(turn: Turn, job: Job, { end, peer, attempt, pending, dispute }: EndedLease): void {
+  if (end.receipt === undefined || pending) return
+  const { unitMs, amountMicro } = end.receipt.body
+  const fields = { attempt, peer, epoch: end.epoch, unitMs, amountMicro }
+  if (dispute === '') turn.emit(job, 'receipt:countersigned', fields)
+  else turn.emit(job, 'receipt:disputed', { ...fields, reason: dispute })
+}
+
+/** An attempt had started although its Started never arrived, or only after it was given up. Its usage must be paid. */
+export function noteStart(turn: Turn, job: Job, gang: Gang): void {
+  if (gang.startedAt !== undefined) return
+  turn.record({ type: 'requester/startSeen', job: job.job, attempt: gang.attempt, at: turn.at.wallMs })
+  signPending(turn, job, gang.attempt)
+}
+
+/** Signs receipts that had to wait for news of the start. */
+export function signPending(turn: Turn, job: Job, attempt: number): void {
+  const gang = turn.job(job.job).gangs[attempt]
+  for (const member of gang?.members ?? []) {
+    const before = turn.job(job.job).ends[endKey(attempt, member.peer)]
+    if (gang === undefined || before?.pending !== true) continue
+    const ended = journalEnd(turn, job, gang, member, before.end)
+    emitReceipt(turn, job, ended)
+    acknowledgeEnd(turn, job, ended)
+  }
+}
+
+/** Why a receipt cannot be signed, or empty. All values are compared with what this peer journalled at the Commit. */
+export function receiptFault(
+  job: Job,
+  gang: Gang,
+  member: GangMember,
+  receipt: Signed<UsageReceipt>,
+  self: string,
+  wallMs: number
+): string {
+  const { body } = receipt
+  if (receipt.from !== member.peer || body.provider !== member.peer || body.requester !== self)
+    return 'not a receipt between these peers'
+  if (body.job !== job.job || body.attempt !== gang.attempt || body.epoch !== member.epoch) return 'of another lease'
+  if ([...body.units].sort().join() !== [...member.units].sort().join())
+    return `units ${body.units.join()}, leased ${member.units.join()}`
+  if (body.priceMicroPerGpuHour !== member.priceMicroPerGpuHour)
+    return `price ${body.priceMicroPerGpuHour}, agreed ${member.priceMicroPerGpuHour}`
+  const { termMs, leaseTtlMs } = gang.terms
+  // Nothing was used after the term, however late the LeaseEnd comes.
+  const { at } = gang.lost?.[member.peer] ?? {}
+  // Renewals of a lost member end with its loss, so it may claim at most one more ttl of its lease.
+  const untilLostMs = at === undefined ? Infinity : at - gang.committedAt + leaseTtlMs
+  const sinceMs = Math.min(sinceCommitMs(gang, wallMs), termMs + TERM_SLACK_MS, untilLostMs)
+  const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
+  if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} since the commit`
+  const unsignedMs = member.units.length * leaseTtlMs
+  if (body.unitMs - body.signedUnitMs > unsignedMs)
+    return `${body.unitMs - body.signedUnitMs} unit-ms that nobody signed for, at most ${unsignedMs}`
+  if (body.signedUnitMs > body.unitMs) return `${body.signedUnitMs} unit-ms signed of ${body.unitMs}`
+  const wrongTime = unitTimeFault(gang, member, body, wallMs)
+  if (wrongTime !== '') return wrongTime
+  const mostMicro = Math.ceil((body.priceMicroPerGpuHour * body.unitMs) / 3_600_000)
+  return body.amountMicro > mostMicro ? `amount ${body.amountMicro}, at most ${mostMicro}` : ''
+}
+
+/**
+ * Why the time that the provider signed for its units is not that of this lease, or empty. Whoever could choose it freely
+ * could lease a unit twice without contradicting itself. Older versions sign none.
+ */
+function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceipt, wallMs: number): string {
+  if (unitTime === undefined) return ''
+  const { units, commit, sinceAt, untilAt } = unitTime.body
+  if (unitTime.from !== member.peer || commit !== (gang.leased[member.peer] ?? commit))
+    return 'unit time of another lease'
+  if ([...units].sort().join() !== [...member.units].sort().join()) return 'unit time of other units'
+  const firstAt = gang.committedAt - UNIT_TIME_SLACK_MS
+  const lastAt = gang.committedAt + sinceCommitMs(gang, wallMs) + UNIT_TIME_SLACK_MS
+  if (sinceAt >= firstAt && untilAt > sinceAt && untilAt <= lastAt) return ''
+  return `unit time from ${sinceAt} to ${untilAt}, and the lease was from ${firstAt} to ${lastAt}`
+}
+
+/**
+ * How long a gang may have worked by its members' clocks. The wall clock counts, because monotonic clocks stand still
+ * while a host sleeps.
+ */
+export function sinceCommitMs({ elapsedMs, committedAt }: Gang, wallMs: number): number {
+  return Math.ceil(Math.max(elapsedMs, wallMs - committedAt) * MAX_DRIFT)
+}
+
+function assessEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
+  const { self } = turn.context
+  const row = { attempt: end.attempt, peer: member.peer, end, signature: undefined, dispute: '', pending: false }
+  if (end.receipt === undefined) return row
+  const dispute = receiptFault(job, gang, member, end.receipt, self, turn.at.wallMs)
+  if (dispute !== '') return { ...row, dispute }
+  if (gang.startedAt === undefined) return { ...row, pending: true }
+  const speed = speedNoteFor(turn, job, member.peer)
+  const body: ReceiptSignature = { type: 'receiptSignature', receipt: end.receipt, ...speed }
+  const { wallMs } = turn.at
+  const signature = { from: self, issuedAt: wallMs, expiresAt: wallMs + MESSAGE_TTL_MS, body }
+  return { ...row, signature }
+}
+
+function leadOf(job: Job, ended: EndedLease): PeerId {
+  return job.gangs[ended.attempt]?.driver ?? ended.peer
+}

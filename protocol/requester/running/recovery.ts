@@ -1,0 +1,123 @@
+/** Attempts that begin after a started one was lost (README, section 9.1). */
+import { LOST_MS } from '../../limits.ts'
+import { backoffMs } from '../../market/backoff.ts'
+import { EndCause, type Members, type Outcome, type PeerId, type Signed } from '../../messages/messages.ts'
+import { outcomeFields, release, retryAttempt } from '../attempt.ts'
+import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
+import type { Judged } from '../headway.ts'
+import { JobState, nextJobState } from '../job-states.ts'
+import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
+import type { Turn } from '../turn.ts'
+
+/** The pause before such an attempt is at most 1 s at first (250 ms doubled twice), and doubles each time. */
+const FIRST_BACKOFF = 2
+
+/** Causes of a LeaseEnd that a member can only have from the lead, after the program had ended. */
+const PROGRAM_ENDS: ReadonlySet<EndCause> = new Set([
+  EndCause.succeeded,
+  EndCause.failed,
+  EndCause.outOfMemory,
+  EndCause.stopped,
+  EndCause.termOver
+])
+
+/**
+ * The lead reports that the attempt ended because of a loss. The other members end, and then the next attempt begins.
+ */
+export function loseAttempt(
+  turn: Turn,
+  given: Job,
+  outcome: Outcome,
+  judged: Judged,
+  replaced: { replaced?: true } = {}
+): void {
+  const { job: id, attempt } = given
+  const forming = nextJobState(given.state, 'lose') === undefined
+  if (forming && nextJobState(given.state, 'finish') === undefined) return
+  if (forming) turn.record({ type: 'requester/finished', job: id, attempt, outcome })
+  turn.record({
+    type: 'requester/lost',
+    job: id,
+    attempt,
+    outcome,
+    again: true,
+    at: turn.at.wallMs,
+    ...replaced,
+    ...judged
+  })
+  turn.emit(turn.job(id), 'job:attempt-lost', outcomeFields(outcome))
+  turn.scheduleRepeat(id)
+  restartWhenEnded(turn, turn.job(id))
+}
+
+/**
+ * Opens the next attempt once the leases of all remaining members have ended, so that they can be leased again. If the
+ * lead was lost in silence, its program may have ended before: members that may know this are waited for.
+ */
+export function restartWhenEnded(turn: Turn, job: Job, timeIsOver = false): void {
+  const gang = gangOf(job)
+  if (gang === undefined || job.state !== JobState.salvaging || job.again !== true) return
+  const waits = isAwaited(turn, job, gang) || mayHaveEnded(job, gang)
+  if (waits && !timeIsOver) return
+  const excluded = { ...job.excluded }
+  for (const peer of lostPeers(gang)) {
+    const before = excluded[peer] ?? { failures: 0, hard: false }
+    excluded[peer] = { ...before, failures: before.failures + 1 }
+  }
+  const waitMs = backoffMs(restartsOf(job) + FIRST_BACKOFF, turn.at.rng)
+  const { finish: failure, funnel } = job
+  retryAttempt(turn, job.job, { failure, counted: false, restart: true, waitMs, funnel, excluded })
+}
+
+/**
+ * Whether a member that is not lost has not ended yet, and was heard a moment ago. A lead that is replaced saves its work
+ * before the program starts again.
+ */
+function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
+  const { heard } = turn.live(job.job)
+  const isSaving = (peer: PeerId): boolean => peer === gang.driver && isReplaced(gang, peer)
+  const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
+  return gang.members.some(({ peer }) => {
+    if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false
+    return turn.at.monoMs - (heard[peer] ?? 0) <= LOST_MS
+  })
+}
+
+function mayHaveEnded(job: Job, gang: Gang): boolean {
+  // The program succeeded just before a provider would have been replaced. Its Result is on the way.
+  if (job.ends[endKey(gang.attempt, gang.driver)]?.end.cause === EndCause.succeeded) return true
+  if (job.finish?.cause !== EndCause.driverLost) return false
+  return gang.members.some(({ peer }) => {
+    const cause = job.ends[endKey(gang.attempt, peer)]?.end.cause
+    return peer !== gang.driver && cause !== undefined && PROGRAM_ENDS.has(cause)
+  })
+}
+
+/**
+ * The lead reports which members are lost while the others continue. The list is sent back, so that it is not repeated.
+ */
+export function onMembers(turn: Turn, message: Signed<Members>): void {
+  const { body, from } = message
+  const job = turn.state.jobs[body.job]
+  const gang = job?.gangs[body.attempt]
+  if (job === undefined || gang?.driver !== from) return
+  if (from !== turn.context.self) turn.send(from, body)
+  if (job.attempt !== body.attempt || job.state === JobState.ended) return
+  const lost = body.lost.filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
+  if (lost.length === 0) return
+  turn.record({ type: 'requester/membersLost', job: job.job, attempt: gang.attempt, lost, at: turn.at.wallMs })
+  const nodes = gang.members.length
+  const now = turn.job(job.job).gangs[gang.attempt] ?? gang
+  const left = nodes - lostPeers(now).length
+  for (const { peer, cause, detail } of lost) {
+    const name = memberOf(gang, peer)?.name
+    turn.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })
+  }
+}
+
+/** Tells a member that the lead counts as lost that its lease is over. It is then billed for what was signed. */
+export function releaseIfLost(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
+  if (gang.lost?.[peer] === undefined) return false
+  release(turn, job, [peer], EndCause.released)
+  return true
+}

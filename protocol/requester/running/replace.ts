@@ -1,0 +1,57 @@
+/** Another provider takes the place of one that holds up the others (README, section 9.1). */
+import { EndCause, type JobId, type PeerId } from '../../messages/messages.ts'
+import { release } from '../attempt.ts'
+import { headwayOf, judgeLoss } from '../headway.ts'
+import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { REPLACED } from '../losses.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { loseAttempt } from './recovery.ts'
+import type { Turn } from '../turn.ts'
+
+/**
+ * Starts the program again without this provider, if others fit. Unless it has to be `now`, that waits until the program
+ * has stored something, so that little is done twice.
+ */
+export function replaceMember(turn: Turn, id: JobId, peer: PeerId, now: boolean): void {
+  const job = turn.state.jobs[id]
+  const gang = gangOf(job)
+  if (job?.state !== JobState.running || gang === undefined || job.stopAsked || memberOf(gang, peer) === undefined)
+    return
+  if (now) return replaceNow(turn, job, gang, peer)
+  const { stored } = headwayOf(turn, job)
+  turn.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
+}
+
+/** To be called when a heartbeat may have told that the program has stored something. */
+export function replaceIfStored(turn: Turn, job: Job, gang: Gang): void {
+  const { replacing } = gang
+  if (replacing === undefined || job.state !== JobState.running || headwayOf(turn, job).stored <= replacing.stored)
+    return
+  replaceNow(turn, job, gang, replacing.peer)
+}
+
+/** Ends the attempt, unless the job may not start again. @param why for people */
+export function replaceNow(turn: Turn, job: Job, gang: Gang, peer: PeerId, why = REPLACED): void {
+  const outcome = outcomeOf(EndCause.providerLost, why, peer)
+  const { again, judged } = judgeLoss(turn, job, outcome)
+  const name = memberOf(gang, peer)?.name
+  turn.emit(job, again ? 'job:replacing' : 'job:not-replaced', {
+    attempt: gang.attempt,
+    peer,
+    name,
+    ...(why === REPLACED ? {} : { why })
+  })
+  if (!again) {
+    if (gang.replacing !== undefined) turn.record({ type: 'requester/replacing', job: job.job, attempt: gang.attempt })
+    return
+  }
+  // This gives the program time to save its work, also at the provider that is replaced.
+  release(
+    turn,
+    job,
+    gang.members.map((member) => member.peer),
+    EndCause.driverLost
+  )
+  loseAttempt(turn, job, outcome, judged, { replaced: true })
+}

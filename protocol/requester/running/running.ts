@@ -1,0 +1,209 @@
+/** A running job: its start, heartbeats and renewals. */
+import { refusal } from '../../messages/make.ts'
+import { WATCH_EVERY_MS } from '../../limits.ts'
+import type { Heartbeat, JobId, PeerId, RenewAsk, Signed, Started } from '../../messages/messages.ts'
+import { EndCause, RefusalCode } from '../../messages/messages.ts'
+import { outcomeFields, release } from '../attempt.ts'
+import { releaseIfLost } from './recovery.ts'
+import { type Headway, headwayOf } from '../headway.ts'
+import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { replaceIfStored } from './replace.ts'
+import { askForQuicker } from './slow-member.ts'
+import { elapsedMs } from '../phases.ts'
+import { noteStart, signPending, sinceCommitMs } from './receipts.ts'
+import type { Turn } from '../turn.ts'
+
+/** States in which leases of the current attempt may work, so RenewAsks are answered. */
+const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
+
+/** The lead reports that all members are ready and the program starts. It must show the leases of all members. */
+export function onStarted(turn: Turn, message: Signed<Started>): void {
+  const { body: started, from } = message
+  const job = turn.state.jobs[started.job]
+  const gang = job?.gangs[started.attempt]
+  if (job === undefined || gang?.driver !== from || !hasAllLeases(gang, started)) return
+  const awaited =
+    job.attempt === started.attempt && (job.state === JobState.committing || job.state === JobState.forming)
+  if (!awaited) noteStart(turn, job, gang)
+  if (job.attempt !== started.attempt) return
+  const { epoch = 0 } = memberOf(gang, from) ?? {}
+  const { job: id, attempt } = job
+  if (WORKING.includes(job.state)) turn.send(from, { type: 'heartbeat', job: id, attempt, epoch, count: 0 })
+  if (!awaited) return
+  turn.record({ type: 'requester/started', job: job.job, attempt: job.attempt, at: turn.at.wallMs })
+  turn.setClock(job.job, 0)
+  turn.emit(job, 'job:started', {
+    driver: gang.driver,
+    head: gang.head,
+    peers: gang.members.map((member) => member.peer)
+  })
+  // It has an older version or lets nobody into its jobs, so a failure will end the attempt at once.
+  if (gang.terms.holdMs && !started.holdMs) turn.emit(job, 'job:not-held', { peer: gang.driver })
+  beginRunning(turn, job.job)
+  signPending(turn, job, job.attempt)
+}
+
+/** Follows the log, watches the members and renews their leases, from Started on or after a restart. */
+export function beginRunning(turn: Turn, id: JobId): void {
+  const job = turn.job(id)
+  const gang = gangOf(job)
+  if (gang === undefined) return
+  const peers = gang.members.map((member) => member.peer)
+  turn.hear(id, peers, { watchedMonoMs: turn.at.monoMs })
+  turn.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
+  turn.timer(WATCH_EVERY_MS, id, 'watch')
+  turn.timer(gang.terms.renewEveryMs, id, 'renew')
+  turn.exitTimer(id)
+}
+
+/**
+ * A member is alive. If it works for an attempt that is over, it gets another Release, because the first one may be
+ * lost.
+ */
+export function onHeartbeat(turn: Turn, message: Signed<Heartbeat>): void {
+  const { body: beat, from } = message
+  if (from === turn.context.self && turn.state.jobs[beat.job] === undefined) return
+  const job = turn.state.jobs[beat.job]
+  const member = memberOf(job?.gangs[beat.attempt], from)
+  if (job === undefined || member === undefined) return
+  if (job.attempt !== beat.attempt || job.state === JobState.ended || job.state === JobState.waiting) {
+    return release(turn, beat, [from], job.outcome?.cause ?? EndCause.released)
+  }
+  const gang = gangOf(job)
+  const { monoMs } = turn.at
+  const line = from === gang?.driver && beat.preparing
+  if (line && line !== turn.live(job.job).preparing?.line) turn.emit(job, 'job:preparing', { line })
+  // At most for as long as the job asked for, whatever the lead says.
+  const holdMs = from === gang?.driver && job.state === JobState.running ? (gang.terms.holdMs ?? 0) : 0
+  const inspection = beat.held &&
+    holdMs > 0 && { outcome: beat.held.outcome, untilAt: turn.at.wallMs + Math.min(beat.held.leftMs, holdMs) }
+  if (inspection && turn.live(job.job).inspection === undefined)
+    turn.emit(job, 'job:held', { ...outcomeFields(inspection.outcome), untilAt: inspection.untilAt })
+  const stored = from === gang?.head && beat.stored ? { stored: beat.stored } : {}
+  const storedBefore = headwayOf(turn, job).stored
+  turn.hear(job.job, [from], {
+    ...stored,
+    ...(line && { preparing: { line, monoMs } }),
+    ...(inspection && { inspection }),
+    ...(beat.hearsLead === true && from !== gang?.driver ? { leadSeenMonoMs: monoMs } : {})
+  })
+  noteLeaving(turn, job, message)
+  if (gang === undefined || releaseIfLost(turn, job, gang, from)) return
+  if (gang.replacing !== undefined) return replaceIfStored(turn, job, gang)
+  if (headwayOf(turn, job).stored > storedBefore) askForQuicker(turn, job, gang)
+}
+
+/** Heartbeats that count down to the same moment differ by their way through the network. */
+const SAME_MOMENT_MS = 10_000
+
+/** Remembers by when the job should leave a provider. */
+function noteLeaving(turn: Turn, job: Job, { from, body: { leavingMs } }: Signed<Heartbeat>): void {
+  const { [from]: before, ...others } = turn.live(job.job).leaving
+  const { wallMs } = turn.at
+  const untilAt = leavingMs === undefined ? undefined : wallMs + leavingMs
+  const isLate = leavingMs === 0 && before !== undefined && before <= wallMs
+  if (before === untilAt || isLate || Math.abs((before ?? -Infinity) - (untilAt ?? Infinity)) < SAME_MOMENT_MS) return
+  if (before === undefined) turn.emit(job, 'job:unwelcome', { peer: from, untilAt })
+  turn.updateLive(job.job, { leaving: untilAt === undefined ? others : { ...others, [from]: untilAt } })
+}
+
+/** Signs the total usage of every lease that has not ended and whose member is not lost. */
+export function renewLeases(turn: Turn, job: Job): void {
+  const gang = gangOf(job)
+  if (gang === undefined || job.state !== JobState.running) return
+  const elapsed = elapsedMs(turn.state, job.job, turn.at.monoMs)
+  const isOpen = ({ peer }: { peer: PeerId }): boolean =>
+    job.ends[endKey(gang.attempt, peer)] === undefined && gang.lost?.[peer] === undefined
+  const open = gang.members.filter(isOpen)
+  const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * elapsed]))
+  sign(turn, job, gang, elapsed, unitMs)
+  turn.timer(gang.terms.renewEveryMs, job.job, 'renew')
+}
+
+/** A member's renewal is late. Signs for what it claims, but at most for what its receipt could claim. */
+export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
+  const { body: asked, from } = message
+  const job = turn.state.jobs[asked.job]
+  const gang = job?.gangs[asked.attempt]
+  const member = memberOf(gang, from)
+  if (job === undefined || gang === undefined || member?.epoch !== asked.epoch) return refuseRenewal(turn, message)
+  if (job.attempt !== asked.attempt || !WORKING.includes(job.state)) {
+    if (job.state === JobState.withdrawing || job.state === JobState.salvaging || job.state === JobState.fetching)
+      return
+    return release(turn, asked, [from], job.outcome?.cause ?? EndCause.released)
+  }
+  if (releaseIfLost(turn, job, gang, from)) return
+  const elapsed = clockAfterSleep(turn, job, gang)
+  const most =
+    gang.startedAt === undefined ? 0 : member.units.length * Math.max(elapsed, sinceCommitMs(gang, turn.at.wallMs))
+  const total = Math.min(asked.unitMs, most)
+  const signed = gang.unitMs[from] ?? 0
+  turn.hear(job.job, [from])
+  const before = turn.live(job.job).asks[from] ?? 0
+  const isRepeat = asked.unitMs <= before || total <= signed
+  turn.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
+  if (isRepeat && gang.renewNumber > 0) return sendRenewal(turn, gang, job.job, from, gang.renewNumber, signed)
+  sign(turn, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
+}
+
+/** Asks the lead again to stop the program. */
+export function repeatStop(turn: Turn, job: Job): void {
+  const gang = gangOf(job)
+  if (!job.stopAsked || gang === undefined) return
+  release(turn, job, [gang.driver], EndCause.stopped)
+  turn.scheduleRepeat(job.job)
+}
+
+function sign(turn: Turn, job: Job, gang: Gang, elapsed: number, unitMs: Record<PeerId, number>): void {
+  const number = gang.renewNumber + 1
+  turn.record({
+    type: 'requester/renewed',
+    job: job.job,
+    attempt: gang.attempt,
+    number,
+    elapsedMs: elapsed,
+    unitMs,
+    ...newHeadway(turn, job, gang)
+  })
+  for (const [peer, total] of Object.entries(unitMs)) sendRenewal(turn, gang, job.job, peer, number, total)
+}
+
+/** How far the program has got, if that is not in the journal yet: a restart of this node must not forget it. */
+function newHeadway(turn: Turn, job: Job, gang: Gang): { headway?: Headway } {
+  if (job.spec.needs.minNodes < 1 || gang.attempt !== job.attempt) return {}
+  const headway = headwayOf(turn, job)
+  const { stored = 0, step = 0 } = gang.headway ?? {}
+  return headway.stored > stored || headway.step > step ? { headway } : {}
+}
+
+function sendRenewal(turn: Turn, gang: Gang, job: JobId, peer: PeerId, number: number, unitMs: number): void {
+  const { epoch = 0 } = memberOf(gang, peer) ?? {}
+  turn.send(peer, { type: 'leaseRenew', job, attempt: gang.attempt, epoch, number, unitMs })
+}
+
+/**
+ * The time since Started. A monotonic clock stands still while the host sleeps, so the wall clock decides if it says
+ * more, and the count continues from there.
+ */
+function clockAfterSleep(turn: Turn, { job }: Job, { startedAt }: Gang): number {
+  const { monoMs, wallMs } = turn.at
+  const counted = elapsedMs(turn.state, job, monoMs)
+  const passed = startedAt === undefined ? 0 : wallMs - startedAt
+  if (passed <= counted) return counted
+  turn.setClock(job, passed)
+  return passed
+}
+
+function refuseRenewal(turn: Turn, { from, body }: Signed<RenewAsk>): void {
+  const code = turn.state.jobs[body.job] === undefined ? RefusalCode.unknown : RefusalCode.notMember
+  turn.send(from, refusal('renewAsk', body, { code, field: 'job', asked: body.job }))
+}
+
+function hasAllLeases(gang: Gang, started: Started): boolean {
+  const epochs = new Map(started.leases.map((lease) => [lease.from, lease.body]))
+  return gang.members.every(({ peer, epoch }) => {
+    const lease = epochs.get(peer)
+    return lease?.epoch === epoch && lease.attempt === gang.attempt && lease.job === started.job
+  })
+}

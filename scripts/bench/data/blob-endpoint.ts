@@ -1,0 +1,132 @@
+/**
+ * The process at one end of a measured transfer. It gets one `EndpointRequest` at a time over IPC, and answers with an
+ * `EndpointReply`. Blobs are sent from a cache on disk to a cache on disk, as between the members of a job, and chunks
+ * are verified before they are written.
+ */
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { connect, createServer as createTcpServer } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
+import { join } from 'node:path'
+import { BlobCache } from '../../../node/files/blob/cache.ts'
+import { fetchBlob } from '../../../node/files/blob/fetch.ts'
+import { blobRoute } from '../../../node/files/blob/http-route.ts'
+import { HttpSource } from '../../../node/files/blob/http-source.ts'
+import { LocalSource } from '../../../node/files/blob/source.ts'
+import { type Manifest, openManifest } from '../../../node/files/blob/manifest.ts'
+import { InPlaceSet } from '../../../node/files/data/in-place.ts'
+
+const CACHE_BYTES = 8 * 1024 ** 3
+const PIECE = Buffer.alloc(256 * 1024)
+
+/** A request to an endpoint. */
+export type EndpointRequest =
+  /** Serves the file over HTTP from a cache in the folder. The reply has the `port`. */
+  | { do: 'serve'; address: string; manifest: string; file: string; folder: string }
+  /**
+   * Fetches into an empty cache in the folder. The reply has the time in `ms`, from the first request to the last
+   * written chunk.
+   */
+  | { do: 'fetch'; manifest: string; folder: string; from: Array<{ address: string; port: number }> }
+  /** Sends so many bytes over plain TCP to everyone who connects. The reply has the `port`. */
+  | { do: 'serveRaw'; address: string; bytes: number }
+  /** Connects and reads everything. The reply has the time in `ms`. */
+  | { do: 'fetchRaw'; address: string; port: number }
+
+/** The reply of an endpoint. */
+export interface EndpointReply {
+  port?: number
+  ms?: number
+  error?: string
+}
+
+async function serve({ address, manifest, file, folder }: EndpointRequest & { do: 'serve' }): Promise<EndpointReply> {
+  const known = openManifest(await readFile(manifest))
+  const cache = new BlobCache({ dir: join(folder, 'cache'), maxBytes: CACHE_BYTES })
+  await cache.open()
+  const into = await cache.hold(known, 'bench')
+  const own = new InPlaceSet(file, known, [{ file }])
+  await fetchBlob({ manifest: known, into, sources: [new LocalSource('own', async () => own, true)] }).done
+  const route = blobRoute(async () => into)
+  const server = createServer((request, response) => void route(request, response)).listen(0, address)
+  await once(server, 'listening')
+  return { port: (server.address() as AddressInfo).port }
+}
+
+async function fetch({ manifest, folder, from }: EndpointRequest & { do: 'fetch' }): Promise<EndpointReply> {
+  const known: Manifest = openManifest(await readFile(manifest))
+  const cache = new BlobCache({ dir: join(folder, 'fetched'), maxBytes: CACHE_BYTES })
+  await cache.open()
+  const into = await cache.hold(known, 'bench')
+  const sources = from.map(
+    ({ address, port }) =>
+      new HttpSource({
+        id: `${address}:${port}`,
+        isComplete: true,
+        connect: async () => await connected(address, port)
+      })
+  )
+  const startMs = performance.now()
+  await fetchBlob({ manifest: known, into, sources }).done
+  const ms = performance.now() - startMs
+  for (const source of sources) source.close()
+  await cache.release('bench')
+  await cache.remove(known.digest)
+  return { ms }
+}
+
+async function connected(address: string, port: number): Promise<Socket> {
+  const socket = connect(port, address)
+  await once(socket, 'connect')
+  return socket
+}
+
+async function serveRaw({ address, bytes }: EndpointRequest & { do: 'serveRaw' }): Promise<EndpointReply> {
+  const server = createTcpServer((socket) => {
+    socket.on('error', () => {})
+    let left = bytes
+    const push = (): void => {
+      while (left > 0) {
+        const piece = PIECE.subarray(0, left)
+        left -= piece.length
+        if (!socket.write(piece)) return void socket.once('drain', push)
+      }
+      socket.end()
+    }
+    push()
+  }).listen(0, address)
+  await once(server, 'listening')
+  return { port: (server.address() as AddressInfo).port }
+}
+
+async function fetchRaw({ address, port }: EndpointRequest & { do: 'fetchRaw' }): Promise<EndpointReply> {
+  const startMs = performance.now()
+  const socket = await connected(address, port)
+  socket.resume()
+  await once(socket, 'end')
+  socket.destroy()
+  return { ms: performance.now() - startMs }
+}
+
+async function handleRequest(order: EndpointRequest): Promise<EndpointReply> {
+  switch (order.do) {
+    case 'serve':
+      return await serve(order)
+    case 'fetch':
+      return await fetch(order)
+    case 'serveRaw':
+      return await serveRaw(order)
+    case 'fetchRaw':
+      return await fetchRaw(order)
+  }
+}
+
+if (import.meta.main) {
+  process.on('disconnect', () => process.exit(0))
+  process.on('message', (order: EndpointRequest) => {
+    void handleRequest(order)
+      .catch((error: Error): EndpointReply => ({ error: error.message }))
+      .then((reply) => process.send?.(reply))
+  })
+}

@@ -1,0 +1,64 @@
+/**
+ * `blob_over_tcp`: the rate at which a blob gets from one member's disk to another's through a WireGuard tunnel,
+ * divided by the rate of plain TCP through the same tunnel. Blobs are verified and written, and the bytes of plain TCP
+ * are thrown away. Both are measured in turns of a second or two.
+ */
+import { join } from 'node:path'
+import { tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
+import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { Endpoint, makeTestFile } from './blob-fixture.ts'
+import { makeBaselinePair, removeBaselinePair } from '../baseline-wireguard.ts'
+
+const PAIRS = 11
+const SIZE_MIB = 128
+const MTU = 1420
+const PORT = 51822
+
+export const bench: Bench = {
+  figures: [{ name: 'blob_over_tcp', unit: 'ratio', goal: 0.8, better: 'more' }],
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    const cleanup: Cleanup = []
+    try {
+      const material = await makeTestFile(SIZE_MIB)
+      cleanup.push(material.remove)
+      const keys = tempFolder()
+      cleanup.push(keys.remove)
+      const underlay = await Underlay.create(2)
+      cleanup.push(() => underlay.remove())
+      const hosts = [0, 1].map((at) => ({ namespace: underlay.hosts[at] ?? '', address: underlay.address(at) }))
+      const device = (await hasKernelWireguard()) ? 'kernel' : 'wireguard-go'
+      const pair = await makeBaselinePair({ hosts, device, mtu: MTU, listenPort: PORT, folder: keys.path })
+      cleanup.push(() => removeBaselinePair(pair))
+      const [source, sink] = pair.map(({ namespace }) => {
+        const end = new Endpoint(namespace)
+        cleanup.push(() => end.end())
+        return end
+      }) as [Endpoint, Endpoint]
+      const address = pair[0]?.address ?? ''
+      const { manifest, file, folder, bytes } = material
+      const blob = await source.request({ do: 'serve', address, manifest, file, folder: join(folder, 'source') })
+      const raw = await source.request({ do: 'serveRaw', address, bytes })
+      report(`the tunnel is ready, by ${device}; ${SIZE_MIB} MiB each`)
+
+      const ways = {
+        blob: async () =>
+          await sink.request({ do: 'fetch', manifest, folder, from: [{ address, port: blob.port ?? 0 }] }),
+        raw: async () => await sink.request({ do: 'fetchRaw', address, port: raw.port ?? 0 })
+      }
+      const ratios: number[] = []
+      for (let run = 0; run <= PAIRS; run++) {
+        const taken = { blob: 0, raw: 0 }
+        const order = run % 2 === 0 ? (['blob', 'raw'] as const) : (['raw', 'blob'] as const)
+        for (const way of order) taken[way] = (await ways[way]()).ms ?? 0
+        const rate = (ms: number): string => ((bytes / 1e6 / ms) * 1000).toFixed(0)
+        report(`${run === 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: ${rate(taken.blob)} over ${rate(taken.raw)} MB/s`)
+        if (run > 0) ratios.push(taken.raw / taken.blob)
+      }
+      return { blob_over_tcp: ratios }
+    } finally {
+      await runCleanup(cleanup)
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/** For benches of environments: a provider's environments in a folder of their own, and plain pip to compare with. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
+import { digestOfText, Layers } from '../../../node/lease/environment/layers/layers.ts'
+import { cachedSettings, pipSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
+import { whyNoUv } from '../../../node/lease/environment/packages/uv.ts'
+import { ownerName, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { createPrivileged } from '../../../node/machine/privileged/privileged.ts'
+import { readOnlyPaths } from '../../../node/lease/sandbox/spec.ts'
+
+const run = promisify(execFile)
+const MAX_BYTES = 50 * 2 ** 30
+
+/** What this machine lacks for these benches. */
+export async function missingForBuilds(): Promise<string | undefined> {
+  const environment = await findEnvironment()
+  if (environment === undefined || whyNoUv(environment) !== undefined)
+    return 'the managed Python environment with uv: npm run setup'
+  return (await whyNot()) || undefined
+}
+
+/** The managed environment. Call `missingForBuilds` first. */
+export async function managedEnvironment(): Promise<PythonEnvironment> {
+  const environment = await findEnvironment()
+  if (environment === undefined) throw new Error('no managed Python environment: npm run setup')
+  return environment
+}
+
+/**
+ * Resolves and builds the environment of a requirements file as a member of a job does, or finds it in `dir`.
+ * @returns the time that it took, and the environment's folder
+ */
+export async function build(
+  dir: string,
+  text: string,
+  letter = 'a'
+): Promise<{ ms: number; path: string; layers: Layers }> {
+  const environment = await managedEnvironment()
+  mkdirSync(dir, { recursive: true })
+  const layers = new Layers({
+    dir,
+    maxBytes: MAX_BYTES,
+    privileged: createPrivileged({ owner: ownerName(letter), stateDir: join(dir, `state-${letter}`) }),
+    environment,
+    readOnly: readOnlyPaths(environment),
+    settings: cachedSettings(async () => await pipSettings(environment, process.env)),
+    wallMs: () => Date.now(),
+    onChange: () => {}
+  })
+  await layers.open()
+  try {
+    const { signal } = new AbortController()
+    const digest = digestOfText(text)
+    const begun = performance.now()
+    const lock = await layers.locks.find({ digest, text }, () => {}, signal)
+    const want = { lock, text, requirements: digest, lease: letter, isForeign: false }
+    const { path, release } = await layers.use(want, () => {}, signal)
+    const ms = performance.now() - begun
+    await release()
+    if (path === undefined) throw new Error(`${text.trim()} needs nothing beyond the managed environment`)
+    return { ms, path, layers }
+  } finally {
+    await layers.close()
+  }
+}
+
+/** Makes a venv and installs the same file with plain pip, without a cache. Only the installation is timed. */
+export async function installWithPip(
+  venv: string,
+  requirements: readonly string[]
+): Promise<{ ms: number; python: string }> {
+  const { python: managed } = await managedEnvironment()
+  rmSync(venv, { recursive: true, force: true })
+  await run(managed, ['-I', '-c', 'import sys, venv; venv.create(sys.argv[1], with_pip=True)', venv])
+  const python = join(venv, 'bin', 'python')
+  const begun = performance.now()
+  await run(python, [
+    '-m',
+    'pip',
+    'install',
+    '--quiet',
+    '--no-cache-dir',
+    '--disable-pip-version-check',
+    ...requirements
+  ])
+  return { ms: performance.now() - begun, python }
+}

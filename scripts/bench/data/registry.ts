@@ -1,0 +1,13 @@
+/** Benches of `npm run bench:data`: transfers of data sets and results, and environments. */
+import type { Entry } from '../bench.ts'
+
+/** The benches in the order in which they run. Each is a file that exports `bench`. */
+export const DATA_BENCHES: Entry[] = [
+  { names: ['blob_over_tcp'], load: async () => (await import('./blob.ts')).bench },
+  { names: ['data_first_batch', 'data_second_run'], load: async () => (await import('./dataset.ts')).bench },
+  { names: ['environment_warm_ms'], load: async () => (await import('./environment.ts')).bench },
+  {
+    names: ['environment_cold_over_pip', 'environment_second_over_cold'],
+    load: async () => (await import('./environment-build.ts')).bench
+  }
+]

@@ -1,0 +1,219 @@
+/**
+ * `mesh_over_wireguard`: TCP throughput through the mesh of a job, divided by that of a plain WireGuard tunnel between
+ * the same two hosts. Both tunnels exist all the time, and only one has traffic. They are measured in turns of a third
+ * of a second, in the order A B B A A B B A and then the reverse, so that changing load on the machine affects both.
+ */
+import { randomBytes } from 'node:crypto'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { jobName, Member, ownerName, tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
+import { namesOf } from '../../../node/machine/privileged/names.ts'
+import type { Privileged } from '../../../node/machine/privileged/verbs.ts'
+import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
+import { allowedIps, JobMesh, type MeshPeer } from '../../../node/network/wireguard/mesh.ts'
+import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { makeBaselinePair, removeBaselinePair } from '../baseline-wireguard.ts'
+import type { TrafficRequest, TrafficReply } from './mesh-traffic.ts'
+
+const RUNS = 24
+const MTU = 1420
+const JOB_PORT = 51820
+/** The port of the node's own socket beside a tunnel, of which a bench has none. */
+const PROBE_PORT = 51900
+const BASELINE_PORT = 51821
+const ANSWER_MS = 20_000
+
+/** A path from one namespace to another, with a process at each end. */
+export interface Way {
+  receiver: ChildProcess
+  sender: ChildProcess
+  address: string
+  port: number
+}
+
+export const bench: Bench = {
+  figures: [{ name: 'mesh_over_wireguard', unit: 'ratio', goal: 0.97, better: 'more' }],
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    const cleanup: Cleanup = []
+    try {
+      const folder = tempFolder()
+      cleanup.push(folder.remove)
+      const underlay = await Underlay.create(2)
+      cleanup.push(() => underlay.remove())
+      const device = (await hasKernelWireguard()) ? 'kernel' : 'wireguard-go'
+      const job = await jobWay(underlay, { folder: folder.path, listenPort: JOB_PORT }, cleanup)
+      const hosts = [0, 1].map((index) => ({
+        namespace: underlay.hosts[index] ?? '',
+        address: underlay.address(index)
+      }))
+      const pair = await makeBaselinePair({ hosts, device, mtu: MTU, listenPort: BASELINE_PORT, folder: folder.path })
+      cleanup.push(() => removeBaselinePair(pair))
+      const [to, from] = pair.map(({ namespace }) => `/run/netns/${namespace}`)
+      const hand = await openWay(to ?? '', from ?? '', pair[0]?.address ?? '', cleanup)
+      report(`both tunnels are ready, by ${device}`)
+      return { mesh_over_wireguard: await compareWays(job, hand, RUNS, report) }
+    } finally {
+      await runCleanup(cleanup)
+    }
+  }
+}
+
+/** Measures two ways in turns, and returns the ratio of their rates for each pair of runs. */
+export async function compareWays(
+  job: Way,
+  hand: Way,
+  runs: number,
+  report: (line: string) => void
+): Promise<number[]> {
+  const ratios: number[] = []
+  for (let run = 0; run <= runs; run++) {
+    const [one, other] = run % 2 === 0 ? [job, hand] : [hand, job]
+    const sum = new Map<Way, number>()
+    for (const way of [one, other, other, one, one, other, other, one])
+      sum.set(way, (sum.get(way) ?? 0) + (await throughput(way)))
+    const [mine = 0, theirs = 0] = [sum.get(job), sum.get(hand)]
+    report(
+      `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(mine / 4).toFixed(0)} over ${(theirs / 4).toFixed(0)} Mbit/s`
+    )
+    if (run > 0) ratios.push(mine / theirs)
+  }
+  return ratios
+}
+
+/** Two hosts, by their index. */
+export type Hosts = Pick<Underlay, 'path' | 'address'>
+
+export interface JobWayOptions {
+  folder: string
+  listenPort: number
+  /** Whether nftables translates the datagrams, as it does for members that ping each other. */
+  hasPathRules?: boolean
+}
+
+/**
+ * Makes the mesh of a job on two members with the code that nodes run. Returns the path from the second member to the
+ * first.
+ */
+export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: Cleanup): Promise<Way> {
+  const [a, b] = await Promise.all([0, 1].map((index) => jobMember(underlay, options, index, cleanup)))
+  if (a === undefined || b === undefined) throw new Error('a mesh of two has two members')
+  const presharedKey = randomBytes(32)
+  await a.mesh.open({ ...b.peer, presharedKey })
+  await b.mesh.open({ ...a.peer, presharedKey, initiate: true })
+  await Promise.all([a.up, b.up])
+  if (options.hasPathRules === true) {
+    await usePathRules(a, b.peer, presharedKey)
+    await usePathRules(b, a.peer, presharedKey)
+  }
+  return await openWay(a.path, b.path, a.peer.ipv4, cleanup)
+}
+
+interface JobMember {
+  privileged: Privileged
+  name: string
+  mesh: JobMesh
+  peer: MeshPeer
+  up: Promise<unknown>
+  path: string
+}
+
+async function usePathRules({ privileged, name }: JobMember, peer: MeshPeer, presharedKey: Uint8Array): Promise<void> {
+  const [to = { address: '', port: 0 }] = peer.endpoints
+  await privileged.openPaths?.(name, PROBE_PORT)
+  const { publicKey } = peer
+  const path = { to, candidates: [to] }
+  await privileged.setPeers(name, [{ publicKey, presharedKey, allowedIps: allowedIps(peer, peer.isHead), path }])
+}
+
+async function jobMember(
+  underlay: Hosts,
+  { folder, listenPort }: JobWayOptions,
+  index: number,
+  cleanup: Cleanup
+): Promise<JobMember> {
+  const owner = ownerName(`${listenPort % 2 === 0 ? 'b' : 'c'}${index}`)
+  const name = jobName()
+  const stateDir = `${folder}/${listenPort}-${index}`
+  const member = new Member({ owner, stateDir, namespacePath: underlay.path(index) })
+  cleanup.push(() => member.end())
+  const privileged = verbsOf(member)
+  cleanup.push(() => privileged.destroy(name))
+  const { publicKey, privateKey } = generateWireguardKeys()
+  await privileged.createNetwork({ name, privateKey, listenPort })
+  // Probes raise it to this on such a link, and here are none.
+  await privileged.setMtu?.(name, MTU)
+  const up = Promise.withResolvers<number>()
+  const mesh = new JobMesh({
+    privileged,
+    name,
+    vetting: { allowLoopback: true, hasIpv6: false },
+    onUp: (_, ms) => up.resolve(ms),
+    onFailed: (_, error) => up.reject(error)
+  })
+  cleanup.push(() => mesh.stop())
+  const peer: MeshPeer = {
+    peer: `m${index}`,
+    publicKey,
+    endpoints: [{ address: underlay.address(index), port: listenPort }],
+    initiate: false,
+    isHead: index === 0,
+    ipv4: `100.64.0.${index + 1}`,
+    ipv6: `fd00:8::${index + 1}`
+  }
+  await mesh.join(peer, peer.isHead)
+  return { privileged, name, mesh, peer, up: up.promise, path: namesOf(owner, name, stateDir).namespacePath }
+}
+
+/** The privileged verbs, run by a process in the host's namespace. */
+function verbsOf(member: Member): Privileged {
+  const call =
+    (_: unknown, verb: string) =>
+    (...args: unknown[]) =>
+      member.call(verb, ...args)
+  return new Proxy({}, { get: call }) as Privileged
+}
+
+/** Starts a process at each end of a way. */
+export async function openWay(to: string, from: string, address: string, cleanup: Cleanup): Promise<Way> {
+  const [receiver, sender] = [to, from].map((path) => startEnd(path, cleanup)) as [ChildProcess, ChildProcess]
+  sendRequest(receiver, { listen: address })
+  const { port = 0 } = await nextReply(receiver)
+  return { receiver, sender, address, port }
+}
+
+function startEnd(namespacePath: string, cleanup: Cleanup): ChildProcess {
+  const script = new URL('./mesh-traffic.ts', import.meta.url).pathname
+  const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, script], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc']
+  })
+  const ended = once(child, 'exit')
+  cleanup.push(async () => {
+    child.kill('SIGKILL')
+    await ended
+  })
+  return child
+}
+
+/** The rate of one stream in Mbit/s. */
+async function throughput({ receiver, sender, address, port }: Way): Promise<number> {
+  const measured = nextReply(receiver)
+  const closed = nextReply(sender)
+  sendRequest(sender, { send: address, port })
+  const { mbits } = await measured
+  await closed
+  if (mbits === undefined) throw new Error('a stream was not measured')
+  return mbits
+}
+
+function sendRequest(end: ChildProcess, text: TrafficRequest): void {
+  end.send(text)
+}
+
+/** Waits for the next reply of an end. Rejects if it reports an error, or nothing within ANSWER_MS. */
+async function nextReply(end: ChildProcess): Promise<TrafficReply> {
+  const [message] = (await once(end, 'message', { signal: AbortSignal.timeout(ANSWER_MS) })) as [TrafficReply]
+  if (message.error !== undefined) throw new Error(message.error)
+  return message
+}

@@ -1,0 +1,78 @@
+/**
+ * `python_call_more_s`: how much longer a program in Python waits for an empty function on another machine than `swarm run`
+ * takes for an empty script. Both take turns on one provider, and the figure is the difference of one turn.
+ * `python_import_ms`: what `import swarm` adds to the start of Python, from the same program.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import type { Bench } from '../bench.ts'
+import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
+
+const TURNS = 8
+const RUN_LIMIT_MS = 120_000
+const IDLE_WAIT_MS = 10_000
+const PACKAGE = new URL('../../../node/files/door/python', import.meta.url).pathname
+
+const PROGRAM = `import time
+began = time.perf_counter()
+import swarm
+imported = time.perf_counter()
+
+@swarm.job
+def nothing():
+    pass
+
+called = time.perf_counter()
+nothing()
+print((imported - began) * 1000, time.perf_counter() - called)
+`
+
+export const bench: Bench = {
+  figures: [
+    { name: 'python_call_more_s', unit: 's', goal: 0.5, better: 'less' },
+    { name: 'python_import_ms', unit: 'ms', goal: 50, better: 'less' }
+  ],
+  missing: async () => {
+    if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
+    return (await whyNot()) || undefined
+  },
+  run: async (report) => {
+    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    const runs = { python_call_more_s: [] as number[], python_import_ms: [] as number[] }
+    try {
+      const dir = join(world.folder, 'program')
+      mkdirSync(dir)
+      writeFileSync(join(dir, 'empty.py'), '')
+      writeFileSync(join(dir, 'call.py'), PROGRAM)
+      for (let turn = 0; turn <= TURNS; turn++) {
+        const run = await timed(world, dir, [process.execPath, cliMain, 'run', '--yes', '--', 'python', 'empty.py'])
+        const call = await timed(world, dir, ['python3', 'call.py'])
+        const [importMs = Number.NaN, callS = Number.NaN] = call.stdout.split(' ').map(Number)
+        const name = turn === 0 ? 'first turn, not counted' : `turn ${turn} of ${TURNS}`
+        report(
+          `${name}: swarm run ${run.seconds.toFixed(2)} s, call ${callS.toFixed(2)} s, import ${importMs.toFixed(1)} ms`
+        )
+        if (turn === 0) continue
+        runs.python_call_more_s.push(callS - run.seconds)
+        runs.python_import_ms.push(importMs)
+      }
+      return runs
+    } finally {
+      await world.down()
+    }
+  }
+}
+
+async function timed(world: BenchTestnet, cwd: string, argv: string[]): Promise<{ seconds: number; stdout: string }> {
+  await waitForSpareNetworks(world)
+  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+  const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
+  const env = testnetEnvironment({ ...world.requester.env, PYTHONPATH: PACKAGE })
+  const began = performance.now()
+  const { stdout } = await execa(file, args, { cwd, env, extendEnv: false, timeout: RUN_LIMIT_MS })
+  return { seconds: (performance.now() - began) / 1000, stdout }
+}

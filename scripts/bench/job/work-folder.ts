@@ -1,0 +1,54 @@
+/** `work_folder_ms`: how long it takes to give a job's sandbox a `/work` of its own that begins with 20,000 files. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { jobName, ownerName, sandboxSpec, tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { createPrivileged } from '../../../node/machine/privileged/privileged.ts'
+import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
+import { MeshPorts } from '../../../node/network/wireguard/ports.ts'
+import type { Bench } from '../bench.ts'
+
+const RUNS = 15
+const FOLDERS = 200
+const FILES_IN_EACH = 100
+
+export const bench: Bench = {
+  figures: [{ name: 'work_folder_ms', unit: 'ms', goal: 20, better: 'less' }],
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    const [state, sent, logs] = [tempFolder(), tempFolder(), tempFolder()]
+    const privileged = createPrivileged({ owner: ownerName('b'), stateDir: state.path })
+    const ports = new MeshPorts()
+    const runs: number[] = []
+    try {
+      fill(sent.path)
+      // As at a provider, the program that attaches folders runs already.
+      await privileged.keepReady?.(1)
+      for (let run = 0; run <= RUNS; run++) {
+        const name = jobName()
+        const { privateKey } = generateWireguardKeys()
+        await privileged.createNetwork({ name, privateKey, listenPort: await ports.take() })
+        await privileged.createSandbox(sandboxSpec(name, sent.path, { logFile: join(logs.path, name) }))
+        const startMs = performance.now()
+        await privileged.attachWork?.(name)
+        const ms = performance.now() - startMs
+        await privileged.destroy(name)
+        // The first run does not count: it loads the kernel's module.
+        if (run > 0) runs.push(ms)
+        report(`${run === 0 ? 'warm-up' : `run ${run} of ${RUNS}`}: ${ms.toFixed(1)} ms`)
+      }
+    } finally {
+      await privileged.keepReady?.(0)
+      await privileged.sweep([])
+      for (const folder of [state, sent, logs]) folder.remove()
+    }
+    return { work_folder_ms: runs }
+  }
+}
+
+function fill(folder: string): void {
+  for (let index = 0; index < FOLDERS * FILES_IN_EACH; index++) {
+    const inner = join(folder, `folder-${index % FOLDERS}`)
+    if (index < FOLDERS) mkdirSync(inner)
+    writeFileSync(join(inner, `file-${index}`), String(index))
+  }
+}

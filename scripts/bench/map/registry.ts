@@ -1,0 +1,14 @@
+/** Benches of `npm run bench:map`: programs for many pieces. */
+import type { Entry } from '../bench.ts'
+
+/** The benches in the order in which they run. Each is a file that exports `bench`. */
+export const MAP_BENCHES: Entry[] = [
+  { names: ['map_million_lines_mib', 'map_line_cpu_ms'], load: async () => (await import('./lines.ts')).bench },
+  { names: ['map_losses_over_rest'], load: async () => (await import('./losses.ts')).bench },
+  { names: ['map_wrong_results_pct', 'map_extra_work_pct'], load: async () => (await import('./checks.ts')).bench },
+  { names: ['map_busy_share', 'map_piece_cpu_ms'], load: async () => (await import('./sleep.ts')).bench },
+  {
+    names: ['map_two_over_one_provider', 'map_over_gnu_parallel', 'map_over_halves_by_hand'],
+    load: async () => (await import('./embed.ts')).bench
+  }
+]

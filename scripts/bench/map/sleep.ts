@@ -1,0 +1,76 @@
+/**
+ * 10,000 pieces that sleep for 100 ms on ten real providers: how much of their leases' time the pieces fill, and what a piece
+ * takes of the requester's processor, without what the leases cost. A program says itself when each piece began and ended,
+ * since all share one clock here.
+ */
+import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
+import { execa } from 'execa'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import type { Bench } from '../bench.ts'
+import { startBenchTestnet } from '../bench-testnet.ts'
+import { cpuMs } from '../node/idle.ts'
+
+const BUSY = 'map_busy_share'
+const CPU = 'map_piece_cpu_ms'
+const PROVIDERS = 10
+const PIECES = 10_000
+/** A second map tells what leases take, whose cost does not depend on the number of pieces. */
+const FEW_PIECES = 2_000
+const PROGRAM = `
+import time, uuid
+import swarm
+worker = uuid.uuid4().hex
+for piece in swarm.pieces():
+    began = time.time()
+    time.sleep(0.1)
+    piece.done([worker, began, time.time()])
+`
+
+type Piece = [worker: string, beganS: number, endedS: number]
+
+/** The part of the leases' time in which they had a piece. A lease counts from its first piece to the end of the whole map. */
+function busyShare(pieces: readonly Piece[]): number {
+  const first = new Map<string, number>()
+  for (const [worker, beganS] of pieces) first.set(worker, Math.min(beganS, first.get(worker) ?? Infinity))
+  const endS = Math.max(...pieces.map(([, , endedS]) => endedS))
+  const leasedS = [...first.values()].reduce((sum, beganS) => sum + endS - beganS, 0)
+  return pieces.reduce((sum, [, beganS, endedS]) => sum + endedS - beganS, 0) / leasedS
+}
+
+export const bench: Bench = {
+  figures: [
+    { name: BUSY, unit: '', goal: 0.9, better: 'more' },
+    { name: CPU, unit: 'ms', goal: 1, better: 'less' }
+  ],
+  missing: async () => (await whyNot()) || undefined,
+  async run(report) {
+    const { testnet, requester, folder, down } = await startBenchTestnet({
+      providers: PROVIDERS,
+      cpus: 1,
+      memoryMib: 512
+    })
+    try {
+      writeFileSync(join(folder, 'nap.py'), PROGRAM)
+      const pid = testnet.pid(requester)
+      const run = async (count: number): Promise<{ tookMs: number; pieces: Piece[] }> => {
+        const needs = ['--cpus', '1', '--memory', '200MB', '--name', `naps-${count}`]
+        const map = ['map', `1..${count}`, ...needs, '--output', join(folder, String(count)), '--', 'python', 'nap.py']
+        const [file = '', ...args] = inNamespace(requester.namespace, [process.execPath, cliMain, ...map])
+        const before = cpuMs(pid)
+        const env = testnetEnvironment(requester.env)
+        const { stdout } = await execa(file, args, { cwd: folder, env, stdin: 'ignore' })
+        const pieces = stdout.split('\n').map((line) => JSON.parse(line) as Piece)
+        if (pieces.length !== count) throw new Error(`${pieces.length} results came back of ${count}`)
+        report(`${new Set(pieces.map(([worker]) => worker)).size} leases did ${count} pieces`)
+        return { tookMs: cpuMs(pid) - before, pieces }
+      }
+      const many = await run(PIECES)
+      const few = await run(FEW_PIECES)
+      return { [BUSY]: [busyShare(many.pieces)], [CPU]: [(many.tookMs - few.tookMs) / (PIECES - FEW_PIECES)] }
+    } finally {
+      await down()
+    }
+  }
+}

@@ -1,0 +1,228 @@
+/** Nodes in a network namespace of their own, for `net/join.ts`. The task is the argument, and each result a message. */
+import { execFileSync, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
+import { createP2p } from '../../../node/network/p2p/create-p2p.ts'
+import type { P2pOptions } from '../../../node/network/p2p/options.ts'
+import { createIdentity } from '../../../node/network/p2p/identity.ts'
+import type { P2p } from '../../../node/network/p2p/p2p.ts'
+import { createPeerStore } from '../../../node/network/p2p/peers/store.ts'
+import type { PeerSource } from '../../../node/network/p2p/peer-source.ts'
+
+export type JoinTask = 'junk' | 'month' | 'door' | 'idle'
+
+/** A value of a figure, and a line about it. */
+export interface JoinReply {
+  name: string
+  value: number
+  line: string
+}
+
+const PORT = 4101
+const DAY_MS = 86_400_000
+const LIMIT_MS = 30_000
+/** After this time a network of dozens of new nodes has come to rest. */
+const SETTLE_MS = 60_000
+/** Ten newcomers join in this time, and those that are sent on have gone. */
+const DOOR_ROUND_MS = 20_000
+
+/** A host in a part of the internet of its own. */
+const hostAt = (at: number): string => `45.${at}.0.1`
+const addressAt = (at: number, port = PORT): string => `/ip4/${hostAt(at)}/tcp/${port}`
+/** Nobody answers there, not even with a refusal. */
+const silentAt = (at: number): string => `/ip4/46.${at % 250}.${Math.floor(at / 250)}.1/tcp/${PORT}`
+const strange = (address: string): string => `${address}/p2p/${createIdentity().peer}`
+
+function say(name: string, value: number, line: string): void {
+  process.send?.({ name, value, line } satisfies JoinReply)
+}
+
+async function start(options: Partial<P2pOptions> = {}): Promise<P2p> {
+  const p2p = await createP2p({ network: 'bench', identity: createIdentity(), listen: [], ...options })
+  await p2p.start()
+  return p2p
+}
+
+const linksOf = (p2p: P2p): number => p2p.peers().filter(({ connected }) => connected).length
+
+async function startMembers(from: number, count: number, options: Partial<P2pOptions> = {}): Promise<P2p[]> {
+  const members: P2p[] = []
+  for (let at = from; at < from + count; at++) {
+    const bootstrap = members.slice(0, 1).flatMap((first) => first.addrs())
+    members.push(await start({ listen: [addressAt(at)], announce: [addressAt(at)], bootstrap, ...options }))
+  }
+  return members
+}
+
+/** Time until a node has so many links. */
+async function linkedAfter(p2p: P2p, links: number, sinceMs: number): Promise<number> {
+  while (linksOf(p2p) < links && performance.now() - sinceMs < LIMIT_MS) await sleep(5)
+  return (performance.now() - sinceMs) / 1000
+}
+
+function shuffled<T>(values: readonly T[]): T[] {
+  return values
+    .map((value) => ({ value, place: Math.random() }))
+    .sort((a, b) => a.place - b.place)
+    .map(({ value }) => value)
+}
+
+/** Finds the same addresses each time. */
+function listOf(addresses: readonly string[]): PeerSource {
+  return {
+    name: 'a list',
+    find: async (found) => {
+      for (const address of addresses) found(multiaddr(address))
+    }
+  }
+}
+
+async function junk(): Promise<void> {
+  const members = await startMembers(1, 10)
+  const strangers = await startMembers(20, 5, { network: 'another' })
+  for (let at = 30; at < 40; at++) createServer(() => {}).listen(PORT, hostAt(at))
+  const entries = [
+    ...members.map((_, at) => addressAt(at + 1)),
+    ...strangers.map((_, at) => addressAt(at + 20)),
+    ...Array.from({ length: 10 }, (_, at) => addressAt(at + 30)),
+    ...Array.from({ length: 15 }, (_, at) => addressAt(at + 50)),
+    ...Array.from({ length: 60 }, (_, at) => silentAt(at))
+  ]
+  for (let run = 1; run <= 20; run++) {
+    const sinceMs = performance.now()
+    const node = await start({ sources: [listOf(shuffled(entries))] })
+    const first = await linkedAfter(node, 1, sinceMs)
+    const third = await linkedAfter(node, 3, sinceMs)
+    say('join_first_link_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
+    say('join_third_link_s', third, `run ${run}: third link after ${third.toFixed(2)} s`)
+    await node.stop()
+  }
+}
+
+/** Writes a peer store as a node had it so many days ago. */
+async function storePeers(folder: string, addresses: readonly string[], daysAgo: number): Promise<void> {
+  const store = createPeerStore(folder)
+  await store.open()
+  const { now } = Date
+  Date.now = () => now() - daysAgo * DAY_MS
+  const { peerStore } = await createLibp2p({ start: false, datastore: store.datastore })
+  for (const address of addresses)
+    await peerStore.merge(peerIdFromString(address.replace(/.*\/p2p\//, '')), { multiaddrs: [multiaddr(address)] })
+  Date.now = now
+  await store.close()
+}
+
+async function month(): Promise<void> {
+  const members = await startMembers(1, 32)
+  for (let run = 1; run <= 10; run++) {
+    const folder = mkdtempSync(join(tmpdir(), 'swarm-join-'))
+    const gone = members.map((_, at) => strange(silentAt(at)))
+    await storePeers(folder, [...gone, ...members.map((p2p) => p2p.addrs()[0] ?? '')], 30)
+    const sinceMs = performance.now()
+    const node = await start({ datastore: folder })
+    const first = await linkedAfter(node, 1, sinceMs)
+    say('join_after_month_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
+    await node.stop()
+    rmSync(folder, { recursive: true })
+  }
+}
+
+/** Runs a node in a process of its own, and returns how to ask for its processor time in ms. */
+async function startApart(role: string): Promise<{ cpuMs: () => Promise<number>; addrs: string[]; end: () => void }> {
+  const child = fork(fileURLToPath(import.meta.url), [role])
+  const [addrs] = (await once(child, 'message')) as [string[]]
+  const cpuMs = async (): Promise<number> => {
+    child.send('cpu')
+    return ((await once(child, 'message')) as [number])[0]
+  }
+  return { cpuMs, addrs, end: () => void child.kill() }
+}
+
+/** The other side of `startApart`. */
+async function serve(p2p: P2p): Promise<void> {
+  process.on('message', () => {
+    const { user, system } = process.cpuUsage()
+    process.send?.((user + system) / 1000)
+  })
+  process.send?.(p2p.addrs())
+  await once(process, 'disconnect')
+}
+
+/** Most of the door's connections are taken by nodes that only ask for jobs, as most of those that come. */
+async function door(): Promise<void> {
+  const apart = await startApart('door-node')
+  const options = { sources: [listOf(apart.addrs)], numbers: { wantedConnections: 3 } }
+  await startMembers(2, 5, options)
+  for (let at = 0; at < 33; at++) await start(options)
+  await sleep(SETTLE_MS)
+  const restMs = async (): Promise<number> => {
+    const from = await apart.cpuMs()
+    await sleep(DOOR_ROUND_MS)
+    return (await apart.cpuMs()) - from
+  }
+  let beforeMs = await restMs()
+  for (let round = 1; round <= 5; round++) {
+    const newcomers: P2p[] = []
+    const during = restMs()
+    for (let at = 0; at < 10; at++) newcomers.push(await start(options))
+    const busyMs = await during
+    const outside = newcomers.filter((node) => linksOf(node) === 0).length
+    const afterMs = await restMs()
+    const each = (busyMs - (beforeMs + afterMs) / 2) / newcomers.length
+    beforeMs = afterMs
+    say('join_door_cpu_ms', each, `round ${round}: ${each.toFixed(1)} ms of processor time for each newcomer`)
+    say('join_door_outside', outside, `round ${round}: ${outside} of ${newcomers.length} are not in`)
+  }
+  apart.end()
+}
+
+async function idle(): Promise<void> {
+  await startMembers(1, 3)
+  const nodes = [await startApart('idle-looking'), await startApart('idle-resting')] as const
+  await sleep(SETTLE_MS)
+  for (let round = 1; round <= 5; round++) {
+    const before = await Promise.all(nodes.map(({ cpuMs }) => cpuMs()))
+    const sinceMs = performance.now()
+    await sleep(30_000)
+    const after = await Promise.all(nodes.map(({ cpuMs }) => cpuMs()))
+    const [looking = 0, resting = 0] = after.map(
+      (ms, at) => ((ms - (before[at] ?? 0)) / (performance.now() - sinceMs)) * 100
+    )
+    const more = looking - resting
+    say('join_idle_cpu_pct', more, `round ${round}: ${looking.toFixed(2)} % instead of ${resting.toFixed(2)} %`)
+  }
+  for (const { end } of nodes) end()
+}
+
+async function idleNode(wantedConnections: number): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'swarm-join-'))
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  const gone = Array.from({ length: 500 }, (_, at) => strange(silentAt(at)))
+  await storePeers(folder, gone, 1)
+  const bootstrap = [1, 2, 3].map((at) => addressAt(at))
+  await serve(await start({ datastore: folder, bootstrap, numbers: { wantedConnections } }))
+}
+
+const [, , task = ''] = process.argv
+if (['junk', 'month', 'door', 'idle'].includes(task)) {
+  execFileSync('ip', ['link', 'set', 'lo', 'up'])
+  execFileSync('ip', ['route', 'add', '46.0.0.0/8', 'dev', 'lo'])
+  for (let at = 1; at < 70; at++) execFileSync('ip', ['address', 'add', `${hostAt(at)}/32`, 'dev', 'lo'])
+}
+const roles: Record<string, () => Promise<void>> = {
+  ...{ junk, month, door, idle },
+  'door-node': async () =>
+    await serve(await start({ listen: [addressAt(1)], announce: [addressAt(1)], maxConnections: 40 })),
+  'idle-looking': async () => await idleNode(12),
+  'idle-resting': async () => await idleNode(0)
+}
+await roles[task]?.()
+process.exit()

@@ -1,0 +1,34 @@
+/**
+ * `path_rules_over_plain`: TCP throughput of a tunnel whose datagrams nftables sends on the chosen path, divided by that of
+ * one which WireGuard sends by itself. Both use the same line of 50 Mbit/s and are measured in turns.
+ */
+import { tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { createHomes } from '../../../testnet/local/homes.ts'
+import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { compareWays, type Hosts, jobWay } from '../job/mesh.ts'
+
+const RUNS = 10
+const RATE_MBITS = 50
+
+export const bench: Bench = {
+  figures: [{ name: 'path_rules_over_plain', unit: 'ratio', goal: 0.97, better: 'more' }],
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    const cleanup: Cleanup = []
+    try {
+      const { path: folder, remove } = tempFolder()
+      cleanup.push(remove)
+      const network = await createHomes({ homes: [], publicNodes: 2, rateMbits: RATE_MBITS })
+      cleanup.push(() => network.remove())
+      const hosts: Hosts = {
+        path: (index) => `/run/netns/${network.publicNodes[index]?.namespace}`,
+        address: (index) => network.publicNodes[index]?.address ?? ''
+      }
+      const switched = await jobWay(hosts, { folder, listenPort: 51820, hasPathRules: true }, cleanup)
+      const plain = await jobWay(hosts, { folder, listenPort: 51821 }, cleanup)
+      return { path_rules_over_plain: await compareWays(switched, plain, RUNS, report) }
+    } finally {
+      await runCleanup(cleanup)
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * `jobs_turn_ms`: the most processor time that one turn of a node's event loop takes while it keeps and lists the jobs of
+ * ten busy years. Nobody else is answered during a turn. The runs are: a search through all jobs, a list as release 0.1.0
+ * had it, and a snapshot of a state with hundreds of jobs that are alive.
+ */
+import { jobRoutes } from '../../../node/app/http/routes/jobs.ts'
+import type { ApiContext } from '../../../node/app/http/context.ts'
+import { History } from '../../../node/jobs/history/history.ts'
+import { listJobs } from '../../../node/jobs/history/pages.ts'
+import { idOf, manyJobs, stateWith } from '../../../node/jobs/running/_many-jobs.ts'
+import { jobView } from '../../../node/jobs/running/views.ts'
+import { openStore } from '../../../node/core/store/store.ts'
+import { createPeer } from '../../../protocol/peer.ts'
+import { sha256 } from '../../../protocol/requester/_script.ts'
+import type { Bench } from '../bench.ts'
+import { tempFolders } from '../node-process.ts'
+import { watchTurns } from './receipts.ts'
+
+const JOBS = 200_000
+const PER_BATCH = 200
+const ALIVE = 500
+const MINUTE_MS = 60_000
+
+const initial = createPeer({ self: 'me', hash: sha256, commitDigest: () => '' }).initial()
+
+/** A job every minute, the last one now. */
+async function fill(history: History): Promise<void> {
+  const jobs = manyJobs('settled', 1)
+  const view = jobView(stateWith(initial, jobs), Object.values(jobs)[0]!, undefined)
+  for (let from = 0; from < JOBS; from += PER_BATCH) {
+    const entries = Array.from({ length: PER_BATCH }, (_, at) => {
+      const submittedAt = Date.now() - (from + at) * MINUTE_MS
+      return { ...view, job: idOf(from + at), submittedAt, endedAt: submittedAt + MINUTE_MS }
+    })
+    await history.put(entries.map((entry) => ({ view: entry, record: undefined, diskBytes: 8192 })))
+  }
+}
+
+/** Asks the API for jobs, and checks how many there are. */
+async function list(history: History, query: string, count: number): Promise<void> {
+  const node: Pick<ApiContext['node'], 'listJobs'> = {
+    listJobs: async (asked = {}) => await listJobs([], history, asked, Date.now())
+  }
+  const response = await jobRoutes({ node } as unknown as ApiContext).request(`/?${query}`)
+  let bytes = 0
+  for await (const chunk of response.body ?? []) bytes += chunk.length
+  if (bytes < count * 500) throw new Error(`only ${bytes} bytes of jobs came back`)
+}
+
+export const bench: Bench = {
+  figures: [{ name: 'jobs_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
+  run: async (report) => {
+    const { folder, remove } = tempFolders()
+    const runs: number[] = []
+    const store = await openStore({ dir: folder('node') })
+    try {
+      const history = new History(store.history)
+      await fill(history)
+      const alive = stateWith(initial, manyJobs('running', ALIVE))
+      const works: Array<[string, () => Promise<void>]> = [
+        [`a search through ${JOBS} jobs`, async () => await list(history, 'text=nothing-has-this', 0)],
+        ['the list of a week', async () => await list(history, '', 7 * 24 * 60)],
+        [`a snapshot with ${ALIVE} jobs that are alive`, async () => await store.snapshot(alive)]
+      ]
+      for (const [what, work] of works) {
+        const turns = watchTurns()
+        const started = performance.now()
+        await work()
+        const most = turns.end()
+        const seconds = (performance.now() - started) / 1000
+        report(`${what}: ${seconds.toFixed(1)} s in all, ${most.toFixed(1)} ms in the longest turn`)
+        runs.push(most)
+      }
+    } finally {
+      await store.close()
+      remove()
+    }
+    return { jobs_turn_ms: runs }
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * `recover_10k_ms`: the time in which a node recovers from a journal of 10,000 records. It opens the store, replays the
+ * records with the real state machine, and handles the input `restarted`. The records come from simulated jobs of a
+ * requester. Each run has a new process, so that only the disk cache and the compile cache are warm.
+ */
+import { execFile } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { promisify } from 'node:util'
+import { withJob } from '../../../node/jobs/running/_many-jobs.ts'
+import { openStore, type Store } from '../../../node/core/store/store.ts'
+import { createPeer, type PeerRecord, type PeerState } from '../../../protocol/peer.ts'
+import { createRng } from '../../../protocol/rng.ts'
+import { Script } from '../../../protocol/requester/_script.ts'
+import type { Bench } from '../bench.ts'
+import { tempFolders } from '../node-process.ts'
+
+const RECORDS = 10_000
+const RUNS = 9
+
+/** The records of one job on two members, from the offer over renewals to the loss of the lead. */
+function lifeOfJob(): PeerRecord[] {
+  const script = new Script().running(['p1', 'p2'])
+  while (script.job().state !== 'ended') script.pass(20_000)
+  return script.journal
+}
+
+/** Fills a store's journal with the records of many jobs, each with its own id. */
+async function fill(dir: string): Promise<void> {
+  const life = lifeOfJob()
+  const store = await openStore({ dir, snapshotEvery: 10 * RECORDS })
+  await store.recover({ initial: () => undefined, apply: () => undefined })
+  for (let index = 0; index < RECORDS; index++) {
+    const id = `j-${Math.floor(index / life.length)
+      .toString(16)
+      .padStart(16, '0')}`
+    await store.journal.append([withJob(life[index % life.length], id)])
+  }
+  await store.close()
+}
+
+/** Does what a node does from opening its store to its first turn, and returns the time. */
+async function recover(dir: string): Promise<number> {
+  const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
+  const machine = createPeer({ self: 'me', hash, commitDigest: () => 'digest' })
+  const fold = {
+    initial: machine.initial,
+    apply: (state: PeerState, record: unknown): PeerState => machine.apply(state, record as PeerRecord),
+    applyAll: (state: PeerState, records: readonly unknown[]): PeerState =>
+      machine.applyAll(state, records as PeerRecord[])
+  }
+  const started = performance.now()
+  const store: Store = await openStore({ dir, snapshotEvery: 10 * RECORDS })
+  const { state, replay } = await store.recover(fold)
+  machine.decide(state, { type: 'restarted' }, { monoMs: 0, wallMs: Date.now(), rng: createRng(1) })
+  const ms = performance.now() - started
+  await store.close()
+  if (replay.records !== RECORDS) throw new Error(`${replay.records} records came back of ${RECORDS}`)
+  return ms
+}
+
+export const bench: Bench = {
+  figures: [{ name: 'recover_10k_ms', unit: 'ms', goal: 1000, better: 'less' }],
+  run: async (report) => {
+    const { folder, remove } = tempFolders()
+    const runs: number[] = []
+    try {
+      await fill(folder('node'))
+      for (let run = 0; run <= RUNS; run++) {
+        const args = [import.meta.filename, folder('node')]
+        const { stdout } = await promisify(execFile)(process.execPath, args)
+        // The first process fills the compile cache and does not count.
+        if (run > 0) runs.push(Number(stdout))
+        report(`${run === 0 ? 'warm-up' : `run ${run} of ${RUNS}`}: ${Math.round(Number(stdout))} ms`)
+      }
+    } finally {
+      remove()
+    }
+    return { recover_10k_ms: runs }
+  }
+}
+
+if (import.meta.main) console.log(await recover(process.argv[2] ?? ''))

@@ -1,0 +1,28 @@
+/**
+ * `start_ready_ms`: the time until `swarm start` reports that the node is ready, with a filled compile cache and an
+ * existing data folder.
+ */
+import type { Bench } from '../bench.ts'
+import { tempFolders, startNode } from '../node-process.ts'
+
+const RUNS = 9
+
+export const bench: Bench = {
+  figures: [{ name: 'start_ready_ms', unit: 'ms', goal: 1000, better: 'less' }],
+  run: async (report) => {
+    const { folder, remove } = tempFolders()
+    const runs: number[] = []
+    try {
+      for (let run = 0; run <= RUNS; run++) {
+        const node = await startNode({ dataDir: folder('node') })
+        await node.stop()
+        // The first start fills the cache and makes the folder. It does not count.
+        if (run > 0) runs.push(node.readyMs)
+        report(`${run === 0 ? 'warm-up' : `run ${run} of ${RUNS}`}: ${Math.round(node.readyMs)} ms`)
+      }
+    } finally {
+      remove()
+    }
+    return { start_ready_ms: runs }
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * A small market in virtual time, to measure rankings: providers with one GPU and no queue, as in Swarm, and requesters
+ * that rank the bids with the very code of nodes. It leaves out messages, losses and gangs, which the simulator has, and
+ * is a thousand times faster.
+ */
+import { hash } from 'node:crypto'
+import { exp, ln } from '../../../protocol/math.ts'
+import type { ReceivedBid } from '../../../protocol/market/bid.ts'
+import { publishedLogSpeed } from '../../../protocol/market/gpu-speeds.ts'
+import { createCompletionRanker, type RankedBid } from '../../../protocol/market/ranker.ts'
+import { learnSpeeds, type SeenRun, type Speeds } from '../../../protocol/market/speeds.ts'
+import { PLAIN_PROGRAM, type Requirements, type Signed, type SpeedNote } from '../../../protocol/messages/messages.ts'
+import { notesFor, withNotes } from '../../../protocol/provider/speed-notes.ts'
+import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
+import { TrueSpeeds } from '../../../testnet/sim/workload/true-speeds.ts'
+
+/** What requesters go by: nothing, data sheets, their own runs, also runs of others, or the truth. */
+export type Knowledge = 'nothing' | 'published' | 'own' | 'shared' | 'truth'
+
+export interface MarketOptions {
+  seed: number
+  knows: Knowledge
+  /** The part of the providers that would be busy if jobs were spread over them at random. */
+  load: number
+  /** Part of the providers that show false runs, in which they are three times as fast. */
+  liars?: number
+  /** Whether all GPUs are of one model. */
+  equal?: boolean
+  jobs?: number
+}
+
+export interface MarketResult {
+  /** Mean time from the submission to the end of a job. */
+  meanMs: number
+  gpuMs: number
+  /** Of the jobs with an expected time, how many took as long as nine in ten should, and how many there were. */
+  held: number
+  expected: number
+}
+
+const PROVIDERS = 60
+const REQUESTERS = 40
+const FAMILIES = 26
+/** As many bids end the collection (`enoughBids` of a requester). */
+const BIDS = 10
+/** Old and newer GPUs, with the part of the providers that has each. */
+const MODELS = [
+  { model: 'k80', part: 0.35 },
+  { model: 'p100', part: 0.4 },
+  { model: 'v100', part: 0.25 }
+] as const
+const MEAN_MS = 3_600_000
+/** How lengths differ between programs, and between runs of the same one; how steps vary, and what users declare. */
+const LENGTH_SPREAD = 1.2
+const RUN_SPREAD = 0.15
+const STEP_SPREAD = 0.1
+const DECLARED_SPREAD = 0.3
+/** Steps per second at speed 1. */
+const STEPS = 10
+/** By how much liars exaggerate, and how many notes a bid has room for. */
+const LIE = 3
+const LIES = 4
+
+interface Provider {
+  name: string
+  model: string
+  number: number
+  isLiar: boolean
+  freeAt: number
+  notes: Array<Signed<SpeedNote>>
+}
+
+interface Job {
+  requester: number
+  family: number
+  at: number
+  /** Its length on a V100 of an ordinary provider. */
+  workMs: number
+  declaredMs: number
+}
+
+const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
+export const ranker = createCompletionRanker((data) => hash('sha256', data, 'buffer'))
+
+export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 2_000 }: MarketOptions): MarketResult {
+  const stream = new Stream(seed, Purpose.topology)
+  const providers = Array.from({ length: PROVIDERS }, (_, at): Provider => {
+    const model = equal ? 'v100' : drawModel(stream)
+    return { name: `p${at}`, number: at, model, isLiar: stream.uniform() < liars, freeAt: 0, notes: [] }
+  })
+  const models = providers.map(({ model }) => model)
+  const truth = new TrueSpeeds({ families: FAMILIES, providerSpread: equal ? 0 : 0.3 }, models, stream)
+  const known = knows === 'truth' ? trueSpeeds(truth, models) : undefined
+  const own = Array.from({ length: REQUESTERS }, (): SeenRun[] => [])
+  const noise = new Stream(seed, Purpose.probe)
+  const result = { meanMs: 0, gpuMs: 0, held: 0, expected: 0 }
+  const plan = drawJobs(truth, seed, load, jobs)
+  let measured = 0
+  for (const [number, job] of plan.entries()) {
+    // A job that finds nobody waits for the first provider that gets free.
+    const firstFree = Math.min(...providers.map(({ freeAt }) => freeAt))
+    const at = Math.max(job.at, firstFree)
+    const free = noise.shuffle(providers.filter(({ freeAt }) => freeAt <= at)).slice(0, BIDS)
+    const family = `family-${job.family}`
+    const bids = free.map((provider) => bidOf(provider, knows === 'nothing'))
+    const needs = needsOf(family, job.declaredMs)
+    const history = own[job.requester] as SeenRun[]
+    const me = `r${job.requester}`
+    const shownBy = (provider: Provider): SeenRun[] =>
+      provider.isLiar
+        ? liesOf(provider, family, truth.of(job.family, provider.number))
+        : notesFor(provider.notes, me, family).map(({ from, body: { type: _, ...run } }) => ({ ...run, by: from }))
+    const seen = knows === 'shared' ? [...history, ...free.flatMap(shownBy)] : knows === 'own' ? history : []
+    const speeds = known ?? learnSpeeds(seen)
+    const [best] = ranker.rank(bids, needs, `j-${number}`, { speeds })
+    const chosen = free.find(({ name }) => name === best?.peer) as Provider
+    const speed = truth.of(job.family, chosen.number)
+    const runMs = job.workMs / speed
+    chosen.freeAt = at + runMs
+    const stepsPerSecond = STEPS * speed * exp(STEP_SPREAD * noise.normal())
+    const rate = { provider: chosen.name, family, gpu: chosen.model, gpus: 1, stepsPerSecond }
+    // Known a little early: the run has only begun. With many requesters that makes no difference.
+    history.push({ ...rate, runMs, ...judge(best, runMs, speeds.spread) })
+    const note: Signed<SpeedNote> = {
+      from: me,
+      issuedAt: number,
+      expiresAt: number,
+      body: { type: 'speedNote', ...rate }
+    }
+    chosen.notes = withNotes(chosen.notes, [note])
+    if (number < jobs / 5) continue
+    measured++
+    result.meanMs += at + runMs - job.at
+    result.gpuMs += runMs
+    if (best?.expected === undefined) continue
+    result.expected++
+    if (runMs >= best.expected.leastMs && runMs <= best.expected.mostMs) result.held++
+  }
+  result.meanMs /= measured
+  return result
+}
+
+function judge(best: RankedBid | undefined, runMs: number, spread: number): { surprise?: number } {
+  if (best?.expected === undefined) return {}
+  const { ms, mostMs } = best.expected
+  return { surprise: ln(runMs / ms) / (ln(mostMs / ms) / spread) }
+}
+
+function drawModel(stream: Stream): string {
+  let left = stream.uniform()
+  return (MODELS.find(({ part }) => (left -= part) <= 0) ?? MODELS[0]).model
+}
+
+/** The jobs of a seed: the same for each ranking. */
+function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number): Job[] {
+  const stream = new Stream(seed, Purpose.workload)
+  const nodes = Array.from({ length: PROVIDERS }, (_, node) => node)
+  const slowness = Array.from({ length: FAMILIES }, (_, family) =>
+    nodes.reduce((sum, node) => sum + 1 / truth.of(family, node) / PROVIDERS, 0)
+  )
+  const lengths = Array.from(
+    { length: REQUESTERS * FAMILIES },
+    () => MEAN_MS * exp(LENGTH_SPREAD * stream.normal() - LENGTH_SPREAD ** 2 / 2)
+  )
+  const drawn = Array.from({ length: count }, () => {
+    const [requester, family] = [stream.below(REQUESTERS), stream.below(FAMILIES)]
+    const workMs = (lengths[requester * FAMILIES + family] as number) * exp(RUN_SPREAD * stream.normal())
+    const declaredMs = requester % 2 === 0 ? 0 : Math.round(workMs * exp(DECLARED_SPREAD * stream.normal()))
+    return { requester, family, at: stream.exponential(), workMs, declaredMs }
+  })
+  const busyMs = drawn.reduce((sum, { family, workMs }) => sum + workMs * (slowness[family] as number), 0)
+  const everyMs = busyMs / count / load / PROVIDERS
+  let at = 0
+  return drawn.map((job) => ({ ...job, at: (at += job.at * everyMs) }))
+}
+
+/** The worst that a provider can show: notes by invented requesters, all about the program that is asked for. */
+function liesOf({ name, model }: Provider, family: string, speed: number): SeenRun[] {
+  const lie = { family, gpu: model, gpus: 1, provider: name, stepsPerSecond: LIE * STEPS * speed }
+  return Array.from({ length: LIES }, (_, at) => ({ ...lie, by: `${name}-${at}` }))
+}
+
+/** The bid of a provider. A blind requester does not see which GPU it has. */
+export function bidOf({ name, model }: Pick<Provider, 'name' | 'model'>, isBlind = false): ReceivedBid {
+  const unit = {
+    unit: 'GPU-0',
+    model: isBlind ? '' : model,
+    vramMib: 16_384,
+    memoryGb: 16,
+    claimed: false,
+    cpus: 8,
+    memoryMib: 65_536
+  }
+  return {
+    peer: name,
+    atMonoMs: 0,
+    bid: {
+      type: 'bid',
+      job: '',
+      attempt: 1,
+      units: [unit],
+      priceMicroPerGpuHour: 1_000_000,
+      startWaitMs: 0,
+      transferBytesPerSecond: 10_000_000,
+      validMs: 30_000,
+      name,
+      region: '',
+      versions: VERSIONS,
+      addrs: []
+    }
+  }
+}
+
+/** What a job of a family needs. 0 ms: its user has not said how long it runs. */
+export function needsOf(family: string, durationMs: number): Requirements {
+  return {
+    ...PLAIN_PROGRAM,
+    family,
+    nodes: 1,
+    minNodes: 0,
+    gpus: { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 },
+    cpus: 1,
+    memoryMib: 512,
+    region: '',
+    maxPriceMicroPerGpuHour: 0,
+    acceptClaimed: false,
+    archiveBytes: 100_000,
+    durationMs,
+    termMs: 86_400_000,
+    ray: '',
+    python: ''
+  }
+}
+
+function trueSpeeds(truth: TrueSpeeds, models: readonly string[]): Speeds {
+  const pairs = truth.families.flatMap((family, at) =>
+    [...new Set(models)].map(
+      (model) =>
+        [`${family}/${model}`, { log: truth.programLog(at, model) - publishedLogSpeed(model), variance: 0 }] as const
+    )
+  )
+  const providers = models.map((_, node) => [`p${node}`, { log: truth.providerLog(node), variance: 0 }] as const)
+  return { programs: new Map(pairs), providers: new Map(providers), work: new Map(), spread: 1.645 }
+}

@@ -1,0 +1,21 @@
+/** Benches of `npm run bench:placement`: how well requesters choose providers. */
+import type { Entry } from '../bench.ts'
+
+/** The benches in the order in which they run. Each is a file that exports `bench`. */
+export const PLACEMENT_BENCHES: Entry[] = [
+  {
+    names: [
+      'placement_time_030',
+      'placement_time_060',
+      'placement_time_085',
+      'placement_over_truth',
+      'placement_liars',
+      'placement_equal',
+      'placement_eta_off'
+    ],
+    load: async () => (await import('./placement.ts')).bench
+  },
+  { names: ['placement_few_providers'], load: async () => (await import('./few.ts')).bench },
+  { names: ['placement_replace_slow'], load: async () => (await import('./slow.ts')).bench },
+  { names: ['placement_decide_ms_p99'], load: async () => (await import('./decide.ts')).bench }
+]

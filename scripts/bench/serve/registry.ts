@@ -1,0 +1,38 @@
+/** Benches of `npm run bench:serve`: services, their address and how they scale. */
+import type { Entry } from '../bench.ts'
+
+/** The benches in the order in which they run. Each is a file that exports `bench`. */
+export const SERVE_BENCHES: Entry[] = [
+  {
+    names: ['unequal_over_least_outstanding', 'unequal_over_least_outstanding_060', 'kept_prompts_two_over_one'],
+    load: async () => (await import('./balance.ts')).bench
+  },
+  {
+    names: ['scaling_cold_starts', 'scaling_idle_gpu_time', 'scaling_late_requests'],
+    load: async () => (await import('./scaling.ts')).bench
+  },
+  {
+    names: ['others_wait_beside_greedy'],
+    load: async () => (await import('./greedy.ts')).bench
+  },
+  {
+    names: ['batch_over_fifty_clients', 'person_beside_batch'],
+    load: async () => (await import('./batch.ts')).bench
+  },
+  {
+    names: ['first_token_added_ms', 'first_token_over_quickest_router', 'first_token_after_pause_ms'],
+    load: async () => (await import('./first-token.ts')).bench
+  },
+  {
+    names: ['decision_to_scale_s', 'failed_after_lost_provider'],
+    load: async () => (await import('./loss.ts')).bench
+  },
+  {
+    names: ['ten_thousand_without_end'],
+    load: async () => (await import('./losses.ts')).bench
+  },
+  {
+    names: ['thousand_streams_failed', 'thousand_streams_memory_growth'],
+    load: async () => (await import('./streams.ts')).bench
+  }
+]

@@ -1,0 +1,36 @@
+/**
+ * `standing_network_*`: the same question as `standing_*`, asked of the whole protocol: two days of 64 peers that have
+ * known each other for ten days, beside the same givers without anybody who only takes.
+ */
+import type { Bench } from '../bench.ts'
+import type { StandingMarketResult } from './market.ts'
+import { runStandingNetwork } from './network.ts'
+
+const SEED = 1
+const DAYS = 10
+const HOURS = 48
+
+export const bench: Bench = {
+  figures: [
+    { name: 'standing_network_wait_min', unit: 'min', goal: 10, better: 'less' },
+    { name: 'standing_network_wait_p95_min', unit: 'min', goal: 45, better: 'less' },
+    /** The part of the GPU time that ten fakes take, which are a sixth of all peers. */
+    { name: 'standing_network_fakes', unit: '1', goal: 0.1, better: 'less' }
+  ],
+  async run(report) {
+    const run = (name: string, onlyGivers: boolean): StandingMarketResult => {
+      const onHour = (hour: number): void => report(`${name}: hour ${hour} of ${HOURS}`)
+      const result = runStandingNetwork({ seed: SEED, days: DAYS, hours: HOURS, onlyGivers, onHour })
+      report(`${name}: givers wait ${result.waitP50.toFixed(1)} min, p95 ${result.waitP95.toFixed(0)}`)
+      return result
+    }
+    run('only givers', true)
+    const { waitP50, waitP95, fakes, newcomers } = run('everybody', false)
+    report(`${(100 * newcomers).toFixed(0)} % of the newcomers were served`)
+    return {
+      standing_network_wait_min: [waitP50],
+      standing_network_wait_p95_min: [waitP95],
+      standing_network_fakes: [fakes]
+    }
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * A baseline for `--per-node`: torchrun on two hosts without Swarm. It runs as root, with only a WireGuard device in
+ * its namespaces, and with the environment that a job would have.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import { Cgroups, detectLayout } from '../../../node/machine/privileged/cgroup.ts'
+import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
+import { rankVariables } from '../../../node/lease/work/rank-variables.ts'
+import type { Cleanup } from '../bench.ts'
+import { type BaselineDevice, makeBaselinePair, removeBaselinePair } from '../baseline-wireguard.ts'
+import type { BenchTestnet } from '../bench-testnet.ts'
+
+const MTU = 1420
+const PORT = 51_823
+
+/** Options of `BaselineRanks`. */
+export interface BaselineRanksOptions {
+  world: BenchTestnet
+  /** Folder of `prog.py`. */
+  dir: string
+  /** Folder with the packages that the program needs. */
+  layer: string
+}
+
+/** Two running processes. */
+export interface BaselineRun {
+  /** Resolves with their exit codes. */
+  ended: Promise<number[]>
+  /** File of the cgroup that freezes both: 1 freezes them, 0 lets them go on. */
+  freezer: string
+}
+
+/** Two connected hosts, on which runs follow each other. */
+export class BaselineRanks {
+  readonly #options: BaselineRanksOptions
+  readonly #pair: BaselineDevice[]
+  readonly #python: string
+  readonly #cgroup: string
+
+  private constructor(options: BaselineRanksOptions, pair: BaselineDevice[], python: string, cgroup: string) {
+    this.#options = options
+    this.#pair = pair
+    this.#python = python
+    this.#cgroup = cgroup
+  }
+
+  static async make(options: BaselineRanksOptions, cleanup: Cleanup): Promise<BaselineRanks> {
+    const { providers, folder } = options.world
+    const environment = await findEnvironment()
+    if (environment === undefined) throw new Error('the managed Python environment is missing')
+    const device = (await hasKernelWireguard()) ? 'kernel' : 'wireguard-go'
+    const hosts = providers.map(({ namespace, address }) => ({ namespace, address }))
+    const pair = await makeBaselinePair({ hosts, device, mtu: MTU, listenPort: PORT, folder })
+    cleanup.push(async () => await removeBaselinePair(pair))
+    const name = `swarm-bench-${process.pid}`
+    const cgroup = join(detectLayout().unified ?? '', name)
+    mkdirSync(cgroup)
+    cleanup.push(async () => await new Cgroups().destroy(name))
+    return new BaselineRanks(options, pair, join(environment.path, 'bin', 'python'), cgroup)
+  }
+
+  /** Starts the program on both hosts. */
+  start(env: Record<string, string>, onLine: (line: string) => void, cleanup: Cleanup): BaselineRun {
+    const children = this.#pair.map((end, rank) => this.#rank(end, rank, env))
+    const ended = Promise.all(
+      children.map((child) => new Promise<number>((resolve) => child.once('close', (code) => resolve(code ?? -1))))
+    )
+    cleanup.push(async () => {
+      writeFileSync(join(this.#cgroup, 'cgroup.kill'), '1')
+      await ended
+    })
+    for (const { stdout, stderr } of children)
+      for (const input of [stdout, stderr]) if (input !== null) createInterface({ input }).on('line', onLine)
+    return { ended, freezer: join(this.#cgroup, 'cgroup.freeze') }
+  }
+
+  #rank({ namespace, link }: BaselineDevice, rank: number, env: Record<string, string>): ChildProcess {
+    const { dir, layer } = this.#options
+    const program = [this.#python, '-m', 'torch.distributed.run', join(dir, 'prog.py')]
+    const argv = ['sh', '-c', `echo $$ > ${this.#cgroup}/cgroup.procs && exec "$@"`, 'sh', ...program]
+    const addresses = this.#pair.map(({ address }) => address)
+    return spawn('nsenter', [`--net=/run/netns/${namespace}`, ...argv], {
+      env: {
+        ...rankVariables({ rank, addresses, gpus: 0, isShared: true, env: {} }),
+        PATH: process.env['PATH'],
+        HOME: dir,
+        LANG: 'C.UTF-8',
+        PYTHONPATH: layer,
+        PYTHONUNBUFFERED: '1',
+        GLOO_SOCKET_IFNAME: link,
+        ...env
+      },
+      stdio: ['ignore', 'pipe', 'pipe']
+    })
+  }
+}

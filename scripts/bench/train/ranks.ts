@@ -1,0 +1,159 @@
+/**
+ * `torchrun_first_line_s`, `torchrun_group_up_s`: with `--per-node` and torchrun on two members, the time from Ray's
+ * readiness until the slower rank prints its first line, and until it is in the process group. Most of that is the
+ * import of torch, by torchrun (while Ray starts) and by the program. The figures `…_over_bare` are ratios to torchrun
+ * without Swarm, measured in turns. `ddp_step_over_bare` is measured by `rank-steps.ts`.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { cpus } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { detectLayout } from '../../../node/machine/privileged/cgroup.ts'
+import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { BaselineRanks } from './baseline-ranks.ts'
+import { stepRatios } from './rank-steps.ts'
+import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
+
+const STARTS = 5
+
+/**
+ * Prints when it begins and when its process group is ready. Then it trains until it is killed. A million weights make
+ * 4 MB of gradients in each step.
+ */
+const PROGRAM = `import os, sys, time
+print("first", time.time(), flush=True)
+import torch
+import torch.distributed as dist
+from torch import nn
+torch.set_num_threads(1)
+dist.init_process_group("gloo")
+dist.barrier()
+print("up", time.time(), flush=True)
+if os.environ.get("STEPS") == "0":
+    dist.destroy_process_group()
+    sys.exit(0)
+torch.manual_seed(dist.get_rank())
+model = nn.parallel.DistributedDataParallel(nn.Sequential(nn.Linear(512, 1024), nn.ReLU(), nn.Linear(1024, 512), nn.ReLU(), nn.Linear(512, 10)))
+optimizer = torch.optim.SGD(model.parameters(), lr=0.01)
+x, y = torch.randn(128, 512), torch.randint(0, 10, (128,))
+while True:
+    start = time.perf_counter()
+    optimizer.zero_grad()
+    nn.functional.cross_entropy(model(x), y).backward()
+    optimizer.step()
+    if dist.get_rank() == 0:
+        print("step", (time.perf_counter() - start) * 1000, flush=True)
+`
+
+export const bench: Bench = {
+  figures: [
+    { name: 'torchrun_first_line_s', unit: 's', goal: 1.5, better: 'less' },
+    { name: 'torchrun_group_up_s', unit: 's', goal: 3, better: 'less' },
+    { name: 'torchrun_first_line_over_bare', unit: 'ratio', goal: 1.2, better: 'less' },
+    { name: 'torchrun_group_up_over_bare', unit: 'ratio', goal: 1.2, better: 'less' },
+    { name: 'ddp_step_over_bare', unit: 'ratio', goal: 1.03, better: 'less' }
+  ],
+  missing: async () => {
+    if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
+    if (detectLayout().unified === undefined) return 'a cgroup2 hierarchy, to freeze processes'
+    return (await whyNot()) || undefined
+  },
+  run: async (report) => {
+    const world = await startBenchTestnet({ providers: 2, cpus: cpus().length, memoryMib: 2048 })
+    const cleanup: Cleanup = [async () => await world.down()]
+    try {
+      const dir = join(world.folder, 'program')
+      mkdirSync(dir)
+      writeFileSync(join(dir, 'prog.py'), PROGRAM)
+      writeFileSync(join(dir, 'requirements.txt'), 'torch==2.13.0\n')
+      const layer = await buildEnvironment(join(dir, 'requirements.txt'), report)
+      const bare = await BaselineRanks.make({ world, dir, layer }, cleanup)
+      const begun = await starts(world, dir, bare, report)
+      const start = (onLine: (line: string) => void): ChildProcess => swarmRun(world, dir, [], onLine)
+      return { ...begun, ddp_step_over_bare: await stepRatios({ world, start, hand: bare, report }) }
+    } finally {
+      await runCleanup(cleanup)
+    }
+  }
+}
+
+/** Starts `swarm run --per-node`. @param onLine gets the lines of its log, without the provider's name */
+function swarmRun(world: BenchTestnet, dir: string, env: string[], onLine: (line: string) => void): ChildProcess {
+  const flags = ['--nodes', '2', '--per-node', '--cpus', String(cpus().length), '--memory', '2048MiB', '-y', ...env]
+  const files = ['--requirements', join(dir, 'requirements.txt'), '--output', join(world.folder, 'results')]
+  const argv = [process.execPath, cliMain, 'run', ...flags, ...files, '--working-dir', dir, '--', 'torchrun', 'prog.py']
+  const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
+  const child = spawn(file, args, { env: testnetEnvironment(world.requester.env), stdio: ['ignore', 'pipe', 'pipe'] })
+  for (const input of [child.stdout, child.stderr])
+    createInterface({ input }).on('line', (line) => onLine(line.replace(/^\[\S+\] +/, '')))
+  return child
+}
+
+/** The times of one start, in seconds. */
+interface Start {
+  /** Until the slower rank has printed its first line. */
+  first: number
+  /** Until the slower rank is in the process group. */
+  up: number
+}
+
+/** Measures starts with and without Swarm in turns. A first pair only warms caches and does not count. */
+async function starts(world: BenchTestnet, dir: string, bare: BaselineRanks, report: (line: string) => void) {
+  const [ours, theirs]: [Start[], Start[]] = [[], []]
+  for (let run = 0; run <= STARTS; run++) {
+    await waitUntilIdle(world)
+    const own = await swarmStart(world, dir)
+    await waitUntilIdle(world)
+    const hand = await bareStart(bare)
+    report(`start ${run} of ${STARTS}: ${inWords(own)}; without Swarm ${inWords(hand)}`)
+    if (run === 0) continue
+    ours.push(own)
+    theirs.push(hand)
+  }
+  const overBare = (what: keyof Start): number[] => ours.map((own, run) => own[what] / (theirs[run]?.[what] ?? NaN))
+  return {
+    torchrun_first_line_s: ours.map(({ first }) => first),
+    torchrun_group_up_s: ours.map(({ up }) => up),
+    torchrun_first_line_over_bare: overBare('first'),
+    torchrun_group_up_over_bare: overBare('up')
+  }
+}
+
+/** Measures a start with Swarm, from Ray's readiness on. */
+async function swarmStart(world: BenchTestnet, dir: string): Promise<Start> {
+  const lines: string[] = []
+  const child = swarmRun(world, dir, ['--env', 'STEPS=0'], (line) => lines.push(line))
+  const code = await new Promise<number>((resolve) => child.once('close', (status) => resolve(status ?? -1)))
+  const job = /j-[0-9a-f]{16}/.exec(lines.join('\n'))?.[0] ?? ''
+  const begun = world.events.of(job).filter(({ event }) => event === 'program:started')
+  return startIn(lines, code, Math.min(...begun.map(({ t }) => t)))
+}
+
+/** Measures a start without Swarm, from the start of the two processes on. */
+async function bareStart(bare: BaselineRanks): Promise<Start> {
+  const lines: string[] = []
+  const cleanup: Cleanup = []
+  try {
+    const startedAt = Date.now()
+    const codes = await bare.start({ STEPS: '0' }, (line) => lines.push(line), cleanup).ended
+    return startIn(lines, Math.max(...codes), startedAt)
+  } finally {
+    await runCleanup(cleanup)
+  }
+}
+
+function startIn(lines: string[], code: number, startedAt: number): Start {
+  if (code !== 0) throw new Error(`a run ended with ${code}:\n${lines.join('\n').slice(-2000)}`)
+  const last = (word: string): number =>
+    Math.max(...lines.flatMap((line) => (line.startsWith(`${word} `) ? [Number(line.slice(word.length + 1))] : [])))
+  return { first: last('first') - startedAt / 1000, up: last('up') - startedAt / 1000 }
+}
+
+function inWords({ first, up }: Start): string {
+  return `first line after ${first.toFixed(2)} s, group after ${up.toFixed(2)} s`
+}

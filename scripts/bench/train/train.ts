@@ -1,0 +1,154 @@
+/**
+ * `train_recovery_s`, `train_recovery_worst_s`: how fast Ray Train recovers from the loss of a provider. The example
+ * `ray-train` runs on two members with checkpoints in the run's storage. The member that is not the lead is killed, and
+ * the time is measured until the end of the next new epoch. Each loss has a run of its own, and the provider is started
+ * again before the next. Epochs are reported to the requester only after their checkpoint is safe. If a run repeats a
+ * reported epoch, it has lost a checkpoint, and the bench fails.
+ */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import { answer } from '../../../node/app/http/client.ts'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { runSwarm } from '../../../testnet/examples/runner/command.ts'
+import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
+import { ExampleNetwork } from '../../../testnet/examples/runner/network.ts'
+import type { NodePlan } from '../../../testnet/local/plan.ts'
+import { Testnet } from '../../../testnet/local/testnet.ts'
+import { ROOT } from '../../suite.ts'
+import type { Bench } from '../bench.ts'
+
+const KILLS = 5
+const MEMORY_MIB = 3000
+/** The provider is killed after this epoch. */
+const KILL_AFTER = 4
+/** Time limit of a run. */
+const LIMIT_MS = 300_000
+const EXAMPLE = join(ROOT, 'testnet', 'examples', 'ray-train')
+/** More epochs than any run reaches. */
+const EPOCHS = '100000'
+
+export const bench: Bench = {
+  figures: [
+    { name: 'train_recovery_s', unit: 's', goal: 20, better: 'less' },
+    { name: 'train_recovery_worst_s', unit: 's', goal: 30, better: 'less', pick: (runs) => Math.max(...runs) }
+  ],
+  missing: async () => {
+    if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
+    return (await whyNot()) || undefined
+  },
+  run: async (report) => {
+    await buildEnvironment(join(EXAMPLE, 'requirements.txt'), report)
+    const dir = mkdtempSync(join(tmpdir(), 'swarm-bench-'))
+    const testnet = await Testnet.up({
+      dir: join(dir, 'net'),
+      providers: 2,
+      requesters: 1,
+      seed: 1,
+      memoryMib: MEMORY_MIB
+    })
+    try {
+      const network = new ExampleNetwork(testnet, EXAMPLE, dir)
+      const runs: number[] = []
+      for (let kill = 1; kill <= KILLS; kill++) {
+        await network.rememberPeers()
+        const { seconds, lost } = await recovery(network, join(dir, `out-${kill}`))
+        runs.push(seconds)
+        report(`kill ${kill} of ${KILLS}: the next epoch after ${seconds.toFixed(1)} s`)
+        await testnet.start(lost)
+      }
+      return { train_recovery_s: runs, train_recovery_worst_s: runs }
+    } finally {
+      await testnet.down()
+      rmSync(dir, { recursive: true, force: true })
+    }
+  }
+}
+
+/** Does one run: kills a provider and measures the time until the next new epoch. */
+async function recovery(network: ExampleNetwork, output: string): Promise<{ seconds: number; lost: NodePlan }> {
+  const over = new AbortController()
+  const watch = new Watch(network)
+  const flags = ['--nodes', '2', '--min-nodes', '1', '--cpus', '1', '--memory', '2GB', '--env', 'EPOCHS']
+  const files = ['--requirements', 'requirements.txt', '--output', output]
+  const ended = runSwarm({
+    node: network.requester,
+    args: ['run', ...flags, ...files, '--', 'python', 'train.py'],
+    cwd: EXAMPLE,
+    env: { EPOCHS },
+    timeoutMs: LIMIT_MS,
+    onLine: (line) => watch.line(line),
+    signal: over.signal
+  })
+  try {
+    const failed = ended.then(({ stderr }) => {
+      throw new Error(`the run ended before its time:\n${stderr.slice(-2000)}`)
+    })
+    return await Promise.race([watch.recovered.promise, failed])
+  } finally {
+    over.abort()
+    await ended
+    await stop(network, watch.job)
+  }
+}
+
+/** Reads the output of a run, kills a provider after `KILL_AFTER`, and resolves `recovered` at the next new epoch. */
+class Watch {
+  readonly recovered = Promise.withResolvers<{ seconds: number; lost: NodePlan }>()
+  job = ''
+  readonly #network: ExampleNetwork
+  #last = -1
+  #killed: { atMs: number; lost: NodePlan; last: number; reported: number } | undefined
+  #killing = false
+
+  constructor(network: ExampleNetwork) {
+    this.#network = network
+    this.recovered.promise.catch(() => {})
+  }
+
+  line(line: string): void {
+    this.job ||= /\bj-[0-9a-f]{16}\b/.exec(line)?.[0] ?? ''
+    const [, epochText = '', workersText = ''] = /epoch (\d+) .* (\d+) workers/.exec(line) ?? []
+    if (epochText === '') return
+    const [epoch, workers] = [Number(epochText), Number(workersText)]
+    if (this.#killed !== undefined) this.#after(epoch, workers)
+    else if (epoch >= KILL_AFTER && workers === 2 && !this.#killing) void this.#kill()
+    this.#last = Math.max(this.#last, epoch)
+  }
+
+  async #kill(): Promise<void> {
+    this.#killing = true
+    try {
+      const view = await this.#network.view(this.job)
+      const lost = this.#network.member(view, 'other')
+      const atMs = performance.now()
+      await this.#network.testnet.kill(lost)
+      // The checkpoints of epochs that were reported by now must not be lost.
+      const { progress } = await this.#network.view(this.job)
+      this.#killed = { atMs, lost, last: this.#last, reported: progress?.step ?? -1 }
+    } catch (error) {
+      this.recovered.reject(error)
+    }
+  }
+
+  #after(epoch: number, workers: number): void {
+    const { atMs, lost, last, reported } = this.#killed ?? {
+      atMs: 0,
+      lost: this.#network.requester,
+      last: 0,
+      reported: 0
+    }
+    if (workers === 1 && epoch <= reported)
+      this.recovered.reject(new Error(`epoch ${epoch} was repeated, although epoch ${reported} had been reported`))
+    if (workers === 1 && epoch > last) this.recovered.resolve({ seconds: (performance.now() - atMs) / 1000, lost })
+  }
+}
+
+async function stop(network: ExampleNetwork, job: string): Promise<void> {
+  if (job === '') return
+  const param = { job }
+  const { phase } = await network.view(job)
+  if (phase !== 'ended') await answer(network.client.jobs[':job'].stop.$post({ param })).catch(() => {})
+  await answer(network.client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
+}
