@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import test from 'ava'
 import { folderCycles } from './folder-cycles.ts'
 import { checkImports, importsOf, readDeclared, readSources, resolveImport } from './imports.ts'
 import { ROOT } from './suite.ts'
 
 const declared = { all: new Set(['libp2p', 'uint8arrays', 'ava', 'protobufjs']), dev: new Set(['ava']) }
+
+const repository = readSources()
 
 /** Checks only these files. */
 function check(files: Record<string, string>): string[] {
@@ -15,13 +17,23 @@ function check(files: Record<string, string>): string[] {
 
 test('every import of this repository is allowed', (t) => {
   t.deepEqual(
-    checkImports(readSources(), readDeclared(), (path) => existsSync(join(ROOT, path))),
+    checkImports(repository, readDeclared(), (path) => existsSync(join(ROOT, path))),
     []
   )
 })
 
 test('no folders of this repository import each other in a cycle', (t) => {
-  t.deepEqual(folderCycles(readSources()), [])
+  t.deepEqual(folderCycles(repository), [])
+})
+
+test('no folder of the node, the protocol or the scripts has 40 files side by side', (t) => {
+  const folders = Map.groupBy(repository.keys(), (file) => dirname(file))
+  const crowded = [...folders].filter(([folder, files]) => files.length >= 40 && !folder.startsWith('testnet/'))
+  t.deepEqual(
+    crowded.map(([folder]) => folder),
+    [],
+    'give it folders that are named by nouns'
+  )
 })
 
 test('cycles between folders are found at any depth, also through other folders, and named with their imports', (t) => {
