@@ -26,7 +26,7 @@ test('programs and files of the image may be named, and a file that should be in
   const commandOf = (...command: string[]) => read({ workingDir: here }, command).command
   t.deepEqual(commandOf('/opt/conda/bin/python', '/app/main.py'), ['/opt/conda/bin/python', '/app/main.py'])
   t.deepEqual(commandOf('uv', 'run', 'image.test.ts'), ['uv', 'run', 'image.test.ts'])
-  t.deepEqual(commandOf('python3', `${here}/run.ts`), ['python3', '/work/run.ts'])
+  t.deepEqual(commandOf('python3', `${here}/image.ts`), ['python3', '/work/image.ts'])
   t.deepEqual(commandOf('nvidia-smi && ls'), ['sh', '-c', 'nvidia-smi && ls'])
   t.throws(() => commandOf('python3', 'missing.py'), { message: /missing\.py is not in the working directory/ })
 })
@@ -34,7 +34,7 @@ test('programs and files of the image may be named, and a file that should be in
 test('what providers have besides is refused beside an image, with what to do instead', (t) => {
   const refused = (flags: RunFlags, message: RegExp) =>
     t.throws(() => read({ workingDir: here, ...flags }), { instanceOf: UsageError, message })
-  refused({ requirements: `${here}/run.ts` }, /^--requirements does not go with --image: an image has its own packages/)
+  refused({ requirements: `${here}/image.ts` }, /^--requirements does not go with --image: an image has its own packages/)
   refused({ apt: 'git' }, /^--apt does not go with --image: an image has its own packages/)
   refused({ python: '3.12' }, /^--python does not go with --image/)
   refused({ nodes: '2' }, /^--nodes: without Ray, a program in an image uses one provider/)
