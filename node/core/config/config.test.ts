@@ -5,7 +5,7 @@ import test from 'ava'
 import { ConfigError, nearestName } from './errors.ts'
 import { patchConfigFile, readConfigFile } from './file.ts'
 import { isAddress, peerAddresses } from './address-kinds.ts'
-import { formatDuration, parseDuration } from './kinds.ts'
+import { duration } from './kinds.ts'
 import { loadConfig, resolveConfig } from './load.ts'
 import { configOptions, givenFlags, listConfig } from './options.ts'
 import { configFileOf, defaultDataDir } from './paths.ts'
@@ -151,10 +151,12 @@ test('a bootstrap names a node, also behind a relay, or a list of them', (t) => 
   t.true(accepts(good.join(',')))
 })
 
-test('durations read back as they were written', (t) => {
-  for (const ms of [0, 1, 1500, 60_000, 90_000, 5_400_000, 86_400_000]) t.is(parseDuration(formatDuration(ms)), ms)
-  t.is(parseDuration('1.5h'), 5_400_000)
-  t.true(Number.isNaN(parseDuration('h')))
+test('durations read back as they were written, and a bare number is milliseconds', (t) => {
+  const { schema, write } = duration(0)
+  for (const ms of [0, 1, 1500, 60_000, 90_000, 5_400_000, 86_400_000]) t.is(schema.parse(write(ms)), ms)
+  for (const written of ['1.5h', ' 90m ', '5400000', 5_400_000]) t.is(schema.parse(written), 5_400_000)
+  for (const written of ['h', '', '1 h', '1h30', '-1', '1e3', '366d'])
+    t.false(schema.safeParse(written).success, written)
 })
 
 test('config.json: unknown keys and other settings survive a change, and are named', (t) => {

@@ -2,7 +2,6 @@
 export { ConfigError } from './errors.ts'
 export { patchConfigFile, readConfigFile } from './file.ts'
 export type { PortRange } from './kinds.ts'
-export { formatDuration, parseDuration } from './kinds.ts'
 export type { ConfigInputs, ConfigSource, LoadedConfig } from './load.ts'
 export { loadConfig, resolveConfig } from './load.ts'
 export type { ConfigOption, ConfigRow } from './options.ts'

@@ -4,6 +4,7 @@ import * as z from 'zod'
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import { isIndexEntry } from '../../../protocol/fit/indexes.ts'
 import { commaList } from '../text/comma-list.ts'
+import { DAY_MS, formatDuration, parseDuration } from '../text/duration.ts'
 import { absoluteTarget, splitTargets, TARGETS } from '../notify/target.ts'
 import { ALLOWED, allowedEntry } from '../offering/allowed.ts'
 import { HOURS, parseHours } from '../offering/hours.ts'
@@ -26,11 +27,8 @@ export interface Kind<T> {
   isSecret?: true
 }
 
-const DURATION = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const
-
 /** 365 days. Timers could take more, but a longer duration is a typing error. */
-const MAX_DURATION_MS = 365 * UNIT_MS.d
+const MAX_DURATION_MS = 365 * DAY_MS
 
 /** Text that matches a pattern, which also bounds its length. */
 export function text(pattern: RegExp, accepted: string, placeholder: string): Kind<string> {
@@ -107,26 +105,14 @@ export const boolean: Kind<boolean> = {
 
 /** Milliseconds, written with a unit: `90s`, `10m`, `24h`, `7d`. A bare number is milliseconds. */
 export function duration(minMs: number): Kind<number> {
-  const parsed = z.union([z.number(), z.string().trim().regex(DURATION).transform(parseDuration)])
+  const read = (text: string): number => parseDuration(/\d$/.test(text) ? `${text}ms` : text)
+  const parsed = z.union([z.number(), z.string().trim().transform(read)])
   return {
     schema: parsed.pipe(z.number().int().min(minMs).max(MAX_DURATION_MS)),
     accepted: `a duration from ${formatDuration(minMs)} to ${formatDuration(MAX_DURATION_MS)}, like 90s, 10m, 24h or 7d`,
     placeholder: 'DURATION',
     write: formatDuration
   }
-}
-
-/** `90s` → 90000. Returns NaN for text that is not a duration. */
-export function parseDuration(text: string): number {
-  const [, amount, unit = 'ms'] = DURATION.exec(text) ?? []
-  return amount === undefined ? Number.NaN : Math.round(Number(amount) * UNIT_MS[unit as keyof typeof UNIT_MS])
-}
-
-/** 90000 → `90s`. Uses the largest unit that divides the value. */
-export function formatDuration(ms: number): string {
-  const units = ['d', 'h', 'm', 's'] as const
-  const unit = ms === 0 ? undefined : units.find((name) => ms % UNIT_MS[name] === 0)
-  return unit === undefined ? `${ms}ms` : `${ms / UNIT_MS[unit]}${unit}`
 }
 
 /** A path, which becomes absolute. `~` is the home folder, and relative paths start at the current folder. */

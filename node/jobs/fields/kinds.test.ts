@@ -23,3 +23,8 @@ test('a price with more digits than can be paid is refused instead of becoming n
   t.is(price.read?.('0.000001'), 1)
   for (const written of ['0.0000001', 0.0000001, 0.1234567, '1000000000', -1]) t.is(price.read?.(written), undefined)
 })
+
+test('a time of a job needs its unit', (t) => {
+  t.is(kinds.time().read?.('1.5h'), 5_400_000)
+  for (const written of ['90', 'h', ' 90s', '0s', '366d']) t.is(kinds.time().read?.(written), undefined, written)
+})

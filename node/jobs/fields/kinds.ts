@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
+import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { isPlace } from '../../files/data/address.ts'
 
 /** What a value looks like. */
@@ -44,9 +45,7 @@ export interface Described {
   meaning: string
 }
 
-const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const UNIT_BYTES: Record<string, number> = { MB: 1e6, GB: 1e9, TB: 1e12, MIB: 2 ** 20, GIB: 2 ** 30, TIB: 2 ** 40 }
-const TIME = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/
 const SIZE = /^(\d+(?:\.\d+)?)([MGTmgt][iI]?[Bb])$/
 
 /** NaN for text that is not a number. */
@@ -58,10 +57,9 @@ function within(number: number, least: number, most: number): number | undefined
   return number >= least && number <= most ? number : undefined
 }
 
-/** NaN for text that is not a time. */
-function milliseconds(text: string): number {
-  const [, digits, unit = ''] = TIME.exec(text) ?? []
-  return Math.round(Number(digits) * (UNIT_MS[unit] ?? 0))
+/** `a, b or c` */
+function listed(names: readonly string[], last: 'and' | 'or'): string {
+  return names.join(', ').replace(/, ([^,]+)$/, ` ${last} $1`)
 }
 
 const TEXT: Form = { type: 'text', pattern: /./ }
@@ -106,11 +104,11 @@ export function credits(what: string, leastMicro: number): Kind<string | number,
 
 /** `90s`, `10m`, `2h` or `1d`. The value is in milliseconds. */
 export function time(least?: string, most = '365d'): Kind<string, number> {
-  const [leastMs, mostMs] = [milliseconds(least ?? '1ms'), milliseconds(most)]
+  const [leastMs, mostMs] = [parseDuration(least ?? '1ms'), parseDuration(most)]
   const accepted = `a number with a unit, like 90s, 10m, 2h or 1d, ${least === undefined ? 'up' : `from ${least}`} to ${most}`
   const value = { ...WHOLE, least: 1, ...(least === undefined ? {} : { most: mostMs }) }
-  const read = (written: string): number | undefined => within(milliseconds(written), leastMs, mostMs)
-  return kind(accepted, 'TIME', { type: 'text', pattern: TIME }, read, value)
+  const read = (written: string): number | undefined => within(parseDuration(written), leastMs, mostMs)
+  return kind(accepted, 'TIME', { type: 'text', pattern: DURATION }, read, value)
 }
 
 /** A time of day like `18:00`, the next one that comes, or a time from now like `3h`. The value is on the wall clock. */
@@ -119,7 +117,7 @@ export function moment(clock = (): Date => new Date()): Kind<string, number> {
   const read = (written: string): number | undefined => {
     const now = clock()
     const [, hours, minutes] = /^(\d{1,2}):(\d{2})$/.exec(written) ?? []
-    if (hours === undefined) return milliseconds(written) > 0 ? now.getTime() + milliseconds(written) : undefined
+    if (hours === undefined) return parseDuration(written) > 0 ? now.getTime() + parseDuration(written) : undefined
     if (Number(hours) > 23 || Number(minutes) > 59) return undefined
     const at = new Date(now)
     at.setHours(Number(hours), Number(minutes), 0, 0)
@@ -146,11 +144,15 @@ export function words<const W extends Readonly<Record<string, string>>>(
   meanings: W
 ): Kind<keyof W & string, W[keyof W]> {
   const names = Object.keys(meanings)
-  const accepted = names.join(', ').replace(/, ([^,]+)$/, ' or $1')
   const read = (written: keyof W & string): W[keyof W] | undefined =>
     Object.hasOwn(meanings, written) ? meanings[written] : undefined
   const value: Form = { type: 'words', words: Object.values(meanings) }
-  return kind(accepted, 'WORD', { type: 'words', words: names }, read, value)
+  return kind(listed(names, 'or'), 'WORD', { type: 'words', words: names }, read, value)
+}
+
+/** One of a few words, each of which stands for itself. */
+export function oneOf<const W extends string>(names: readonly W[]): Kind<W, W> {
+  return words(Object.fromEntries(names.map((name) => [name, name])))
 }
 
 export const yes: Kind<boolean, boolean> = kind('true or false', '', { type: 'switch' }, (written) => written)
@@ -291,7 +293,7 @@ export const dataSets = other(
 )
 /** Times by the names of phases. */
 export function times(phases: Readonly<Record<string, Described>>): Kind<Named, never> {
-  const accepted = 'a map of bids, prepare, start and orphan to times'
+  const accepted = `a map of ${listed(Object.keys(phases), 'and')} to times`
   return other(accepted, 'PHASE=TIME', { type: 'fields', fields: phases }, (written: Named) => pairs(written))
 }
 
