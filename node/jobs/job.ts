@@ -84,6 +84,13 @@ export const OF_ONE_JOB = [
   'after',
   'result'
 ] as const
+export type OfOneJob = (typeof OF_ONE_JOB)[number]
+
+/** What all jobs of a program have in common that is started again and again. A deadline would soon be over. */
+export function programJob<Job extends object>(job: Job): Omit<Job, OfOneJob | 'doneBy'> {
+  const left: readonly string[] = [...OF_ONE_JOB, 'doneBy']
+  return Object.fromEntries(Object.entries(job).filter(([name]) => !left.includes(name))) as Job
+}
 
 /** What is left of a submission: enough to submit the same again. */
 export interface EarlierSubmission extends JobRecipe {

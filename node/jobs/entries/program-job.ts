@@ -3,11 +3,11 @@ import { isPlace } from '../../files/data/address.ts'
 import { given } from '../../core/given.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import type { JobSubmission, JobView } from '../job.ts'
+import type { JobSubmission, JobView, OfOneJob } from '../job.ts'
 import type { SwarmNode } from '../node.ts'
 
-/** What all jobs of the program have in common, except for its variables. */
-export type ProgramJob = Omit<JobSubmission, 'name' | 'source' | 'env' | 'output' | 'waitMs' | 'dryRun' | 'confirm'>
+/** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
+export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
 
 /** What fixes an image or packages of Debian. */
 export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'>

@@ -1,8 +1,7 @@
 /** The maps of steps. Each step with `map` has one, which does its pieces, and goes on by itself after a restart. */
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
-import type { ProgramJob } from '../entries/program-job.ts'
-import { OF_ONE_JOB } from '../job.ts'
+import { programJob } from '../job.ts'
 import type { Maps } from '../maps/maps.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import { inputOfStep } from './order.ts'
@@ -57,7 +56,7 @@ export class StepMaps {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
         ...{ name: this.nameOf(name), env, output, chunk, doneBy: job.doneBy },
-        job: { ...programOf(job), ...(data === undefined ? {} : { data }) },
+        job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',
         ...{ dir: '', alsoFrom: [program] }
@@ -103,9 +102,4 @@ export class StepMaps {
     const view = await this.#find(step)
     if (view !== undefined) await this.#maps.remove(view.name).catch(() => {})
   }
-}
-
-function programOf(job: SavedStep['job']): ProgramJob {
-  const left: readonly string[] = [...OF_ONE_JOB, 'doneBy']
-  return Object.fromEntries(Object.entries(job).filter(([name]) => !left.includes(name))) as unknown as ProgramJob
 }
