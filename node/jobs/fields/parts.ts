@@ -23,6 +23,12 @@ export type AsFlags<Fields> = {
 }
 export type FieldFlags = AsFlags<Job>
 
+/** Fields of a job with the meaning that they have for another command. */
+export function reworded<Name extends FieldName>(meanings: Record<Name, string>): Pick<Job, Name> {
+  const fields = Object.entries(meanings).map(([name, meaning]) => [name, { ...JOB_FIELDS[name as Name], meaning }])
+  return Object.fromEntries(fields) as Pick<Job, Name>
+}
+
 /** Whether a flag can be repeated. */
 export function isRepeated({ kind: { written } }: Described): boolean {
   return written.type === 'list' || written.type === 'map' || written.type === 'fields'

@@ -3,8 +3,10 @@
  * and service files, what the API takes, and the table in docs/job-files.md. A new field is one more entry here, and one line
  * that uses it; `npm run gen` updates the documents.
  */
+import { DEFAULT_TERM_MS, MAX_GRACE_MS, TERMS_BOUNDS } from '../../../protocol/limits.ts'
 import { FAMILY_PATTERN } from '../../../protocol/messages/shape.ts'
 import { TARGETS } from '../../core/notify/target.ts'
+import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
 import { credits, type Described, text, time, whole, yes } from './kinds.ts'
 
@@ -22,6 +24,8 @@ interface More {
   unset?: string | number | boolean
   /** What has no such field, because it sets it itself or has no use for it. */
   not?: ReadonlyArray<'study' | 'service' | 'notebook'>
+  /** Set if study and service files take the field without using it, as a release did. Says so, and what to do. */
+  ignored?: string
   /** The place in the manual that says more. */
   page?: string
 }
@@ -41,7 +45,10 @@ export const PHASES = {
   bids: field(time('100ms', '50s'), 'longest time for collecting bids (default: 3s)'),
   prepare: field(time('1s', '29m'), 'least time for environments and transfers (default: what providers estimate)'),
   start: field(time('1s', '29m'), "longest time from the leases to the program's start, after that (default: 60s)"),
-  orphan: field(time('1s', '1h'), 'how long providers go on while nobody can sign for their use (default: 10m)')
+  orphan: field(
+    time('1s', formatDuration(TERMS_BOUNDS.orphanMs[1])),
+    'how long providers go on while nobody can sign for their use (default: 10m)'
+  )
 }
 
 /** What a job needs of each provider. `swarm providers` and `swarm serve` have these flags too. */
@@ -121,6 +128,9 @@ export const PROGRAM_FIELDS = {
   python: field(kinds.release('3.12'), 'version of Python, like 3.12 (default: any)', { to: 'needs.python', unset: '' })
 }
 
+/** How long a job may run if nobody says, as people write it. */
+export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
+
 /** Every field by the name of its flag (`maxPrice`: `--max-price`). */
 export const JOB_FIELDS = {
   name: field(kinds.jobName, "name of the job (default: the program's)", { not: ['study', 'service'] }),
@@ -140,21 +150,27 @@ export const JOB_FIELDS = {
   ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,
-  maxTime: field(time(), 'stop the job after this time (default: 24h)', { to: 'needs.termMs', unset: 86_400_000 }),
+  maxTime: field(time(), `stop the job after this time (default: ${DEFAULT_TERM})`, {
+    to: 'needs.termMs',
+    unset: DEFAULT_TERM_MS
+  }),
   duration: field(time(), 'expected running time, which helps to choose providers', {
     to: 'needs.durationMs',
     unset: 0,
     not: ['notebook']
   }),
   prefer: field(
-    kinds.words({ fast: 'fast', cheap: 'cheap' }),
+    kinds.oneOf(['fast', 'cheap']),
     'fast: done as soon as possible; cheap: for the least credits (default: fast)',
     { to: 'job.prefer', page: 'run-a-program.md#which-providers-are-taken' }
   ),
   by: field(
     kinds.moment(),
     'when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken',
-    { to: 'job.doneBy' }
+    {
+      to: 'job.doneBy',
+      ignored: 'has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap'
+    }
   ),
   family: field(
     text(FAMILY_PATTERN, '1 to 64 characters without spaces', 'NAME'),
@@ -175,9 +191,13 @@ export const JOB_FIELDS = {
     'limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m)',
     { inFiles: 'timeouts', page: '#timeouts' }
   ),
-  grace: field(time('1s', '20m'), 'how long the program may save its work when it is stopped (default: 30s)', {
-    to: 'times.graceMs'
-  }),
+  grace: field(
+    time('1s', formatDuration(MAX_GRACE_MS)),
+    'how long the program may save its work when it is stopped (default: 30s)',
+    {
+      to: 'times.graceMs'
+    }
+  ),
   hold: field(time('1s', '24h'), 'if the program fails, keep its sandbox for this long, so that you can look into it', {
     to: 'times.holdMs',
     not: ['service', 'notebook'],
@@ -193,12 +213,16 @@ export const JOB_FIELDS = {
     not: ['study', 'service', 'notebook'],
     page: 'run-a-program.md#when-one-provider-is-slow'
   }),
-  retention: field(time('1s', '7d'), 'how long providers keep a result that is not fetched (default: 7d)', {
-    to: 'times.retentionMs',
-    not: ['notebook']
-  }),
+  retention: field(
+    time('1s', formatDuration(TERMS_BOUNDS.retentionMs[1])),
+    'how long providers keep a result that is not fetched (default: 7d)',
+    {
+      to: 'times.retentionMs',
+      not: ['notebook']
+    }
+  ),
   result: field(
-    kinds.words({ here: 'here', provider: 'provider', both: 'both' }),
+    kinds.oneOf(['here', 'provider', 'both']),
     'where the result goes: here; provider: it stays there for later jobs, which read it with --data NAME=job:JOB; or both (default: here)',
     { to: 'job.result', not: ['study', 'service', 'notebook'], page: 'steps.md' }
   ),
@@ -216,6 +240,9 @@ export const JOB_FIELDS = {
     page: 'run-a-program.md#leave-and-come-back'
   })
 }
+
+/** More than anybody can lease, and a typing error of a digit too many stays affordable. */
+export const MAX_REPLICAS = 1000
 
 /** The fields that a service has beside its job. `replicas` is read by code of its own. */
 export const SERVICE_FIELDS = {

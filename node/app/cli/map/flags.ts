@@ -1,5 +1,6 @@
 /** The flags of `swarm map`, which are also accepted after the inputs. */
 import { Command } from 'commander'
+import { reworded } from '../../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
@@ -18,10 +19,12 @@ export function addMapFlags<C extends Command>(map: C): C {
   map
     .option('--name <NAME>', "name of the map (default: the program's); one with this name does only what is missing")
     .option('--chunk <N>', 'cut each file into pieces of so many lines (default: a file is a piece)')
-    .option('-o, --output <DIR>', 'folder for the results (default: swarm-results/NAME)')
-  return addFlags(map, { ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
+  const ofMap = reworded({
+    output: 'folder for the results (default: swarm-results/NAME)',
+    by: 'when all should be done, like 18:00 or 3h; no more providers are taken than that needs'
+  })
+  return addFlags(map, { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
     .option('--max-cost <CREDITS>', 'most that all pieces together may cost (default: no limit)')
-    .option('--by <TIME>', 'when all should be done, like 18:00 or 3h; no more providers are taken than that needs')
     .option(
       '--check <SHARE>',
       'do this share of the pieces at a second provider too, like 5%, and compare (default: none)'

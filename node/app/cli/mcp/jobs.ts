@@ -3,6 +3,9 @@ import { basename, join, resolve } from 'node:path'
 import * as z from 'zod'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import { given } from '../../../core/given.ts'
+import { reworded } from '../../../jobs/fields/parts.ts'
+import { fileShape } from '../../../jobs/fields/schema.ts'
+import { MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
@@ -25,8 +28,7 @@ export const MachineShape = {
     .string()
     .optional()
     .describe('GPUs of each provider, like 1, A100, 24GB.. or A100:80GB:2. Without it the program has only the CPU'),
-  cpus: z.number().positive().optional().describe('CPU cores of each provider (default: 1)'),
-  memory: z.string().optional().describe('memory of each provider, like 4GB (default: 1GB)')
+  ...fileShape({ cpus: MACHINE_FIELDS.cpus, memory: MACHINE_FIELDS.memory })
 }
 
 /** What a job and a service may cost. */
@@ -51,7 +53,7 @@ export const RunShape = z.object({
       'folder with the program, as an absolute path. All of it is sent to strangers, without what .gitignore and .swarmignore name. Its requirements.txt or pyproject.toml is installed'
     ),
   ...MachineShape,
-  nodes: z.int().min(1).max(256).optional().describe('number of providers, which become one Ray cluster (default: 1)'),
+  ...fileShape(reworded({ nodes: 'number of providers, which become one Ray cluster (default: 1)' })),
   data: z
     .record(z.string(), z.string())
     .optional()
@@ -101,7 +103,7 @@ function flagsOf(asked: z.output<typeof RunShape>, folder: string): RunFlags {
     maxTime: `${minutes}m`,
     data: Object.entries(data).map(([set, path]) => `${set}=${place(path)}`),
     env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
-    ...given({ gpus, cpus: cpus?.toString(), memory, nodes: nodes?.toString(), name }),
+    ...given({ gpus, cpus, memory, nodes, name }),
     ...(internet === true ? { egress: 'internet' } : {})
   }
 }

@@ -67,7 +67,7 @@ const TOOLS = {
     shape: z.object({ ...MachineShape }),
     isReadOnly: true,
     async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
-      const flags = { cpus: String(cpus), gpus, memory }
+      const flags = { cpus, gpus, memory }
       const needs = { ...readNeeds(flags, labelOf), termMs: 1, ...(gpus === undefined ? { acceptClaimed: true } : {}) }
       const found = await answer((await connect()).providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
       const lines = found.providers.map(({ advert, friend }) => {

@@ -1,6 +1,8 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
+import { reworded } from '../../../jobs/fields/parts.ts'
 import { below } from '../command/command.ts'
+import { addFlags } from '../run/submission/flags.ts'
 
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study continues in the node')
@@ -21,7 +23,7 @@ export function addTuneCommands(program: Command): void {
       '--max-trials <N>',
       'number of trials, instead of that in the file; a higher number continues an earlier study'
     )
-    .option('--max-price <CREDITS>', 'highest price of a GPU hour, instead of that in the file')
+  addFlags(tune, reworded({ maxPrice: 'highest price of a GPU hour, instead of that in the file' }))
     .option('--parallel <N>', 'most trials at one time (default: as many as the providers can run)')
     .option(
       '-o, --output <DIR>',

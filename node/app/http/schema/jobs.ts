@@ -11,6 +11,7 @@ import {
   type JobResult,
   type JobView,
   OF_ONE_JOB,
+  type OfOneJob,
   type ProgressView,
   type Span
 } from '../../../jobs/job.ts'
@@ -34,14 +35,12 @@ const EnvName = z
   .string()
   .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be letters, digits and _, not beginning with a digit')
 
+const PhaseTimes = Object.fromEntries(
+  Object.entries(PHASES).map(([phase, { kind }]) => [`${phase}Ms`, apiSchema(kind).optional()])
+) as Record<`${keyof typeof PHASES}Ms`, z.ZodOptional<z.ZodType<number, number>>>
+
 /** How long phases may take. Those that providers accept are in `protocol/limits.ts`. */
-const TimesSchema = z.object({
-  bidsMs: apiSchema(PHASES.bids.kind).optional(),
-  prepareMs: apiSchema(PHASES.prepare.kind).optional(),
-  startMs: apiSchema(PHASES.start.kind).optional(),
-  orphanMs: apiSchema(PHASES.orphan.kind).optional(),
-  ...apiShape('times')
-})
+const TimesSchema = z.object({ ...PhaseTimes, ...apiShape('times') })
 
 /** The name of a study, a service or a data set. */
 export const ProgramName = apiSchema(plainName)
@@ -136,7 +135,7 @@ export const SubmitSchema = SubmitFields.refine(({ command, image }) => command.
 
 /** What all jobs of a program have in common that is started again and again: a submission without the fields that differ. */
 export const ProgramJobSchema = SubmitFields.omit(
-  Object.fromEntries(OF_ONE_JOB.map((name) => [name, true])) as Record<(typeof OF_ONE_JOB)[number], true>
+  Object.fromEntries(OF_ONE_JOB.map((name) => [name, true])) as Record<OfOneJob, true>
 )
 
 /** The job of a step. Its own name, folder and results come from the step. */

@@ -5,7 +5,7 @@ import type { JobTimes } from '../../../../../protocol/machine.ts'
 import { MAX_DATASETS } from '../../../../../protocol/messages/shape.ts'
 import { isPlace } from '../../../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../../../files/models/address.ts'
-import { isNone, plainName, words } from '../../../../jobs/fields/kinds.ts'
+import { isNone, oneOf, plainName } from '../../../../jobs/fields/kinds.ts'
 import { type FieldFlags, type PartOf } from '../../../../jobs/fields/parts.ts'
 import { PHASES } from '../../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -21,7 +21,7 @@ export interface Extras extends PartOf<'job'> {
   times: JobTimes
 }
 
-const PHASE = words({ bids: 'bids', prepare: 'prepare', start: 'start', orphan: 'orphan' })
+const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
 export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extras {
