@@ -145,7 +145,7 @@ export interface TrialJob {
   duration?: string | undefined
   /** fast: done as soon as possible; cheap: for the least credits (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
-  /** when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken */
+  /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
   /** name for runs whose speed can be compared (default: program and requirements) */
   family?: string | undefined
@@ -224,7 +224,7 @@ export interface ReplicaJob {
   duration?: string | undefined
   /** fast: done as soon as possible; cheap: for the least credits (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
-  /** when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken */
+  /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
   /** name for runs whose speed can be compared (default: program and requirements) */
   family?: string | undefined
@@ -532,6 +532,7 @@ export interface StepsState {
   output: string
   openedAt: number
   endedAt?: number | undefined
+  note?: string | undefined
   leftOut?: Array<string> | undefined
   version: number
 }
@@ -1339,7 +1340,7 @@ export interface Operations {
       /** a model of Hugging Face by its name, like hf:Qwen/Qwen3-0.6B */
       model?: string | undefined
       job?: ReplicaJob | undefined
-      /** how many replicas, or the least and the most if they shall follow demand (default: 1) */
+      /** The number of replicas, or the least and the most if it shall follow demand. Default: 1. */
       replicas?:
         | number
         | {

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import type { Described, Form, Kind } from './kinds.ts'
 import { fieldsOf, type InFile, type Part, type PartOf } from './parts.ts'
-import { type Field, JOB_FIELDS } from './table.ts'
+import { type Field, JOB_FIELDS, MAX_REPLICAS } from './table.ts'
 
 /** A whole number in a file. `accepted` completes the sentence "… is not accepted; use …". */
 export function wholeNumber(accepted: string, least: number, most?: number): z.ZodType<number, number> {
@@ -64,9 +64,23 @@ export function fileShape<Fields extends Readonly<Record<string, Described & { i
 
 /** The job in a file. @param use the kind of file, unless it is a job file */
 export function jobSchema(use?: 'study' | 'service'): z.ZodObject<ReturnType<typeof fileShape<typeof JOB_FIELDS>>> {
-  const fields = Object.entries<Field>(JOB_FIELDS).filter(([, { not = [] }]) => use === undefined || !not.includes(use))
+  const fields = Object.entries<Field>(JOB_FIELDS).flatMap(([name, field]): Array<[string, Field]> => {
+    if (use === undefined) return [[name, field]]
+    return field.not?.includes(use) ? [] : [[name, { ...field, meaning: field.ignored ?? field.meaning }]]
+  })
   return z.strictObject(fileShape(Object.fromEntries(fields)), { error: 'a map of fields' }) as never
 }
+
+const REPLICAS = `a whole number from 1 to ${MAX_REPLICAS}, or a map like {min: 1, max: 8}`
+const Replicas = z.number().int().max(MAX_REPLICAS)
+
+/** `replicas` in a service file. */
+export const ReplicasSchema = z
+  .union([wholeNumber(REPLICAS, 1, MAX_REPLICAS), z.strictObject({ min: Replicas.min(0), max: Replicas.min(1) })], {
+    error: REPLICAS
+  })
+  .optional()
+  .describe('The number of replicas, or the least and the most if it shall follow demand. Default: 1.')
 
 /** The value of a field, as the API takes it. */
 export function apiSchema<V>({ value, written, accepted }: Kind<never, V>, unset?: unknown): z.ZodType<V, V> {

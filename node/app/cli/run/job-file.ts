@@ -83,6 +83,15 @@ export function jobParts(
   }
 }
 
+/** Tells the user of something that does not stop the command. */
+export type Warn = (warning: string) => void
+
+/** Warns of each field that the job of a study or service file has in vain. */
+export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void {
+  for (const [name, { ignored }] of ALL_FIELDS)
+    if (ignored !== undefined && flags[name] !== undefined) warn?.(`${label(name)} ${ignored}`)
+}
+
 /** Fields that are no flags: the command, and variables, which are read at once. */
 const NO_FLAGS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
 

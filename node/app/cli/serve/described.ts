@@ -11,17 +11,14 @@ import { readService, type ServiceBody } from './submission.ts'
 
 /** What `swarm serve` would make of it in `folder`. @throws UsageError */
 export async function serviceDescribed(
-  { folder, job = {}, model, replicas, ...more }: z.output<typeof RunServiceSchema>,
+  { folder, job = {}, model, ...more }: z.output<typeof RunServiceSchema>,
   config: Pick<Config, 'modelHub'>
 ): Promise<ServiceBody> {
   const { flags, command, env } = jobParts(job, join(folder, 'service'), (path) => path.join('.'), {})
   const asked: ServeFlags = {
     ...flags,
     ...more,
-    env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
-    ...(replicas === undefined
-      ? {}
-      : { replicas: typeof replicas === 'object' ? `${replicas.min}..${replicas.max}` : String(replicas) })
+    env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
   }
   const words = model === undefined ? command : [model, ...command]
   const read = readService(asked, words, process.env, await knownModel(words, config, process.env))

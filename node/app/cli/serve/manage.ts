@@ -8,7 +8,7 @@ import { fieldList, printTable, tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago, credits, dateTime } from '../format/units.ts'
 import { printJson } from '../terminal/output.ts'
-import { parseReplicas, replicasText } from './replica-count.ts'
+import { readReplicas, replicasText } from './replica-count.ts'
 import { batchText, doingText, firstByte, nowText, printAddress } from './text.ts'
 import { usedTable } from './used.ts'
 
@@ -46,7 +46,7 @@ export const listServices = asking((client) => client.services.$get()).telling((
 
 export async function scaleService(invocation: Invocation<object>): Promise<void> {
   const { output, args } = invocation
-  const json = { replicas: parseReplicas('<replicas>', args[1] ?? '', 0) }
+  const json = { replicas: readReplicas('<replicas>', args[1] ?? '', 0) }
   const client = await connect(invocation)
   const view = await answer(client.services[':service'].$patch({ param: { service: args[0] ?? '' }, json }))
   if (output.json) return printJson(output, view)

@@ -28,7 +28,8 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const place = await findNode(flags, env)
-  const read = readService(flags, args, env, await knownModel(args, place.config, env))
+  const warn = (text: string): void => output.err.line(`${output.err.colors.yellow('warning:')} ${text}`)
+  const read = readService(flags, args, env, await knownModel(args, place.config, env), warn)
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)

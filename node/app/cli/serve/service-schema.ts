@@ -4,12 +4,11 @@
  */
 import * as z from 'zod'
 import { plainName } from '../../../jobs/fields/kinds.ts'
-import { fileSchema, fileShape, jobSchema, wholeNumber } from '../../../jobs/fields/schema.ts'
+import { fileSchema, fileShape, jobSchema, ReplicasSchema } from '../../../jobs/fields/schema.ts'
 import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
 import { editorSchema } from '../run/job-schema.ts'
 import { FineTuningSchema } from './tuning.ts'
 
-const REPLICAS = 'a whole number from 1 to 1000, or a map like {min: 1, max: 8}'
 /** The fields of `service.yaml`. */
 export const ServiceFileSchema = z.strictObject(
   {
@@ -17,16 +16,7 @@ export const ServiceFileSchema = z.strictObject(
       'The name of the service, which is also a name for its model. A file with the same name changes it.'
     ),
     job: jobSchema('service').describe('What a replica runs and needs, as in a job file.'),
-    replicas: z
-      .union(
-        [
-          wholeNumber(REPLICAS, 1, 1000),
-          z.strictObject({ min: z.number().int().min(0).max(1000), max: z.number().int().min(1).max(1000) })
-        ],
-        { error: REPLICAS }
-      )
-      .optional()
-      .describe('The number of replicas, or the least and the most if it shall follow demand. Default: 1.'),
+    replicas: ReplicasSchema,
     ...fileShape(SERVICE_FIELDS),
     fineTuning: FineTuningSchema.optional().describe(
       'How adapters for the model are trained, and how its engine gets them. Default: it cannot be fine-tuned.'

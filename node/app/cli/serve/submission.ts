@@ -6,17 +6,18 @@ import type { ApiClient } from '../../http/client.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import type { KnownModel } from '../../../files/models/known-model.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
+import { programJob } from '../../../jobs/job.ts'
 import { UsageError } from '../command/errors.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { isYamlFile } from '../run/after-file.ts'
-import { AS_WRITTEN, jobParts, withFlags } from '../run/job-file.ts'
+import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored, withFlags } from '../run/job-file.ts'
 import { flagLabel, type LabelOf, readPart } from '../run/submission/needs.ts'
 import { readAs } from '../run/submission/values.ts'
-import { programJob, readSubmission, type Submission } from '../run/submission/submission.ts'
+import { readSubmission, type Submission } from '../run/submission/submission.ts'
 import { readYamlFile } from '../command/yaml-file.ts'
 import type { ServeFlags } from './flags.ts'
 import { modelService } from './model.ts'
-import { parseReplicas } from './replica-count.ts'
+import { readReplicas } from './replica-count.ts'
 import { ServiceFileSchema } from './service-schema.ts'
 import { readTuning, type TuningBody, withLeave } from './tuning.ts'
 
@@ -60,11 +61,12 @@ export function readService(
   typed: ServeFlags,
   args: string[],
   env: NodeJS.ProcessEnv,
-  model?: KnownModel
+  model?: KnownModel,
+  warn?: Warn
 ): ServiceBody {
   const [first = '', ...rest] = args
   const given = isYamlFile(first)
-    ? readFile(first, typed, rest, env)
+    ? readFile(first, typed, rest, env, warn)
     : isHubAddress(first)
       ? { ...modelService(first, typed, rest, model), label: flagLabel }
       : { flags: typed, command: args, label: flagLabel }
@@ -80,7 +82,7 @@ export function readService(
   const made = readSubmission(flags, command, env, false, given)
   const { name, source } = made
   const tuning = given.tuning?.(made)
-  const replicas = parseReplicas(label('replicas'), flags.replicas ?? '1')
+  const replicas = readReplicas(label('replicas'), flags.replicas ?? 1)
   const unused = (['targetRequests', 'idle'] as const).find((key) => flags[key] !== undefined)
   if (unused !== undefined && typeof replicas === 'number')
     throw new UsageError(
@@ -101,15 +103,12 @@ export function readService(
 }
 
 /** Flags of the command line replace fields of the file, and a command after the file replaces its command. */
-function readFile(file: string, typed: ServeFlags, command: string[], env: NodeJS.ProcessEnv): Given {
+function readFile(file: string, typed: ServeFlags, command: string[], env: NodeJS.ProcessEnv, warn?: Warn): Given {
   const fields = AS_WRITTEN.flatMap((field) => [`job.${field}`, `fineTuning.job.${field}`])
   const { value, at } = readYamlFile(withShipped(file), ServiceFileSchema, { asWritten: fields, secret: ['job.env'] })
-  const { job, fineTuning: section, replicas = 1, ...own } = value
+  const { job, fineTuning: section, ...ofService } = value
   const parts = jobParts(job, resolve(file), (path) => at(['job', ...path]), env)
-  const ofService = {
-    ...own,
-    replicas: typeof replicas === 'object' ? `${replicas.min}..${replicas.max}` : String(replicas)
-  }
+  warnOfIgnored(parts, warn)
   const label: LabelOf = (key) => (Object.hasOwn(ofService, key) ? at([key]) : parts.label(key))
   return {
     ...withFlags({ flags: { ...parts.flags, ...ofService }, label }, typed),

@@ -4,11 +4,12 @@ import type { InferRequestType } from 'hono/client'
 import type { Space } from '../../../../protocol/tune/space.ts'
 import type { StudyPlan } from '../../../../protocol/tune/study.ts'
 import type { ApiClient } from '../../http/client.ts'
+import { programJob } from '../../../jobs/job.ts'
 import { UsageError } from '../command/errors.ts'
-import { AS_WRITTEN, jobParts } from '../run/job-file.ts'
+import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../run/job-file.ts'
 import { type LabelOf, flagLabel } from '../run/submission/needs.ts'
 import { outputFolder } from '../run/submission/result-folder.ts'
-import { programJob, readSubmission } from '../run/submission/submission.ts'
+import { readSubmission } from '../run/submission/submission.ts'
 import { time, whole } from '../run/submission/values.ts'
 import { readYamlFile, type YamlFile } from '../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
@@ -29,10 +30,10 @@ export type StudyBody = Omit<InferRequestType<ApiClient['studies']['$post']>['js
  * Reads and checks a study file. Paths in it are relative to its folder.
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.ProcessEnv): StudyBody {
+export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.ProcessEnv, warn?: Warn): StudyBody {
   const fields = AS_WRITTEN.map((field) => `job.${field}`)
   const read = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
-  return studyBody(read, file, flags, own)
+  return studyBody(read, file, flags, own, warn)
 }
 
 /**
@@ -43,10 +44,12 @@ export function studyBody(
   { value, at, digits }: YamlFile<StudyFileContent>,
   file: string,
   flags: TuneFlags,
-  own: NodeJS.ProcessEnv
+  own: NodeJS.ProcessEnv,
+  warn?: Warn
 ): StudyBody {
   const folder = dirname(resolve(file))
   const parts = jobParts(value.job, resolve(file), (path) => at(['job', ...path]), own)
+  warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: there is no program to run`, 'name it: command: python trial.py')
   const { maxPrice } = flags

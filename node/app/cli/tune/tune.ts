@@ -31,7 +31,8 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const read = readStudyFile(withShipped(file), flags, env)
+  const warn = (text: string): void => output.err.line(`${output.err.colors.yellow('warning:')} ${text}`)
+  const read = readStudyFile(withShipped(file), flags, env, warn)
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job }
   const place = await findNode(flags, env)

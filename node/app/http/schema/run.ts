@@ -1,6 +1,6 @@
 /** Schemas of what people run, with the fields that job files have. */
 import * as z from 'zod'
-import { fileShape, jobSchema } from '../../../jobs/fields/schema.ts'
+import { fileShape, jobSchema, ReplicasSchema } from '../../../jobs/fields/schema.ts'
 import { StudyFileSchema } from '../../../jobs/fields/study-file.ts'
 import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
 import { AbsolutePath } from './common.ts'
@@ -24,17 +24,13 @@ export const RunMapSchema = RunJobSchema.extend({
 })
 /** The fields of a study file. */
 export const RunStudySchema = StudyFileSchema.safeExtend({ folder: AbsolutePath })
-const Replicas = z.number().int().min(0).max(1000)
 /** The fields of a service file, and `model`: for a model of a hub, the node finds an engine itself. */
 export const RunServiceSchema = z.strictObject({
   folder: AbsolutePath,
   name: z.string().max(32).optional().describe("name of the service (default: the model's or the program's)"),
   model: z.string().max(1024).optional().describe('a model of Hugging Face by its name, like hf:Qwen/Qwen3-0.6B'),
   job: jobSchema('service').optional().describe('what a replica runs and needs, as in a job file'),
-  replicas: z
-    .union([Replicas, z.strictObject({ min: Replicas, max: Replicas })])
-    .optional()
-    .describe('how many replicas, or the least and the most if they shall follow demand (default: 1)'),
+  replicas: ReplicasSchema,
   ...fileShape(SERVICE_FIELDS)
 })
 /** `output` is the folder for the results. */

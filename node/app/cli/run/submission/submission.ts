@@ -6,7 +6,6 @@ import type { ApiClient } from '../../../http/client.ts'
 import { isHubAddress } from '../../../../files/models/address.ts'
 import { namedHub } from '../../../../files/models/named-hub.ts'
 import { type FieldFlags } from '../../../../jobs/fields/parts.ts'
-import { OF_ONE_JOB } from '../../../../jobs/job.ts'
 import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { absoluteTarget, parseTarget, TARGETS } from '../../../../core/notify/target.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -90,12 +89,6 @@ export function readSubmission(
     ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
     ...withHub(readExtras(flags, label), env)
   }
-}
-
-/** What all jobs of a program have in common that is started again and again. A deadline would soon be over. */
-export function programJob(made: Submission): Omit<Submission, (typeof OF_ONE_JOB)[number]> {
-  const left: readonly string[] = [...OF_ONE_JOB, 'doneBy']
-  return Object.fromEntries(Object.entries(made).filter(([name]) => !left.includes(name))) as Submission
 }
 
 /** Adds the hub that the user has named for models. @throws UsageError */
