@@ -56,7 +56,7 @@ export class FinishedRuns {
     if (outcome.partial) return
     mkdirSync(this.#folder, { recursive: true })
     const file: RunFile = { format: FORMAT, key: this.#keys.get(outcome.cell) ?? '', outcome }
-    replaceFileSync(join(this.#folder, `${outcome.cell}-${outcome.seed}.json`), JSON.stringify(file), 0o644)
+    replaceFileSync(join(this.#folder, `${outcome.cell}-${outcome.seed}.json`), JSON.stringify(file), { mode: 0o644 })
   }
 
   remove(): void {

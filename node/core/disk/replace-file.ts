@@ -4,25 +4,40 @@
  */
 import { randomUUID } from 'node:crypto'
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
-import { rename, rm, writeFile } from 'node:fs/promises'
+import { open, rename, rm, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
 
 /** Only its owner can read the file, unless `mode` says otherwise. */
 const OWN = 0o600
 
-/** The folder has to exist. */
-export async function replaceFile(file: string, content: string | Uint8Array, mode = OWN): Promise<void> {
+/**
+ * The folder has to exist.
+ * @param options.isDurable whether to wait for the disk, so that a power cut after it leaves the new file too
+ */
+export async function replaceFile(
+  file: string,
+  content: string | Uint8Array | Iterable<string>,
+  { mode = OWN, isDurable = false } = {}
+): Promise<void> {
   const fresh = `${file}.${randomUUID()}.new`
   try {
-    await writeFile(fresh, content, { mode })
+    await writeFile(fresh, content, { mode, flush: isDurable })
     await rename(fresh, file)
   } catch (error) {
     await rm(fresh, { force: true })
     throw error
   }
+  if (isDurable) await syncFolder(dirname(file))
+}
+
+/** Waits until the disk has the names in a folder, so that a new file is found after a power cut. */
+export async function syncFolder(dir: string): Promise<void> {
+  await using handle = await open(dir, 'r')
+  await handle.sync()
 }
 
 /** Like `replaceFile`, at once. */
-export function replaceFileSync(file: string, content: string | Uint8Array, mode = OWN): void {
+export function replaceFileSync(file: string, content: string | Uint8Array, { mode = OWN } = {}): void {
   const fresh = `${file}.${randomUUID()}.new`
   try {
     writeFileSync(fresh, content, { mode })

@@ -4,6 +4,7 @@
  */
 import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { syncFolder } from '../../core/disk/replace-file.ts'
 import { isEntry, isOp, isVersion, keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 
 const NAME = 'index.ndjson'
@@ -85,12 +86,6 @@ export class IndexFile {
     await this.#handle?.close()
     this.#handle = undefined
   }
-}
-
-/** Syncs the folder, so that the new file is found under its name after a crash. */
-async function syncFolder(dir: string): Promise<void> {
-  await using handle = await open(dir, 'r')
-  await handle.sync()
 }
 
 function replay(line: unknown, content: IndexContent): void {

@@ -70,7 +70,7 @@ export class BatchRun implements Entry {
     const { batch } = this.#state.value
     if (hasEnded(batch)) return batch
     const { completed, failed, usage } = this.#results
-    const waits = this.#access?.waits
+    const waits = this.#state.trouble || this.#access?.waits
     const request_counts = { ...batch.request_counts, completed, failed }
     return { ...batch, request_counts, usage, ...(waits === undefined ? {} : { waits }) }
   }

@@ -1,4 +1,4 @@
-/** A file with a state in JSON, which only its owner can read. A crash leaves the old state or the new one. */
+/** A file with a state in JSON, which only its owner can read. A crash or a power cut leaves the last state that was saved. */
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
@@ -33,7 +33,7 @@ export class StateFile<State> {
   async save(state: State): Promise<void> {
     try {
       await makeFolder(dirname(this.file), 0o700)
-      await replaceFile(this.file, `${JSON.stringify(state, undefined, 2)}\n`)
+      await replaceFile(this.file, `${JSON.stringify(state, undefined, 2)}\n`, { isDurable: true })
     } catch (error) {
       throw inWords(this.file, error as Error)
     }

@@ -1,6 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { EntryFolder, type PackedProgram } from '../entries/entry-folder.ts'
 import type { ProgramJob } from '../entries/program-job.ts'
@@ -108,10 +109,10 @@ test('if nobody takes a changed program after a pause has begun for it, the old 
   t.like(await until(({ replicas }) => replicas.some(({ state }) => state === 'ready')), { generation: 1 })
 })
 
-/** A service whose only replicas fail, and whose disk is full. */
-async function onFullDisk(t: ExecutionContext) {
+/** A service whose disk is full. Its replicas fail; if it has an end, they load for ever. */
+async function onFullDisk(t: ExecutionContext, end: { endsAt?: number } = {}) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-service-'))
-  const node = new FakeNode((id) => () => node.end(id, 'failed', 'no such model'))
+  const node = new FakeNode((id) => () => end.endsAt ?? node.end(id, 'failed', 'no such model'))
   const archive = join(dir, 'packed')
   await writeFile(archive, '')
   const disk = { isFull: false }
@@ -122,7 +123,7 @@ async function onFullDisk(t: ExecutionContext) {
     }
   }
   const folder = new FullFolder(join(dir, 'chat'), 'service')
-  const setup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now() }
+  const setup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now(), ...end }
   await folder.save(setup, { archive, env: {} })
   disk.isFull = true
   const [full, given] = [Promise.withResolvers<ServiceView>(), Promise.withResolvers<ServiceView>()]
@@ -140,7 +141,7 @@ async function onFullDisk(t: ExecutionContext) {
     await rm(dir, { recursive: true, force: true })
   })
   service.start()
-  return { disk, folder, service, full: await full.promise, givenUp: given.promise }
+  return { disk, folder, node, service, full: await full.promise, givenUp: given.promise }
 }
 
 test('a service on a full disk says so, and is given up only once that is saved', async (t) => {
@@ -150,6 +151,15 @@ test('a service on a full disk says so, and is given up only once that is saved'
   disk.isFull = false
   t.regex((await givenUp).note, /^3 replicas in a row.*no such model/)
   t.regex((await folder.read())?.failure ?? '', /no such model/)
+})
+
+test('a service on a full disk rests at its end all the same, and saves that later', async (t) => {
+  const { disk, folder, node, full } = await onFullDisk(t, { endsAt: Date.now() + 500 })
+  t.is(full.wanted, 0)
+  while (node.running.length > 0) await delay(10)
+  disk.isFull = false
+  while ((await folder.read())?.endsAt !== undefined) await delay(10)
+  t.like(await folder.read(), { replicas: 0 })
 })
 
 test('a service on a full disk can be stopped', async (t) => {

@@ -23,7 +23,7 @@ import {
   type ServiceSetup,
   type ServiceView
 } from './setup.ts'
-import { changed, givenUp, knownModels, observed, replaced, withData } from './setup-changes.ts'
+import { changed, givenUp, knownModels, observed, replaced, restingAfterEnd, withData } from './setup-changes.ts'
 
 /** How long replicas take to start, as long as none has. */
 const UNKNOWN_START_MS = 120_000
@@ -72,7 +72,7 @@ export class Service implements Backends, Entry {
       giveUp: async (failure) => await this.#giveUp(failure)
     })
     this.scaler = new Scaler({
-      plan: () => this.setup,
+      plan: () => this.#plan,
       takeRequests: () => this.replicas.all.reduce((sum, { load }) => sum + load.takeMean(), this.line.length),
       held: () => this.#held.count,
       startMs: () => this.#startMs,
@@ -85,6 +85,11 @@ export class Service implements Backends, Entry {
 
   get setup(): ServiceSetup {
     return this.#state.value
+  }
+
+  /** The setup that counts. A service that goes on costs money, so it rests after its end even before that is saved. */
+  get #plan(): ServiceSetup {
+    return restingAfterEnd(this.setup, Date.now()) ?? this.setup
   }
 
   /** Why changes cannot be saved at the moment. Empty if they can. */
@@ -118,7 +123,7 @@ export class Service implements Backends, Entry {
 
   /** Starts a replica if there may be none, and resolves when it is ready. @returns why the request cannot wait for that */
   async hold(signal: AbortSignal): Promise<Refusal | undefined> {
-    const { min, max } = rangeOf(this.setup)
+    const { min, max } = rangeOf(this.#plan)
     const mayStart = max > 0 && (min === 0 || this.replicas.isPaused)
     if (!mayStart || this.setup.failure !== undefined || this.ready().length > 0) return this.whyNone()
     const held = this.#held.wait(signal)
@@ -213,13 +218,18 @@ export class Service implements Backends, Entry {
   }
 
   #onDecision({ wanted, reason }: Decision, before: number): void {
-    // A full disk can keep it from that, and then the next second has another try. A service that goes on costs money.
-    if (Date.now() >= (this.setup.endsAt ?? Infinity))
-      void this.change({ replicas: 0, endsAt: undefined }).catch(() => {})
+    if (this.#plan !== this.setup && this.trouble === '') void this.#rest()
     if (wanted === before) return this.replicas.keepUp()
     const { name: service } = this.setup
     this.#options.node.noteEvent({ event: 'service:scaled', service, from: before, to: wanted, reason })
     this.#onChange()
+  }
+
+  /** Saves that the time of the service is over. */
+  async #rest(): Promise<void> {
+    if (!(await this.#state.settle((setup) => restingAfterEnd(setup, Date.now())))) return
+    this.#onAsked()
+    this.#held.release(this.whyNone())
   }
 
   /** Saves what the replicas show. While that is not possible, `SavedState` looks again and again. */

@@ -9,6 +9,11 @@ export function changed({ failure: _, ...kept }: ServiceSetup, change: Partial<S
   return { ...kept, ...change }
 }
 
+/** Has no replicas any more, if its time is over. Undefined if it is not. */
+export function restingAfterEnd(setup: ServiceSetup, nowAt: number): ServiceSetup | undefined {
+  return nowAt >= (setup.endsAt ?? Infinity) ? changed(setup, { replicas: 0, endsAt: undefined }) : undefined
+}
+
 /** Has another plan. @param running the programs whose replicas still run, by their generations */
 export function replaced(setup: ServiceSetup, plan: ServicePlan, running: ReadonlySet<number>): ServiceSetup {
   const { name, openedAt, generation, takenBack, earlier = [], models = [], port, health, loadMs, job } = setup

@@ -98,6 +98,8 @@ export interface StepsView {
   output: string
   openedAt: number
   endedAt?: number
+  /** Why no step can begin or end at the moment, such as a full disk. */
+  note?: string
   /** What was not packed of the programs' folders, and why. Only in the answer to a submission. */
   leftOut?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */

@@ -59,6 +59,7 @@ export class StepRun implements Run<StepsView> {
   get view(): StepsView {
     return {
       ...viewOf(this.setup, this.#options.maps, (job) => knownJob(this.#options.node, job)),
+      ...(this.#state.trouble === '' ? {} : { note: this.#state.trouble }),
       version: this.#version
     }
   }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -54,7 +54,7 @@ function setUp(t: ExecutionContext) {
     rmSync(top, { recursive: true, force: true, maxRetries: 5 })
   })
   const stage = {
-    ...{ node, refused, open, steps: open() },
+    ...{ node, refused, top, open, steps: open() },
     write: (name: string, text: string) => writeFileSync(join(dir, name), text),
     begin: async (...texts: string[]) =>
       await stage.steps.begin({ name: 'all', output, steps: texts.map((text) => stepOf(dir, text)) }),
@@ -179,4 +179,19 @@ test('a changed Python file repeats only steps whose program starts or imports i
   await again('a')
   write('settings.json', '{}')
   await again('a b')
+})
+
+test('steps whose state cannot be saved say why, and go on once it can', async (t) => {
+  const { top, steps, begin, until, end } = setUp(t)
+  await begin('prepare', 'train, prepare')
+  let view = await until('running waiting')
+  const [file = ''] = globSync(join(top, 'data', '**', 'steps.json'))
+  // Nothing can take the place of a folder.
+  rmSync(file)
+  mkdirSync(file)
+  end('prepare')
+  while (view.note === undefined) view = await steps.wait('all', view.version, new AbortController().signal)
+  t.regex(view.note, /EISDIR/)
+  rmSync(file, { recursive: true })
+  t.is((await until('done running')).note, undefined)
 })

@@ -27,5 +27,5 @@ export async function writeResults(view: StudyView): Promise<void> {
     ['best.json', `${JSON.stringify(best ?? null, undefined, 2)}\n`]
   ]
   await mkdir(view.output, { recursive: true })
-  for (const [name, text] of files) await replaceFile(join(view.output, name), text, 0o644)
+  for (const [name, text] of files) await replaceFile(join(view.output, name), text, { mode: 0o644 })
 }

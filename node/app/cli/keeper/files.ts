@@ -33,7 +33,7 @@ export function writeNew(parcel: FileParcel, output: string | undefined): string
 /** Everybody may read it. */
 export function write(parcel: FileParcel, path: string): void {
   try {
-    replaceFileSync(path, packFile(parcel), 0o644)
+    replaceFileSync(path, packFile(parcel), { mode: 0o644 })
   } catch (cause) {
     throw new UsageError(
       `${path} cannot be written: ${(cause as Error).message}`,

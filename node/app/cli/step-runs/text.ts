@@ -51,10 +51,12 @@ function painted({ colors }: Sink, step: StepView): string {
   return step.phase === StepPhase.running ? colors.cyan(text) : colors.dim(text)
 }
 
-export function headline({ colors }: Sink, { name, state, steps, openedAt, endedAt }: StepsView, now: number): string {
+export function headline({ colors }: Sink, view: StepsView, now: number): string {
+  const { name, state, steps, openedAt, endedAt, note } = view
   const done = steps.filter(({ phase }) => phase === StepPhase.done).length
   const took = `after ${duration((endedAt ?? now) - openedAt)}`
-  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${took}`
+  const why = note === undefined ? '' : `; ${colors.yellow(plain(note))}`
+  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${took}${why}`
 }
 
 /** The state of all steps, and where their results are. */
@@ -71,9 +73,15 @@ export function summary(sink: Sink, view: StepsView): string {
 /** Lines without a terminal tell of these. A step passes through all others within seconds. */
 const TOLD = /^(running|waiting for a provider|done|failed|skipped|stopped)/
 
-/** One line for each step that is in another state than was told before. @param told what was told of each */
+/**
+ * One line for each step that is in another state than was told before, and one for a new note.
+ * @param told what was told of each step, and the note under an empty name
+ */
 export function changes(told: Map<string, string>, view: StepsView): string[] {
-  return view.steps.flatMap((step) => {
+  const { note = '' } = view
+  const notes = note === '' || note === told.get('') ? [] : [plain(note)]
+  told.set('', note)
+  const steps = view.steps.flatMap((step) => {
     const state = stateText(step)
     if (told.get(step.name) === state || !TOLD.test(state)) return []
     told.set(step.name, state)
@@ -81,4 +89,5 @@ export function changes(told: Map<string, string>, view: StepsView): string[] {
       (step.provider ?? '') === '' || step.phase === StepPhase.skipped ? '' : ` on ${plain(step.provider ?? '')}`
     return `${plain(step.name)}: ${state}${where}`
   })
+  return [...notes, ...steps]
 }

@@ -47,6 +47,7 @@ export const StepsSchema: z.ZodType<StepsView> = z.object({
   output: z.string(),
   openedAt: Count,
   endedAt: Count.optional(),
+  note: z.string().optional(),
   leftOut: z.array(z.string()).optional(),
   version: Count
 }) as unknown as z.ZodType<StepsView>

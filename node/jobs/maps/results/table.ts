@@ -1,8 +1,6 @@
 /** `pieces.csv`: where each piece was done, how long it took, and how it ended. */
-import { createWriteStream } from 'node:fs'
-import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
+import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { csvLine } from '../../../core/text/csv.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
 import type { Outcomes } from './outcomes.ts'
@@ -11,9 +9,7 @@ const HEAD = ['piece', 'input', 'state', 'provider', 'seconds', 'tries', 'exit c
 const ROWS_AT_ONCE = 1000
 
 export async function writeTable(folder: string, list: PieceList, outcomes: Outcomes): Promise<void> {
-  const file = join(folder, 'pieces.csv')
-  await pipeline(rows(list, outcomes), createWriteStream(`${file}.new`))
-  await rename(`${file}.new`, file)
+  await replaceFile(join(folder, 'pieces.csv'), rows(list, outcomes), { mode: 0o666 })
 }
 
 function* rows(list: PieceList, outcomes: Outcomes): Generator<string> {

@@ -97,7 +97,7 @@ export class LayerIndex {
   }
 
   async writeStamp(stamp: Omit<LayerStamp, 'usedAt'>): Promise<void> {
-    await replaceFile(this.#stampFile(stamp.key), JSON.stringify(stamp), 0o644)
+    await replaceFile(this.#stampFile(stamp.key), JSON.stringify(stamp), { mode: 0o644 })
   }
 
   async touch(key: string): Promise<void> {
@@ -137,8 +137,8 @@ export class LayerIndex {
 
   /** Remembers the lock of a requirements file. */
   async remember(id: string, known: KnownLock, text: string): Promise<void> {
-    await replaceFile(join(this.dir, 'locks', known.lock), text, 0o644)
-    await replaceFile(this.#knownFile(id), JSON.stringify(known), 0o644)
+    await replaceFile(join(this.dir, 'locks', known.lock), text, { mode: 0o644 })
+    await replaceFile(this.#knownFile(id), JSON.stringify(known), { mode: 0o644 })
   }
 
   async lockText(lock: Digest): Promise<string | undefined> {
