@@ -3,6 +3,7 @@
  * makes one: each time that the program reports its progress, and at an interval for a program that never reports. If
  * the provider is lost, a later attempt finds the copy here.
  */
+import { Turns } from '../../core/turns.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
@@ -37,7 +38,6 @@ export interface RequesterCopiesOptions {
 }
 
 class CopyState {
-  work: Promise<void> = Promise.resolve()
   /** A report that arrived during the copy; it leads to another one. */
   next: LogEvent | undefined
   toSkip = 0
@@ -57,7 +57,8 @@ export class RequesterCopies {
   readonly #timers = new Map<JobId, NodeJS.Timeout>()
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
-  #forgetting = Promise.resolve()
+  /** The copies of a job, and at last their removal. */
+  readonly #work = new Turns()
 
   constructor(options: RequesterCopiesOptions) {
     this.#options = options
@@ -68,8 +69,7 @@ export class RequesterCopies {
     this.#unsubscribe()
     this.#stopping.abort()
     for (const timer of this.#timers.values()) clearInterval(timer)
-    await Promise.all([...this.#jobs.values()].map(async ({ work }) => await work))
-    await this.#forgetting
+    await this.#work.idle()
   }
 
   #onEvent(event: LogEvent): void {
@@ -98,9 +98,8 @@ export class RequesterCopies {
   #onEnded(job: JobId): void {
     clearInterval(this.#timers.get(job))
     this.#timers.delete(job)
-    if (!this.#jobs.has(job)) return
-    const forgotten = this.#forget(job).catch(() => {})
-    this.#forgetting = this.#forgetting.then(async () => await forgotten)
+    if (!this.#jobs.delete(job)) return
+    this.#work.take(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
   }
 
   #onProgress(job: JobId, event: LogEvent): void {
@@ -112,7 +111,7 @@ export class RequesterCopies {
     const isIdle = known.next === undefined
     known.next = event
     this.#jobs.set(job, known)
-    if (isIdle) known.work = known.work.then(async () => await this.#copy(job, known)).catch(() => {})
+    if (isIdle) this.#work.take(job, async () => await this.#copy(job, known)).catch(() => {})
   }
 
   async #copy(job: JobId, state: CopyState): Promise<void> {
@@ -168,14 +167,5 @@ export class RequesterCopies {
     } finally {
       await storages.stores.release(job)
     }
-  }
-
-  /** Deletes the copy of a job that has ended. */
-  async #forget(job: JobId): Promise<void> {
-    const known = this.#jobs.get(job)
-    if (known === undefined) return
-    this.#jobs.delete(job)
-    await known.work
-    await this.#options.storages.stores.forget(job)
   }
 }

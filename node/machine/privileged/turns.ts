@@ -39,4 +39,10 @@ export class Turns {
       if (queue.isIdle) this.#queues.delete(name)
     }
   }
+
+  /** Resolves once all work so far has ended: that for this name, or without one that for all names. */
+  async idle(name?: string): Promise<void> {
+    const queues = name === undefined ? [...this.#queues.values()] : [this.#queues.get(name)]
+    for (const queue of queues) await queue?.idle()
+  }
 }

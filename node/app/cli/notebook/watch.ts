@@ -1,4 +1,5 @@
 /** Stays with a notebook: opens its page once it runs, and asks after Ctrl+C whether it shall end. */
+import { Queue } from '../../../core/turns.ts'
 import { answer } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { printHowToReturn } from '../connection/background-work.ts'
@@ -22,7 +23,7 @@ export async function watchNotebook(options: WatchOptions, { browser, leaves }: 
   const param = { job }
   const shown = new AbortController()
   let isShown = false
-  let opening = Promise.resolve()
+  const opening = new Queue()
 
   const open = async (view: JobView): Promise<void> => {
     if (isShown) return
@@ -61,7 +62,7 @@ export async function watchNotebook(options: WatchOptions, { browser, leaves }: 
         return steps.note(
           `the notebook goes on there with your files (attempt ${attempt}); its kernels start anew, so reload the page`
         )
-      opening = opening.then(async () => await open(view)).catch(() => {})
+      opening.run(async () => await open(view)).catch(() => {})
     },
     async onLeft() {
       if (shown.signal.aborted) return ExitCode.ok

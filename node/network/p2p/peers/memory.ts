@@ -1,5 +1,6 @@
 /** Remembers addresses of peers, and providers, in libp2p's peer store across restarts. */
 import { peerIdFromString } from '@libp2p/peer-id'
+import { Turns } from '../../../core/turns.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import type { AddressRules } from '../addresses.ts'
 import { readAddress } from '../names.ts'
@@ -22,7 +23,7 @@ const MAX_REMEMBERED = 1024
 export type PeerMemory = ReturnType<typeof createPeerMemory>
 
 export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
-  const writing = new Map<PeerId, Promise<void>>()
+  const writing = new Turns()
   const providers = new Set<PeerId>()
   const stored = new Map<PeerId, { addrs: string; atMs: number }>()
   const self = node.peerId.toString()
@@ -38,17 +39,7 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
     return false
   }
   const merge = (peer: PeerId, change: Parameters<typeof node.peerStore.merge>[1]): void => {
-    const before = writing.get(peer) ?? Promise.resolve()
-    const written = before
-      .then(() => node.peerStore.merge(peerIdFromString(peer), change))
-      .then(
-        () => undefined,
-        () => undefined
-      )
-      .finally(() => {
-        if (writing.get(peer) === written) writing.delete(peer)
-      })
-    writing.set(peer, written)
+    writing.take(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change)).catch(() => undefined)
   }
   const touch = (peer: PeerId): boolean => {
     const had = providers.delete(peer)
@@ -60,10 +51,8 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
   return {
     providers: () => [...providers],
     /** Resolves when the stored addresses of a peer are up to date. */
-    ready: async (peer: PeerId) => await writing.get(peer),
-    stop: async (): Promise<void> => {
-      await Promise.all(writing.values())
-    },
+    ready: async (peer: PeerId) => await writing.idle(peer),
+    stop: async () => await writing.idle(),
     /** Reads the providers from the peer store. */
     load: async (): Promise<void> => {
       for (const peer of await node.peerStore.all()) if (peer.tags.has(PROVIDER_TAG)) touch(peer.id.toString())

@@ -4,6 +4,7 @@
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { Queue } from '../../../core/turns.ts'
 import type { Endpoint, PeerId, UdpReach } from '../../../../protocol/messages/common.ts'
 import { addressKind, hostOf, isRelayed, nearby } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'
@@ -87,7 +88,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const mirrors: Array<{ stop: () => void }> = []
   let settling: NodeJS.Timeout | undefined
   let timer: NodeJS.Timeout | undefined
-  let applying: Promise<void> = Promise.resolve()
+  const applying = new Queue()
   let asking: Promise<void> | undefined
   let udpReach: UdpReach | '' = ''
   let trying: Promise<void> | undefined
@@ -166,8 +167,8 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     trying ??= tryPorts()
       .catch(() => undefined)
       .finally(() => (trying = undefined))
-    applying = applying
-      .then(apply)
+    applying
+      .run(apply)
       .then(options.onLooked)
       .catch(() => undefined)
     asking ??= ask()
@@ -238,7 +239,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       clearTimeout(settling)
       clearInterval(timer)
       for (const mirror of mirrors) mirror.stop()
-      await Promise.all([applying, asking, trying, keeper?.stop()])
+      await Promise.all([applying.idle(), asking, trying, keeper?.stop()])
       await server.stop()
     }
   }
