@@ -28,7 +28,7 @@ export const BID_VALID_MS = 30_000
 export const MAX_PLANS = 10
 /** The least `retryAfterMs` of a refusal, also used while a lease is about to end. */
 export const ENDING_SOON_MS = 2_000
-/** The largest `retryAfterMs` of a refusal, for leases whose end is not known. */
+/** The largest `retryAfterMs` of a refusal, for leases whose end is not known. Who names more delays no job further. */
 export const MAX_BUSY_MS = 60_000
 /**
  * How long a provider remembers who waits for it. Who waits asks again within `MAX_BUSY_MS`, and then needs some seconds to
@@ -162,6 +162,10 @@ export const ANNOUNCE_FOR_MS = 30_000
 
 // Terms of leases
 
+/** The term of a job of which nobody has said how long it takes. Providers know such a job by this very number. */
+export const DEFAULT_TERM_MS = 86_400_000
+/** The longest that a provider keeps a result. A node asks for that much, unless its settings or the job say otherwise. */
+export const MAX_RETENTION_MS = 604_800_000
 /**
  * Leases last 60 s and are renewed every 20 s. After 10 min without a signature a lease is orphaned. The start may take
  * 60 s, and results are kept for a day.
@@ -184,5 +188,5 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   renewEveryMs: [100, 300_000],
   orphanMs: [1_000, 3_600_000],
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
-  retentionMs: [0, 604_800_000]
+  retentionMs: [0, MAX_RETENTION_MS]
 })

@@ -1,19 +1,17 @@
 /** What a provider says and refuses because its machine is offered only at some times. */
+import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { ProviderSettings } from '../machine.ts'
 import { type Heartbeat, RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { RefusalReason } from '../messages/make.ts'
 
 const MINUTE_MS = 60_000
 
-/** What `swarm run` asks for if nobody says how long the job takes. Most jobs are much shorter. */
-export const UNSTATED_TERM_MS = 24 * 60 * MINUTE_MS
-
-/** With this much time, such a job is taken. */
+/** With this much time, a job is taken that nobody gave a time. Most jobs are much shorter than `DEFAULT_TERM_MS`. */
 const LEAST_LEFT_MS = 60 * MINUTE_MS
 
 /** Whether a job may run where there is so much time. One that nobody gave a time is taken, and ended when it is over. */
 export function fitsIn({ termMs }: Pick<Requirements, 'termMs'>, leftMs: number): boolean {
-  return termMs <= leftMs || (termMs === UNSTATED_TERM_MS && leftMs >= LEAST_LEFT_MS)
+  return termMs <= leftMs || (termMs === DEFAULT_TERM_MS && leftMs >= LEAST_LEFT_MS)
 }
 
 /** A lease must not promise more time than the machine is offered. Both times are written as `--max-time` takes them. */

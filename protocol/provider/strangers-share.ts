@@ -2,9 +2,9 @@
  * The part of a busy provider's time that strangers get although peers wait that it owes something. Without it nobody new
  * could ever begin (README, section 5.1).
  */
+import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { LeaseKey } from '../machine.ts'
 import type { Requirements } from '../messages/messages.ts'
-import { UNSTATED_TERM_MS } from './hours.ts'
 import { takesUnits } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 
@@ -68,6 +68,6 @@ export function isShort(needs: Requirements): boolean {
 }
 
 function statedMs({ durationMs, termMs }: Requirements): number | undefined {
-  if (termMs !== UNSTATED_TERM_MS) return termMs
+  if (termMs !== DEFAULT_TERM_MS) return termMs
   return durationMs > 0 ? durationMs : undefined
 }

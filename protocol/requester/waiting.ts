@@ -1,4 +1,5 @@
 /** How a job waits while all providers that fit are busy: it asks again, and they call it (README, section 5.1). */
+import { MAX_BUSY_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId, Refusal } from '../messages/messages.ts'
 import { retryAttempt } from './attempt.ts'
@@ -8,11 +9,6 @@ import type { Turn } from './turn.ts'
 
 /** When a busy provider that names no time is asked again, in ms. */
 const BUSY_RETRY_MS = 5_000
-/**
- * The longest time that a provider can name (README section 6). A provider that names more cannot delay the job
- * further.
- */
-export const BUSY_AT_MOST_MS = 60_000
 
 /** How much longer a person lets this job wait for providers. */
 export function waitLeftMs(turn: Turn, job: Job): number {
@@ -56,8 +52,8 @@ export function waitForBusy(
  */
 function leastBusyMs(busy: Array<[PeerId, Refusal]>): number {
   const waits = busy.map(([, { retryAfterMs, line = 0 }]) => {
-    if (line > 0) return BUSY_AT_MOST_MS
+    if (line > 0) return MAX_BUSY_MS
     return retryAfterMs > 0 ? retryAfterMs : BUSY_RETRY_MS
   })
-  return Math.min(BUSY_AT_MOST_MS, ...waits)
+  return Math.min(MAX_BUSY_MS, ...waits)
 }

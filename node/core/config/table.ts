@@ -3,6 +3,8 @@
  * messages are derived from it. A new setting is one more entry here, and `npm run gen` updates the documents.
  */
 import { networkInterfaces } from 'node:os'
+import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../protocol/limits.ts'
+import { DAY_MS, MINUTE_MS } from '../text/duration.ts'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, USUAL_NETWORK } from '../../../protocol/network/names.ts'
 import * as addressKinds from './address-kinds.ts'
 import * as kinds from './kinds.ts'
@@ -35,9 +37,6 @@ function optional<T>(
 function hasIpv6(): boolean {
   return Object.values(networkInterfaces()).some((rows) => rows?.some(({ family }) => family === 'IPv6'))
 }
-
-const MINUTE = 60_000
-const DAY = 86_400_000
 
 /** What the address of a model hub looks like, as the source of a pattern. */
 export const HUB_ADDRESS = String.raw`https?:\/\/[A-Za-z0-9[][A-Za-z0-9.:[\]-]*(\/[A-Za-z0-9._~-]+)*\/?`
@@ -272,7 +271,7 @@ const provider = {
   }),
   maxGrace: setting<number>({
     kind: kinds.duration(0),
-    default: 5 * MINUTE,
+    default: 5 * MINUTE_MS,
     description:
       'The longest that a stopped program may take to save its work here, whatever its job asks for; this time is not paid'
   }),
@@ -321,8 +320,8 @@ const provider = {
     description: 'Disk for unpacked images that are kept between jobs, in MiB; the least recently used go first'
   }),
   maxTermMs: setting<number>({
-    kind: kinds.duration(MINUTE),
-    default: 7 * DAY,
+    kind: kinds.duration(MINUTE_MS),
+    default: 7 * DAY_MS,
     description: 'Longest time for which a job may lease this machine'
   }),
   egress: setting<'none' | 'internet'>({
@@ -368,14 +367,15 @@ const provider = {
 const jobs = {
   phaseTimeoutMs: setting<number>({
     kind: kinds.duration(5000),
-    default: MINUTE,
+    default: DEFAULT_TERMS.phaseTimeoutMs,
     description:
       "How long a job's providers may take from their leases to the program's start, besides the preparation that they declare"
   }),
   orphanMs: setting<number>({
     kind: kinds.duration(10_000),
-    default: 10 * MINUTE,
-    description: 'How long a job may run without its requester signing for the use, before a provider may end it'
+    default: DEFAULT_TERMS.orphanMs,
+    description:
+      'How long a job may run without its requester signing for the use, before a provider may end it. Providers grant an hour at most'
   }),
   measureGpus: setting<boolean>({
     kind: kinds.boolean,
@@ -384,14 +384,15 @@ const jobs = {
   }),
   restarts: setting<number>({
     kind: kinds.integer(0, 10_000),
-    default: 10,
+    default: MAX_RESTARTS,
     description:
       'How many times in a row a job with `--min-nodes` may start again after lost providers without having got further'
   }),
   retentionMs: setting<number>({
-    kind: kinds.duration(MINUTE),
-    default: 7 * DAY,
-    description: 'How long a result is kept for its requester, and the longest that storage of an ended run is kept'
+    kind: kinds.duration(MINUTE_MS),
+    default: MAX_RETENTION_MS,
+    description:
+      'How long a result is kept for its requester (providers grant 7 days at most), and the longest that storage of an ended run is kept'
   }),
   historyDays: setting<number>({
     kind: kinds.integer(1, 36_500, 'DAYS'),

@@ -4,6 +4,7 @@ import { mkdir, readFile, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
+import { DAY_MS } from '../../core/text/duration.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
@@ -13,7 +14,6 @@ import { PackageError, PackageErrorCode } from './errors.ts'
 import { PackageIndex } from './package-index.ts'
 import { RELEASE } from './release.ts'
 
-const DAY_MS = 24 * 3600_000
 const INDEX = `main/binary-${RELEASE.debianArch}/Packages.gz`
 const MAX_RELEASE_BYTES = 2 ** 20
 const MAX_INDEX_BYTES = 2 ** 26

@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
+import { DAY_MS } from '../../core/text/duration.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJson } from '../../core/text/json.ts'
@@ -16,7 +17,6 @@ const LIST = '.list'
 const PLACES = '.json'
 const TAR = '.tar'
 const NEW = 'new-'
-const DAY_MS = 24 * 60 * 60_000
 
 /** An image of which this machine has the files. */
 export interface PlacedImage {

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { join, sep } from 'node:path'
+import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { Queue } from '../../core/turns.ts'
@@ -19,10 +20,8 @@ import { TransferError, TransferErrorCode } from './errors.ts'
 import { attemptOwner } from './keeper.ts'
 import type { KeepRequest } from './wire.ts'
 
-/** Longest time for which a result is kept. */
-export const MAX_KEEP_MS = 7 * 86_400_000
 /** How long a request is held open while the result is unpacked. It is shorter than the silence after which a client gives up. */
-const HOLD_MS = 10_000
+const ANSWER_WITHIN_MS = 10_000
 /** How long the answer is known for requesters that ask again. */
 const REMEMBERED_MS = 60_000
 
@@ -50,11 +49,12 @@ export class KeptResults {
     if (blobs.sizeOf(sha256, attemptOwner(job, attempt)) === undefined)
       throw new TransferError(TransferErrorCode.refused, `${job}/${attempt} has no result ${sha256} here`)
     const keeping =
-      this.#kept.get(sha256) ?? this.#unpacking.run(async () => await this.#keep(sha256, Math.min(keepMs, MAX_KEEP_MS)))
+      this.#kept.get(sha256) ??
+      this.#unpacking.run(async () => await this.#keep(sha256, Math.min(keepMs, MAX_RETENTION_MS)))
     this.#kept.set(sha256, keeping)
     const forget = (): void => void setTimeout(() => this.#kept.delete(sha256), REMEMBERED_MS).unref()
     keeping.then(forget, forget)
-    const kept = await within(HOLD_MS, keeping)
+    const kept = await within(ANSWER_WITHIN_MS, keeping)
     if (kept === undefined) throw new TransferError(TransferErrorCode.busy, 'the result is still being unpacked')
     return kept
   }

@@ -7,11 +7,11 @@ import { askUntilReady } from './ask.ts'
 import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
 
 /** How long the lead holds a request open. This is shorter than the silence after which the client gives up. */
-const HOLD_MS = 10_000
+const ANSWER_WITHIN_MS = 10_000
 
 /** The lead's answer. Throws `gone` if there is no lock yet, `failed` if there will be none. */
 export async function lockAnswer(making: Promise<string> | undefined): Promise<{ lock: string }> {
-  const lock = await within(HOLD_MS, Promise.resolve(making)).catch((cause: unknown) => {
+  const lock = await within(ANSWER_WITHIN_MS, Promise.resolve(making)).catch((cause: unknown) => {
     throw new TransferError(TransferErrorCode.failed, (cause as Error).message, { cause })
   })
   if (lock === undefined) throw new TransferError(TransferErrorCode.gone, 'there is no lock yet')

@@ -2,6 +2,7 @@
  * What a node tells its owner without being asked. Each rule looks at the same facts and names what is wrong. The page, `swarm
  * status`, `swarm doctor`, `--notify` and the rules for Prometheus all follow from this table.
  */
+import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
 import type { Idle } from '../../core/usage/idle.ts'
@@ -10,9 +11,6 @@ import { ReachKind } from '../../network/reach.ts'
 import type { Missed } from '../hosted/passed-by.ts'
 import type { JobView } from '../job.ts'
 import type { HostedView, NodeStatus } from '../node.ts'
-
-const MINUTE_MS = 60_000
-const DAY_MS = 86_400_000
 
 /** What rules look at. */
 export interface Facts {

@@ -1,11 +1,11 @@
 /** Counts the jobs that this machine could have run, had it cost less: what its owner has to know to choose a price. */
+import { DAY_MS } from '../../core/text/duration.ts'
 import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/turns.ts'
 
-const DAY_MS = 86_400_000
 /** An offer comes several times. More jobs than this are not told apart within a day. */
 const MAX_REMEMBERED = 10_000
 

@@ -1,5 +1,6 @@
 /** Runs one map: decides with `protocol/map` who does what, and ends when all pieces are over. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { HOUR_MS } from '../../core/text/duration.ts'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
 import { PiecePhase } from '../../../protocol/map/pieces.ts'
 import { wantedWorkers } from '../../../protocol/map/size.ts'
@@ -20,7 +21,6 @@ const TICK_MS = 1_000
 const COST_MS = 60_000
 /** Jobs take about this long to end, and cost until then. */
 const ENDING_MS = 5_000
-const HOUR_MS = 3_600_000
 /** A node that ends waits no longer than this for a map that is ending too. */
 const LEAVE_MS = 5_000
 /** If so many of the first pieces fail and none is done, the program is taken to be wrong. */

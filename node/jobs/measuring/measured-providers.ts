@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
+import { DAY_MS } from '../../core/text/duration.ts'
 import { judgeSpeed, type SpeedVerdict } from '../../../protocol/market/measured.ts'
 import type { PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
@@ -35,7 +36,6 @@ export interface MeasuredProvidersOptions {
   limitMs?: number
 }
 
-const DAY_MS = 86_400_000
 /** How long a result counts. A busy GPU may be idle an hour later, and a bad one may have been replaced. */
 const COUNTS_MS = {
   fits: 30 * DAY_MS,

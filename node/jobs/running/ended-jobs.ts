@@ -1,5 +1,6 @@
 /** Moves ended jobs of this node from the state of the protocol into the history, and keeps that within its limits. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { DAY_MS } from '../../core/text/duration.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { forgettableJobs, forgottenRecord } from '../../../protocol/requester/forget.ts'
@@ -14,7 +15,6 @@ import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { Receipts } from '../receipts/receipts.ts'
 import { jobView } from './views.ts'
 
-const DAY_MS = 86_400_000
 const MIB = 2 ** 20
 /** With fewer jobs less, the old snapshot is good enough. */
 const WORTH_A_SNAPSHOT = 1000

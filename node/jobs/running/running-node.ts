@@ -1,4 +1,5 @@
 /** Implements `SwarmNode` on the parts that `create.ts` made. */
+import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { clockWarnings } from '../../network/clocks.ts'
@@ -23,7 +24,6 @@ import { standingView } from '../receipts/standing-view.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 
-const DAY_MS = 86_400_000
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
 /** Alerts are looked for twice a minute, and a look at all of Swarm's files takes longer than the rest. */

@@ -1,10 +1,9 @@
 /** Somebody with a key of their own: what they may use, and what they have used. */
+import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { limitHeaders, type Refusal } from './api-errors.ts'
 
-const MINUTE_MS = 60_000
-const DAY_MS = 86_400_000
 /** When a client with too many requests at one time may try again. */
 const SOON_MS = 1000
 

@@ -74,7 +74,7 @@ export class AddressWay implements Way {
 }
 
 /** How long a handshake over a path that has answered may take, besides two round trips, ms. */
-const LOST_MS = 150
+const PATH_HANDSHAKE_MS = 150
 
 /** Pings find the path, and this side's part is to start the handshake on it. */
 export class PathWay implements Way {
@@ -106,7 +106,7 @@ export class PathWay implements Way {
     const now = performance.now()
     this.triedAt = now
     // The handshake that went there may have been lost, because the other side's router was not open yet.
-    const graceMs = LOST_MS + 2 * (this.#paths.pair(this.#peer)?.rttMs ?? 0)
+    const graceMs = PATH_HANDSHAKE_MS + 2 * (this.#paths.pair(this.#peer)?.rttMs ?? 0)
     this.#retryAt = this.#address === this.#handshakeTo ? now + graceMs : now
   }
 

@@ -1,5 +1,13 @@
 /** Offers: a job's call for proposals, and the collection of bids. */
-import { BID_GRACE_MS, COME_BACK_MS, ENOUGH_BIDS, GOSSIP_GRACE_MS, MAX_ASKED, OFFER_TTL_MS } from '../../limits.ts'
+import {
+  BID_GRACE_MS,
+  COME_BACK_MS,
+  ENOUGH_BIDS,
+  GOSSIP_GRACE_MS,
+  MAX_ASKED,
+  MAX_BUSY_MS,
+  OFFER_TTL_MS
+} from '../../limits.ts'
 import { offerTopics } from '../../advert/keys.ts'
 import type { Command, Report } from '../../machine.ts'
 import { oneInFor } from '../../market/answers.ts'
@@ -20,7 +28,7 @@ import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type Plan
 import { relax } from '../relax.ts'
 import { funnelOf, type JobLive } from '../state.ts'
 import type { Turn } from '../turn.ts'
-import { BUSY_AT_MOST_MS, busyRefusals, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+import { busyRefusals, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 
 /** When providers that could not be reached are asked once more, in ms. One behind a router needs relays after its start. */
 const SILENT_RETRY_MS = 2_000
@@ -176,7 +184,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
   const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))
   if (isPatient || mayComeBack(turn, job)) {
-    const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, BUSY_AT_MOST_MS)
+    const waitMs = backoffMs(job.attempt - lastStarted(job), turn.at.rng, MAX_BUSY_MS)
     return retryAttempt(turn, id, {
       failure: none,
       counted: false,

@@ -24,7 +24,7 @@ import type { Turn } from '../turn.ts'
 /** So many members of a job are replaced in this way. If that does not help, its program is what makes it slow. */
 const MOST_REPLACED = 3
 /** Programs may store something every few seconds. Others are asked for bids at most this often. */
-const ASK_EVERY_MS = 5 * 60_000
+const ASK_OTHERS_EVERY_MS = 5 * 60_000
 /** A bid that comes later than this after a checkpoint is not worth the work that was done since. */
 const ANSWER_MS = 15_000
 
@@ -44,7 +44,7 @@ export function nameSlowMember(turn: Turn, job: Job): void {
 export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   const { askedQuickerMonoMs: askedMonoMs } = turn.live(job.job)
   const { monoMs } = turn.at
-  if (askedMonoMs !== undefined && monoMs - askedMonoMs < ASK_EVERY_MS) return
+  if (askedMonoMs !== undefined && monoMs - askedMonoMs < ASK_OTHERS_EVERY_MS) return
   const slow = slowMemberOf(turn, job, gang)
   if (slow === undefined || !mayReplace(turn, job, slow.peer)) return
   turn.updateLive(job.job, { askedQuickerMonoMs: monoMs })

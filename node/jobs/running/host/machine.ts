@@ -1,5 +1,6 @@
 /** Makes the state machine of a node from its settings and its key. */
 import { createHash } from 'node:crypto'
+import { TERMS_BOUNDS } from '../../../../protocol/limits.ts'
 import { bodyDigest, sealEnvelope } from '../../../../protocol/messages/envelope.ts'
 import type { Message, Signed } from '../../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
@@ -16,7 +17,7 @@ export function createMachine(
   config: Config,
   changes: MachineChanges = {}
 ): PeerMachine {
-  const { network, phaseTimeoutMs, orphanMs, retentionMs, restarts } = config
+  const { network, restarts } = config
   const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
   const seal = (nested: Signed<Message>): Uint8Array => sealEnvelope(nested, { network, sign })
   return createPeer({
@@ -28,6 +29,18 @@ export function createMachine(
     maxRestarts: restarts,
     // Nodes of older versions sign no such proofs, and cannot be in this network.
     onlyProved: network === OPEN_NETWORK,
-    terms: { phaseTimeoutMs, orphanMs, retentionMs, resultBytes: maxResultBytes(config), ...changes.terms }
+    terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...changes.terms }
   })
+}
+
+type OwnTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>
+
+/** The terms that the settings ask for, as far as providers grant them. With more, each of them would refuse the Commit. */
+export function termsOf(config: OwnTerms): OwnTerms {
+  const granted = (name: keyof OwnTerms): number => Math.min(config[name], TERMS_BOUNDS[name][1])
+  return {
+    phaseTimeoutMs: granted('phaseTimeoutMs'),
+    orphanMs: granted('orphanMs'),
+    retentionMs: granted('retentionMs')
+  }
 }

@@ -2,6 +2,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { copyFile, mkdtemp, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { JobSpec } from '../../../../protocol/machine.ts'
@@ -29,7 +30,6 @@ import type { NodeParts } from '../parts.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import { MAX_KEEP_MS } from '../../../files/transfer/kept-results.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 
 const MIB = 1024 * 1024
@@ -115,7 +115,7 @@ function systemOf(image: PackedParts['image'], packages: PackedParts['packages']
 /** Whether the result stays with its provider, and for how long. */
 function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'keep'> {
   if (result === 'here') return {}
-  return { keep: { ms: times?.retentionMs ?? MAX_KEEP_MS, comesToo: result === 'both' } }
+  return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
 }
 
 /** The program's variables: those of its user, and what only the submission knows of it. */

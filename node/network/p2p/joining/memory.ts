@@ -1,6 +1,7 @@
 /** The peers in libp2p's store, as a node that joins sees them: whom to dial first, and whom to remember for good. */
 import { KEEP_ALIVE, type Peer } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { HOUR_MS } from '../../../core/text/duration.ts'
 import { GoodPeers, type WorthChange } from '../../../../protocol/network/joining-memory.ts'
 import type { Candidate } from '../../../../protocol/network/joining-candidates.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -20,7 +21,6 @@ const MAX_STORED = 500
 const MAX_ADDRESSES = 25
 /** Candidates for a node that only wants a few more connections. The next time it gets others. */
 const FEW = 32
-const HOUR_MS = 3_600_000
 
 export type JoinerMemory = ReturnType<typeof createJoinerMemory>
 
