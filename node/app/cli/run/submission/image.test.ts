@@ -34,7 +34,10 @@ test('programs and files of the image may be named, and a file that should be in
 test('what providers have besides is refused beside an image, with what to do instead', (t) => {
   const refused = (flags: RunFlags, message: RegExp) =>
     t.throws(() => read({ workingDir: here, ...flags }), { instanceOf: UsageError, message })
-  refused({ requirements: `${here}/image.ts` }, /^--requirements does not go with --image: an image has its own packages/)
+  refused(
+    { requirements: `${here}/image.ts` },
+    /^--requirements does not go with --image: an image has its own packages/
+  )
   refused({ apt: 'git' }, /^--apt does not go with --image: an image has its own packages/)
   refused({ python: '3.12' }, /^--python does not go with --image/)
   refused({ nodes: '2' }, /^--nodes: without Ray, a program in an image uses one provider/)
