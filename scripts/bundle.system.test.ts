@@ -23,6 +23,14 @@ test('the bundle of a clone answers as the clone does, and finds its programs wh
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   t.regex(await answerOf('config', '--json', '--data-dir', dir), /"maxConnections"/)
 
+  // Each of these would take a MiB or more of every idle node.
+  const start = [...readFileSync(join(to, 'entry.js'), 'utf8').matchAll(/"\.\/(chunk-\w+\.js)"/g)]
+    .map(([, chunk = '']) => readFileSync(join(to, chunk), 'utf8'))
+    .join('\n')
+  t.true(start.includes('Invalid PeerData'), 'libp2p is loaded at the start')
+  for (const text of ['ExecaError', 'wasmSimdCode', 'TAR_ENTRY_ERROR', 'multiaddr.toString().localeCompare'])
+    t.false(start.includes(text), text)
+
   // Nothing tells a package where its own files are, once it is in the bundle.
   const asks = Object.keys(inputs).filter(
     (path) =>

@@ -203,3 +203,11 @@ test.serial('nodes of two networks never connect, even with a known address', as
   await spy.stop()
   t.is(connected(ours.p2p), 0)
 })
+
+test.serial('both ends know the round trip of a connection soon after it has opened', async (t) => {
+  const nodes = await makeNet(2)
+  t.teardown(() => stopAll(nodes))
+  const roundTrips = () => nodes.map(({ p2p }) => p2p.peers()[0]?.rttMs ?? -1)
+  await until(() => roundTrips().every((ms) => ms >= 0), 'round trips are known')
+  t.true(roundTrips().every((ms) => ms < 30_000))
+})
