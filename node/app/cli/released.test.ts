@@ -13,7 +13,7 @@ test('every command and flag that a release had is still there', async (t) => {
 
 test('exit codes keep their numbers and names', (t) => {
   const codes = EXIT_CODES.map(({ code, name }) => `${code} ${name}`)
-  holdsGolden(t, new URL('exit-codes.golden.txt', import.meta.url), codes)
+  holdsGolden(t, new URL('command/exit-codes.golden.txt', import.meta.url), codes)
 })
 
 test('every field that job files could have is still read, and none has become required', (t) => {

@@ -1,5 +1,6 @@
 /** Schemas of services, and of the request that starts one. */
 import * as z from 'zod'
+import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
 import { ReplicaState, type ReplicaView, type ServiceView, TuningEngine } from '../../../jobs/serving/setup.ts'
 import { apiShape } from '../../../jobs/fields/schema.ts'
 import { all, AbsolutePath, Count } from './common.ts'
@@ -7,7 +8,6 @@ import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema
 import { JoinedSchema, ListenSchema } from './sharing.ts'
 
 /** More than anybody can lease, and a typing error of a digit too many stays affordable. */
-const MAX_REPLICAS = 1000
 const Range = z
   .object({ min: z.number().int().min(0).max(MAX_REPLICAS), max: z.number().int().min(1).max(MAX_REPLICAS) })
   .refine(({ min, max }) => min <= max, 'must have a min that is not above max')
