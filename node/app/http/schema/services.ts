@@ -7,7 +7,6 @@ import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 import { JoinedSchema, ListenSchema } from './sharing.ts'
 
-/** More than anybody can lease, and a typing error of a digit too many stays affordable. */
 const Range = z
   .object({ min: z.number().int().min(0).max(MAX_REPLICAS), max: z.number().int().min(1).max(MAX_REPLICAS) })
   .refine(({ min, max }) => min <= max, 'must have a min that is not above max')
