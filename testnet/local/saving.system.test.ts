@@ -77,6 +77,8 @@ for (const [title, flags, files] of [
     t.deepEqual(JSON.parse((again.exec(run.stdout)?.[1] ?? '').replaceAll("'", '"')), files)
     t.regex(run.stdout, /swarm: the program goes on with what it had saved: out\/checkpoint-\d+/)
     const view = await stage.view(requester, job)
+    // The signal would kill a program that has not come so far.
+    await run.waitFor('stdout', new RegExp(`(?:begins at [1-9][^]*?){${view.members.length}}`))
     for (const { peer } of view.members) {
       const find = (): ReturnType<typeof programOf> => programOf(peer, job, view.attempt)
       signalProgram(await until('the program of the next attempt', find, TIMEOUT_MS))
