@@ -28,7 +28,7 @@ export const BID_VALID_MS = 30_000
 export const MAX_PLANS = 10
 /** The least `retryAfterMs` of a refusal, also used while a lease is about to end. */
 export const ENDING_SOON_MS = 2_000
-/** The largest `retryAfterMs` of a refusal, for leases whose end is not known. Who names more delays no job further. */
+/** The largest `retryAfterMs` of a refusal, for leases whose end is not known. A requester waits no longer, whatever a provider says. */
 export const MAX_BUSY_MS = 60_000
 /**
  * How long a provider remembers who waits for it. Who waits asks again within `MAX_BUSY_MS`, and then needs some seconds to

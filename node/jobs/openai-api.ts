@@ -63,7 +63,7 @@ export function ownRoutes(tuning: FineTuning): Hono<{ Bindings: Asker }> {
   return apiRoutes()
     .post('/v1/fine_tuning/jobs', async (c) => c.json(await tuning.create(await bodyOf(c.req.raw, NewTuning))))
     .get('/v1/fine_tuning/jobs', async (c) => c.json(page(await tuning.list(), c.req.query())))
-    .get('/v1/fine_tuning/jobs/:id', async (c) => c.json((await tuning.find(c.req.param('id'))).record.job))
+    .get('/v1/fine_tuning/jobs/:id', async (c) => c.json((await tuning.find(c.req.param('id'))).job))
     .post('/v1/fine_tuning/jobs/:id/cancel', async (c) => c.json(await tuning.cancel(c.req.param('id'))))
     .get('/v1/fine_tuning/jobs/:id/events', async (c) =>
       c.json(page((await tuning.find(c.req.param('id'))).folder.events(), c.req.query()))

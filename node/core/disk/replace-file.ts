@@ -27,13 +27,18 @@ export async function replaceFile(
     await rm(fresh, { force: true })
     throw error
   }
-  if (isDurable) await syncFolder(dirname(file))
+  if (isDurable) await syncToDisk(dirname(file))
 }
 
-/** Waits until the disk has the names in a folder, so that a new file is found after a power cut. */
-export async function syncFolder(dir: string): Promise<void> {
-  await using handle = await open(dir, 'r')
-  await handle.sync()
+/**
+ * Waits until the disk has the content of a file or the names in a folder, so that they are there after a power cut. Some file
+ * systems cannot be asked for that. Other errors mean that the disk is failing.
+ */
+export async function syncToDisk(path: string): Promise<void> {
+  await using handle = await open(path, 'r')
+  await handle.sync().catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EINVAL' && error.code !== 'ENOTSUP') throw error
+  })
 }
 
 /** Like `replaceFile`, at once. */

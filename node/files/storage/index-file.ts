@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { syncFolder } from '../../core/disk/replace-file.ts'
+import { syncToDisk } from '../../core/disk/replace-file.ts'
 import { isEntry, isOp, isVersion, keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 
 const NAME = 'index.ndjson'
@@ -79,7 +79,7 @@ export class IndexFile {
     await this.#handle?.close()
     this.#handle = handle
     this.#changes = 0
-    await syncFolder(this.#dir)
+    await syncToDisk(this.#dir)
   }
 
   async close(): Promise<void> {

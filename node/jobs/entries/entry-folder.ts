@@ -4,7 +4,8 @@
  */
 import { rmSync } from 'node:fs'
 import { readdir, readFile, rename, rm, rmdir } from 'node:fs/promises'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
+import { syncToDisk } from '../../core/disk/replace-file.ts'
 import type { PackedArchive, PackOptions } from '../../files/archive/pack.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
@@ -86,13 +87,17 @@ export class EntryFolder<State> extends StateFile<State> {
     await new StateFile(join(draft, basename(this.file)), this.kind).save(state)
     await new StateFile(join(draft, ENV), this.kind).save(program.env)
     await linkOrCopy(program.archive, join(draft, ARCHIVE))
+    for (const path of [join(draft, ARCHIVE), draft]) await syncToDisk(path)
     await rename(draft, this.#next)
     await this.#finish()
+    for (const path of [this.dir, dirname(this.dir)]) await syncToDisk(path)
   }
 
   /** Without its state, what a crash leaves of it does not count. */
   async remove(): Promise<void> {
     await rm(this.file, { force: true })
+    // Otherwise a power cut could bring back an entry that was stopped. The folder may be gone already.
+    await syncToDisk(this.dir).catch(() => {})
     await rm(this.dir, { recursive: true, force: true })
   }
 

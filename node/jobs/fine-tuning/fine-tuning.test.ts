@@ -291,8 +291,9 @@ test('a job whose result cannot be saved has not ended, and ends once it can', a
   mayEnd.resolve()
   await untilTold('Step 3/3')
   t.is((await client.fineTuning.jobs.retrieve(id)).finished_at, null)
+  while (!/"waits":"EISDIR/.test(JSON.stringify(await client.fineTuning.jobs.retrieve(id)))) await delay(PAUSE_MS)
   rmdirSync(blocked)
-  t.like(await ended(client, id), { status: 'succeeded', trained_tokens: 99 })
+  t.like(await ended(client, id), { status: 'succeeded', trained_tokens: 99, waits: undefined })
 })
 
 test('a failed program is reported with its last words, and an ended job cannot be cancelled', async (t) => {

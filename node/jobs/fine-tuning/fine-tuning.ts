@@ -79,7 +79,7 @@ export class FineTuning extends Entries<TuningRun, TuningRecord> {
   /** The newest first. */
   async list(): Promise<TuningJob[]> {
     await this.open()
-    const jobs = this.all.map(({ record }) => record.job)
+    const jobs = this.all.map(({ job }) => job)
     return jobs.reverse().sort((a, b) => b.created_at - a.created_at)
   }
 
@@ -98,7 +98,7 @@ export class FineTuning extends Entries<TuningRun, TuningRecord> {
     if (hasEnded(job))
       throw new RefusedError(400, 'job_ended', `the job ${id} has ended already: it is ${job.status}`, 'id')
     await run.cancel()
-    return run.record.job
+    return run.job
   }
 
   /** Which job learns from a file. */

@@ -32,6 +32,8 @@ export interface TuningJob {
   estimated_finish: number | null
   integrations: never[]
   metadata: Record<string, string> | null
+  /** Not in OpenAI's API: why the job does not go on at the moment, such as a full disk. */
+  waits?: string
 }
 
 export interface TuningEvent {

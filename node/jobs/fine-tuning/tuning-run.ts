@@ -37,6 +37,12 @@ export class TuningRun implements Entry {
     return this.#state.value
   }
 
+  /** The job as its client sees it. */
+  get job(): TuningJob {
+    const { trouble, value } = this.#state
+    return trouble === '' ? value.job : { ...value.job, waits: trouble }
+  }
+
   start(): void {
     this.#ended = this.#train(this.#left.signal).catch(async (error: unknown) => {
       if (!this.#left.signal.aborted && !isStopping(error))

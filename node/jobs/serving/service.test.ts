@@ -109,10 +109,14 @@ test('if nobody takes a changed program after a pause has begun for it, the old 
   t.like(await until(({ replicas }) => replicas.some(({ state }) => state === 'ready')), { generation: 1 })
 })
 
-/** A service whose disk is full. Its replicas fail; if it has an end, they load for ever. */
-async function onFullDisk(t: ExecutionContext, end: { endsAt?: number } = {}) {
+/** A service whose disk is full. Its replicas fail. With `ends` they load for ever, and its time is over when the first runs. */
+async function onFullDisk(t: ExecutionContext, { ends = false } = {}) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-service-'))
-  const node = new FakeNode((id) => () => end.endsAt ?? node.end(id, 'failed', 'no such model'))
+  const node = new FakeNode((id) => {
+    if (!ends) return () => node.end(id, 'failed', 'no such model')
+    setup.endsAt = Date.now()
+    return () => {}
+  })
   const archive = join(dir, 'packed')
   await writeFile(archive, '')
   const disk = { isFull: false }
@@ -123,7 +127,7 @@ async function onFullDisk(t: ExecutionContext, end: { endsAt?: number } = {}) {
     }
   }
   const folder = new FullFolder(join(dir, 'chat'), 'service')
-  const setup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now(), ...end }
+  const setup: ServiceSetup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now() }
   await folder.save(setup, { archive, env: {} })
   disk.isFull = true
   const [full, given] = [Promise.withResolvers<ServiceView>(), Promise.withResolvers<ServiceView>()]
@@ -154,12 +158,13 @@ test('a service on a full disk says so, and is given up only once that is saved'
 })
 
 test('a service on a full disk rests at its end all the same, and saves that later', async (t) => {
-  const { disk, folder, node, full } = await onFullDisk(t, { endsAt: Date.now() + 500 })
-  t.is(full.wanted, 0)
+  const { disk, folder, node, full } = await onFullDisk(t, { ends: true })
+  t.like(full, { state: 'resting', wanted: 0 })
+  t.is(node.submitted.length, 1)
   while (node.running.length > 0) await delay(10)
   disk.isFull = false
-  while ((await folder.read())?.endsAt !== undefined) await delay(10)
-  t.like(await folder.read(), { replicas: 0 })
+  while ((await folder.read())?.replicas !== 0) await delay(10)
+  t.is((await folder.read())?.endsAt, undefined)
 })
 
 test('a service on a full disk can be stopped', async (t) => {

@@ -72,7 +72,7 @@ export class Service implements Backends, Entry {
       giveUp: async (failure) => await this.#giveUp(failure)
     })
     this.scaler = new Scaler({
-      plan: () => this.#plan,
+      plan: () => this.setup,
       takeRequests: () => this.replicas.all.reduce((sum, { load }) => sum + load.takeMean(), this.line.length),
       held: () => this.#held.count,
       startMs: () => this.#startMs,
@@ -83,13 +83,9 @@ export class Service implements Backends, Entry {
     })
   }
 
+  /** A service that goes on costs money. So it rests after its end, even while that cannot be saved. */
   get setup(): ServiceSetup {
-    return this.#state.value
-  }
-
-  /** The setup that counts. A service that goes on costs money, so it rests after its end even before that is saved. */
-  get #plan(): ServiceSetup {
-    return restingAfterEnd(this.setup, Date.now()) ?? this.setup
+    return restingAfterEnd(this.#state.value, Date.now()) ?? this.#state.value
   }
 
   /** Why changes cannot be saved at the moment. Empty if they can. */
@@ -123,7 +119,7 @@ export class Service implements Backends, Entry {
 
   /** Starts a replica if there may be none, and resolves when it is ready. @returns why the request cannot wait for that */
   async hold(signal: AbortSignal): Promise<Refusal | undefined> {
-    const { min, max } = rangeOf(this.#plan)
+    const { min, max } = rangeOf(this.setup)
     const mayStart = max > 0 && (min === 0 || this.replicas.isPaused)
     if (!mayStart || this.setup.failure !== undefined || this.ready().length > 0) return this.whyNone()
     const held = this.#held.wait(signal)
@@ -142,7 +138,7 @@ export class Service implements Backends, Entry {
 
   /** Has another number of replicas, or may pause for a changed program. Also after the service was given up. */
   async change(change: ServiceChange): Promise<void> {
-    await this.#state.change((setup) => changed(setup, change))
+    await this.#state.change(() => changed(this.setup, change))
     this.#onAsked()
     if (isResting(this.setup)) this.#held.release(this.whyNone())
   }
@@ -218,18 +214,17 @@ export class Service implements Backends, Entry {
   }
 
   #onDecision({ wanted, reason }: Decision, before: number): void {
-    if (this.#plan !== this.setup && this.trouble === '') void this.#rest()
+    if (this.setup !== this.#state.value) this.#onEnd()
     if (wanted === before) return this.replicas.keepUp()
     const { name: service } = this.setup
     this.#options.node.noteEvent({ event: 'service:scaled', service, from: before, to: wanted, reason })
     this.#onChange()
   }
 
-  /** Saves that the time of the service is over. */
-  async #rest(): Promise<void> {
-    if (!(await this.#state.settle((setup) => restingAfterEnd(setup, Date.now())))) return
-    this.#onAsked()
+  /** The time of the service is over, and that is not saved yet. */
+  #onEnd(): void {
     this.#held.release(this.whyNone())
+    if (this.trouble === '') void this.#state.settle((setup) => restingAfterEnd(setup, Date.now()))
   }
 
   /** Saves what the replicas show. While that is not possible, `SavedState` looks again and again. */

@@ -30,3 +30,21 @@ test('a node estimates the size of the network from its closest peers', async (t
   for (const count of [60, 150])
     t.true(estimate(count) > count / 2 && estimate(count) < count * 2, `${estimate(count)} of ${count}`)
 })
+
+test('one survey serves all keys in a small network, and a large one has none', async (t) => {
+  const self = (await peerOf('self')).toString()
+  const { signal } = new AbortController()
+  const walksFor = async (count: number): Promise<number> => {
+    const peers = await Promise.all(Array.from({ length: count }, (_, at) => peerOf(`${at}`)))
+    let walks = 0
+    async function* getClosestPeers() {
+      walks++
+      for (const id of peers.slice(0, 20)) yield { name: 'FINAL_PEER', peer: { id } }
+    }
+    const closest = createClosestFinder(self, { ...tableOf(peers), getClosestPeers } as unknown as RoutedDht)
+    await closest.survey(signal)
+    await Promise.all(['a', 'b', 'c'].map(async (key) => await closest.find(key, signal, true)))
+    return walks
+  }
+  t.deepEqual([await walksFor(20), await walksFor(50)], [1, 3])
+})

@@ -108,6 +108,14 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       if (farthest === undefined) return near.length + 1
       return estimateNodes(NEIGHBOURS, partBetween(place, placeOf(String(farthest))))
     },
+    /**
+     * In a small network, finds out with one walk whether the routing table has everybody. Keys that are looked for right
+     * after it then need no walks of their own.
+     */
+    survey: async (signal: AbortSignal): Promise<void> => {
+      const { size } = dht.routingTable
+      if (size > 0 && size < SMALL_NETWORK && performance.now() >= wholeUntil) await walk(self, signal)
+    },
     /** Forgets earlier walks, because a peer has connected, disconnected or not answered. */
     reset: (): void => {
       cache.clear()

@@ -4,7 +4,7 @@ import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { seenRun } from '../../../protocol/requester/running/seen-run.ts'
 import type { MachineNode } from './node.ts'
 
-/** As many as real nodes learn from (`node/jobs/running/past-runs.ts`). */
+/** As many as real nodes learn from (`node/jobs/history/past-runs.ts`). */
 const MAX_RUNS = 400
 
 export class PastRuns {

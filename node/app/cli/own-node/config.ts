@@ -6,7 +6,7 @@ import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
 import { configuredSocket } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
-import { printJson } from '../terminal/output.ts'
+import { printJson, warn } from '../terminal/output.ts'
 
 /** Prints the settings of the running node, or those that a node would have if it were started now. */
 export async function showConfig({ flags, env, output }: Invocation<unknown>): Promise<void> {
@@ -29,7 +29,7 @@ export async function showConfig({ flags, env, output }: Invocation<unknown>): P
       `flags take precedence over variables, these over ${file}, and that over defaults; \`swarm start --help\` explains each setting`
     )
   )
-  for (const warning of loaded.warnings) err.line(`${err.colors.yellow('warning:')} ${warning}`)
+  for (const warning of loaded.warnings) warn(err, warning)
 }
 
 /** The flags and variables of the running node count for as long as it runs. */

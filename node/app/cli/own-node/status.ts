@@ -15,14 +15,14 @@ import { bytes, count, credits, duration, hours } from '../format/units.ts'
 import { ReachKind } from '../../../network/reach.ts'
 import { momentText } from '../../../core/offering/moment.ts'
 import { howToMeet } from '../network/open.ts'
-import type { Sink } from '../terminal/output.ts'
+import { type Sink, warn } from '../terminal/output.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
   const leases = status.provider.leases.map(({ job, usage = [] }) => ({ name: job, meters: usage }))
   const usage = usageTable(output.out, 'LEASE', leases)
   if (usage !== '') output.out.line(`\n${usage}`)
-  for (const warning of status.warnings) output.err.line(`${output.err.colors.yellow('warning:')} ${plain(warning)}`)
+  for (const warning of status.warnings) warn(output.err, plain(warning))
   for (const { severity, text, fix } of status.alerts ?? [])
     output.err.line(
       `${output.err.colors.yellow(`${severity}:`)} ${plain(text)}${fix === '' ? '' : `; see: ${plain(fix)}`}`

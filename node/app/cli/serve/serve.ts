@@ -8,7 +8,7 @@ import { findNode } from '../connection/connect.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { type Output, printJson, processOutput, type Sink } from '../terminal/output.ts'
+import { type Output, printJson, processOutput, type Sink, warn } from '../terminal/output.ts'
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../run/after-file.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
@@ -28,8 +28,9 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const place = await findNode(flags, env)
-  const warn = (text: string): void => output.err.line(`${output.err.colors.yellow('warning:')} ${text}`)
-  const read = readService(flags, args, env, await knownModel(args, place.config, env), warn)
+  const read = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
+    warn(output.err, text)
+  )
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)

@@ -42,7 +42,7 @@ export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, opti
     timer = setTimeout(() => {
       const idle = isIdle()
       if (idle) {
-        // Until then, Node keeps a copy of all that it has read from its cache of compiled code: 3 MiB.
+        // Otherwise Node keeps a copy of all that it has read from its cache of compiled code: 3 MiB.
         flushCompileCache()
         collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
       }

@@ -8,7 +8,7 @@ import type { LoadedConfig } from '../../../core/config/index.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { printFields } from '../format/table.ts'
 import { credits } from '../format/units.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { type Output, printJson, warn } from '../terminal/output.ts'
 import { allowText } from '../own-node/status.ts'
 
 export interface OfferPreview {
@@ -60,7 +60,7 @@ export function printOffer(output: Output, config: Config, offer: OfferPreview):
     announces: config.announce.join('\n'),
     'mesh ports': `${config.meshPorts.first}-${config.meshPorts.last} (UDP)`
   })
-  for (const problem of offer.problems) err.line(`${err.colors.yellow('warning:')} ${problem}`)
+  for (const problem of offer.problems) warn(err, problem)
   for (const { text, fix } of offer.missing)
     err.line(`${err.colors.red('missing:')} ${text}${fix === '' ? '' : `\n  ${err.colors.dim('→')} ${fix}`}`)
 }

@@ -16,7 +16,7 @@ import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
 import { printFields } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ReachKind } from '../../../network/reach.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { type Output, printJson, warn } from '../terminal/output.ts'
 import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { swarmVersion, TYPED } from '../../../core/installation.ts'
@@ -44,7 +44,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const given = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
   let loaded = loadConfig(given, env)
   const { config, warnings } = loaded
-  for (const warning of warnings) output.err.line(`${output.err.colors.yellow('warning:')} ${warning}`)
+  for (const warning of warnings) warn(output.err, warning)
   if (flags.dryRun === true) {
     const { previewOffer, printOffer } = await import('./offer.ts')
     printOffer(output, config, await previewOffer(loaded, env))
@@ -200,5 +200,5 @@ async function closeOnFailure<T>(node: SwarmNode, work: Promise<T>): Promise<T> 
 
 function printStatus({ out, err }: Output, status: NodeStatus): void {
   printFields(out, { ...identity(out, status), ...offer(out, status) })
-  for (const warning of status.warnings) err.line(`${err.colors.yellow('warning:')} ${plain(warning)}`)
+  for (const warning of status.warnings) warn(err, plain(warning))
 }

@@ -23,6 +23,11 @@ export interface Output {
   err: Sink
 }
 
+/** Prints a warning. Text that others have written must have passed `plain`. */
+export function warn(err: Sink, text: string): void {
+  err.line(`${err.colors.yellow('warning:')} ${text}`)
+}
+
 /** The outputs of this process. */
 export function processOutput(json: boolean, env: NodeJS.ProcessEnv = process.env): Output {
   return { json, out: sink(process.stdout, env), err: sink(process.stderr, env) }

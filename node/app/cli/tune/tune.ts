@@ -8,7 +8,7 @@ import type { Invocation } from '../command/command.ts'
 import { connect, findNode } from '../connection/connect.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import type { Output } from '../terminal/output.ts'
+import { type Output, warn } from '../terminal/output.ts'
 import { withHubNews } from '../run/submission/hub-news.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
@@ -31,8 +31,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const warn = (text: string): void => output.err.line(`${output.err.colors.yellow('warning:')} ${text}`)
-  const read = readStudyFile(withShipped(file), flags, env, warn)
+  const read = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job }
   const place = await findNode(flags, env)

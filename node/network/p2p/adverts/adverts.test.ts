@@ -37,7 +37,12 @@ function setUp(
     self: 'self',
     wallMs: () => 0,
     reader: { open: () => ({ advert }), knows: () => true },
-    closest: { find: async () => ({ peers: [...holders], complete: true }), local: () => holders, reset: () => {} },
+    closest: {
+      find: async () => ({ peers: [...holders], complete: true }),
+      local: () => holders,
+      reset: () => {},
+      survey: async () => {}
+    },
     ask: async (holder: string, { put }: { put: { keys: string[] } }) => {
       if (holder !== 'self') counted.asked++
       const reason = await answer(holder)
@@ -127,7 +132,7 @@ for (const ttlMs of [600_000, 0])
       self: self.peer,
       wallMs: Date.now,
       reader,
-      closest: { find: async () => ({ peers: ['holder'], complete: true }), reset: () => {} },
+      closest: { find: async () => ({ peers: ['holder'], complete: true }), reset: () => {}, survey: async () => {} },
       ask: async (_: string, request: AdvertRequest) => holder.answer(request, self.peer),
       onForeign: (advert: Signed<ResourceAdvert>) => seen.push(advert.body.name)
     } as unknown as AdvertsOptions)

@@ -81,9 +81,8 @@ export function createAdverts(options: AdvertsOptions) {
   /**
    * Stores an advert at the five closest holders of each key that is not in `full`. If a holder refuses or fails, the
    * next closest is asked. Adds to `full` the keys under which all holders were full.
-   * @param isRepair whether there is time for the first key to go ahead. In a small network, its walk then serves all keys.
    */
-  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>, isRepair = false): Promise<number> => {
+  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>): Promise<number> => {
     const takers = new Set<PeerId>()
     const keys = advertKeys(signed.body)
     const bytes = signed.bytes as Uint8Array
@@ -91,17 +90,23 @@ export function createAdverts(options: AdvertsOptions) {
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
     // A tombstone goes to all nodes that a lookup would ask, since others may hold the advert by now.
     const wanted = signed.body.ttlMs === 0 ? ASKED_PER_KEY : HOLDERS_PER_KEY
-    const placeOf = async (key: string): Promise<Place> => {
-      const { peers } = await closest.find(key, stopped.signal, true)
-      return { key, missing: wanted, full: peers.length > 0, candidates: peers }
-    }
-    const open = keys.filter((key) => !full.has(key))
-    const places = await Promise.all(open.splice(0, isRepair ? 1 : 0).map(placeOf))
-    places.push(...(await Promise.all(open.map(placeOf))))
+    const places = await Promise.all(
+      keys
+        .filter((key) => !full.has(key))
+        .map(async (key) => {
+          const { peers } = await closest.find(key, stopped.signal, true)
+          return { key, missing: wanted, full: peers.length > 0, candidates: peers }
+        })
+    )
     while ((await putRound(bytes, places, takers)) && !stopped.signal.aborted);
     for (const place of places) if (place.full) full.add(place.key)
     lastTakers = takers.size
     return takers.size
+  }
+
+  const putAgain = async (advert: Signed<ResourceAdvert>): Promise<void> => {
+    await closest.survey(stopped.signal)
+    if (advert === current) await putAll(advert, fullKeys)
   }
 
   /** Schedules the next put of the current advert, unless an earlier one is due. */
@@ -112,7 +117,7 @@ export function createAdverts(options: AdvertsOptions) {
     timer = setTimeout(() => {
       dueAt = Infinity
       if (current === undefined || advertEndsAt(current) <= wallMs()) return
-      running = putAll(current, fullKeys, true).catch(() => 0)
+      running = putAgain(current).catch(() => 0)
       schedule(REPAIR_MS)
     }, afterMs)
     timer.unref()

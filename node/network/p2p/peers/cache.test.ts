@@ -30,7 +30,8 @@ async function cachedStore() {
 test('a record is only written if it says something new, or after an hour', async (t) => {
   const { store, seen, peer } = await cachedStore()
   await store.merge(peer, { ...at(4101), protocols: ['/a/1', '/b/1'] })
-  for (const data of [at(4101), { protocols: ['/b/1'] }, {}]) await store.merge(peer, data)
+  const withId = { multiaddrs: [multiaddr(`/ip4/127.0.0.1/tcp/4101/p2p/${peer.toString()}`)] }
+  for (const data of [at(4101), withId, { protocols: ['/b/1'] }, {}]) await store.merge(peer, data)
   t.is(seen.writes, 1)
   for (const data of [at(4102), { protocols: ['/c/1'] }, { tags: { good: { value: 1 } } }])
     await store.merge(peer, data)

@@ -56,10 +56,13 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
 
 /** Whether the data is only protocols and addresses that the peer has already. */
 function hasAll(peer: Peer, { protocols = [], multiaddrs = [], ...others }: PeerData): boolean {
+  // The store takes the id of the peer off the end of its addresses.
+  const end = `/p2p/${peer.id.toString()}`
+  const addresses = new Set(peer.addresses.flatMap(({ multiaddr }) => [String(multiaddr), String(multiaddr) + end]))
   return (
     Object.keys(others).length === 0 &&
     protocols.every((protocol) => peer.protocols.includes(protocol)) &&
-    multiaddrs.every((address) => peer.addresses.some(({ multiaddr }) => multiaddr.equals(address)))
+    multiaddrs.every((address) => addresses.has(address.toString()))
   )
 }
 
