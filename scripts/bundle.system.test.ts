@@ -29,8 +29,8 @@ test('the bundle of a clone answers as the clone does, and finds its programs wh
     .join('\n')
   t.true(start.includes('Invalid PeerData'), 'libp2p is loaded at the start')
   for (const text of ['ExecaError', 'wasmSimdCode', 'TAR_ENTRY_ERROR']) t.false(start.includes(text), text)
-  // The one in `@libp2p/peer-record` is for a method that nobody calls.
-  t.is(start.match(/\.localeCompare\(/g)?.length, 1)
+  // A node reaches none of these: three sort the help of commander, and nobody calls the one in `@libp2p/peer-record`.
+  t.is(start.match(/\.localeCompare\(/g)?.length, 4)
 
   // Nothing tells a package where its own files are, once it is in the bundle.
   const asks = Object.keys(inputs).filter(

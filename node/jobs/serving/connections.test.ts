@@ -1,8 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
-import { type AddressInfo, connect } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
-import { setTimeout as delay } from 'node:timers/promises'
+import { install } from '@sinonjs/fake-timers'
 import test from 'ava'
 import { Connections } from './connections.ts'
 
@@ -89,34 +88,31 @@ test('a provider that opens no connection is given up soon for another one, and 
   t.is((await slow).statusCode, 200)
 })
 
-test('in a burst, requests wait in line as long as connections are opened, and not if none is', async (t) => {
+test.serial('in a burst, requests wait in line as long as connections are opened, and not if none is', async (t) => {
+  const clock = install({ toFake: ['setTimeout', 'clearTimeout'] })
+  t.teardown(() => clock.uninstall())
   const server = createServer((_, res) => void res.end('here'))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { port } = server.address() as AddressInfo
-  const { signal } = new AbortController()
-  const ask = async (connections: Connections): Promise<number | undefined> => {
-    const asked = { method: 'GET', path: '/', headers: {}, body: Buffer.alloc(0), signal }
-    const answer = await connections.ask(asked)
-    for await (const _ of answer);
-    return answer.statusCode
+  /** What becomes of 60 requests, of which 12 at a time get a connection, if each of them waits for 250 ms at most. */
+  const burst = async (connectMs: number): Promise<Array<number | string | undefined>> => {
+    const connections = new Connections(async () => {
+      await new Promise((resolve) => setTimeout(resolve, connectMs))
+      const [here, there] = duplexPair()
+      server.emit('connection', there)
+      return here
+    }, 250)
+    t.teardown(() => connections.close())
+    const { signal } = new AbortController()
+    const ask = async (): Promise<number | undefined> =>
+      (await connections.ask({ method: 'GET', path: '/', headers: {}, body: Buffer.alloc(0), signal })).statusCode
+    const ends = Array.from({ length: 60 }, async () => await ask().catch((error: Error) => error.message))
+    await clock.runAllAsync()
+    return await Promise.all(ends)
   }
-  // 60 connections, 12 at a time, take longer than one may wait.
-  const slow = new Connections(async () => {
-    await delay(100)
-    return connect({ port, host: '127.0.0.1' })
-  }, 250)
-  t.deepEqual(new Set(await Promise.all(Array.from({ length: 60 }, async () => await ask(slow)))), new Set([200]))
-  const silent = new Connections(async () => {
-    await delay(2_000)
-    throw new Error('silent')
-  }, 250)
-  const burst = Array.from({ length: 20 }, async () => await ask(silent))
-  const ends = Promise.allSettled(burst)
-  await t.throwsAsync(Promise.race(burst), { message: /too long to accept/ })
-  await ends
-  slow.close()
-  silent.close()
-  server.close()
+  t.deepEqual(await burst(100), Array(60).fill(200))
+  t.deepEqual(await burst(2_000), [
+    ...Array(12).fill(200),
+    ...Array(48).fill('it takes too long to accept connections')
+  ])
 })
 
 test('if every provider of a replica runs the program, that of rank 0 is asked, and else the only one', async (t) => {
