@@ -45,11 +45,11 @@ export interface Failure {
 const FAILURE_LINES = 200
 
 /**
- * One more than there are cores. While a file waits for a socket or a child process, another one can use its core. Unit tests run in
- * two processes.
+ * One more than there are cores: while a file waits for a socket or a child process, another one can use its core. In tests of
+ * Python it is the child that needs the core.
  */
 const FILES_AT_ONCE = {
-  unit: availableParallelism(),
+  unit: availableParallelism() + 1,
   python: availableParallelism(),
   network: availableParallelism() + 1
 }
