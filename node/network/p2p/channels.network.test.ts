@@ -207,6 +207,7 @@ test.serial('nodes of two networks never connect, even with a known address', as
 test.serial('both ends know the round trip of a connection soon after it has opened', async (t) => {
   const nodes = await makeNet(2)
   t.teardown(() => stopAll(nodes))
-  const areKnown = () => nodes.every(({ p2p }) => (p2p.peers()[0]?.rttMs ?? -1) >= 0)
-  await t.notThrowsAsync(until(areKnown, 'round trips are known'))
+  const roundTrips = () => nodes.map(({ p2p }) => p2p.peers()[0]?.rttMs ?? -1)
+  await until(() => roundTrips().every((ms) => ms >= 0), 'round trips are known')
+  t.true(roundTrips().every((ms) => ms < 30_000))
 })
