@@ -2,16 +2,18 @@
  * AVA loads this file into each worker, before the test file.
  * - It notes in the file TEST_FILES_ENDED which test files ended by themselves, and after how many ms. If a test file leaves
  *   a socket or timer open, AVA stops it after the idle timeout and prints nothing with --tap. suite.ts then names it.
- * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER. Starting a worker takes 0.2 s
- *   of processor time, more than most test files need.
+ * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER, see lanes.ts. AVA would start all
+ *   their tests at once, and timers would then fire seconds late. So only TEST_FILES_AT_ONCE files run at a time.
  */
 import { appendFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import type { ExecutionContext } from 'ava'
 import '../node/app/cli/lighter-modules.ts'
 
 /** AVA's `test` function with its properties, such as `test.serial`. */
 type Test = ((...args: unknown[]) => unknown) & { meta: { file: string } }
+type Body = (t: ExecutionContext, ...args: unknown[]) => unknown
 
 // Test files import `test` from here. AVA assigns all tests to the first file of the worker.
 const state = new URL('../lib/worker/state.js', import.meta.resolve('ava'))
@@ -27,24 +29,51 @@ if (notes !== undefined)
 
 const groups = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[][]
 const together = groups.find(([head]) => head === first) ?? []
-if (together.length > 1) {
+if (together.length > 1) await declareAll(together, Number(process.env['TEST_FILES_AT_ONCE']))
+
+async function declareAll(files: string[], atOnce: number): Promise<void> {
   let file = first
   const declarations: Array<() => void> = []
+  const inTurn = takeTurns(atOnce)
   /** Adds the file to the titles of its tests. ava-main.ts prints them like those of other files. */
-  const named = <T extends object>(chain: T): T =>
+  const named = <T extends object>(chain: T, isHook = false): T =>
     new Proxy(chain, {
       get: (target, key) => {
         const value: unknown = Reflect.get(target, key)
-        return typeof value === 'function' && key !== 'macro' ? named(value) : value
+        return typeof value === 'function' && key !== 'macro' ? named(value, isHook || key === 'after') : value
       },
-      apply: (target, self, [title, ...more]: unknown[]) => {
-        const args = [typeof title === 'string' ? `${file}: ${title}` : title, ...more]
+      apply: (target, self, args: unknown[]) => {
+        const [title, body] = args
+        if (typeof title === 'string') args[0] = `${file}: ${title}`
+        if (typeof body === 'function' && !isHook) args[1] = inTurn(file, body as Body)
         declarations.push(() => Reflect.apply(target as Test, self, args))
       }
     })
   refs.runnerChain = named(test)
   // AVA loads the first file once more, which does nothing then.
-  for (file of together) await import(pathToFileURL(file).href)
+  for (file of files) await import(pathToFileURL(file).href)
   // AVA starts soon after the first declaration, and accepts no further ones.
   for (const declare of declarations) declare()
+}
+
+/** Returns what makes a test wait for the turn of its file. A turn lasts until none of the file's tests runs any more. */
+function takeTurns(atOnce: number): (file: string, body: Body) => Body {
+  const turns = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
+  const begin = (): void => {
+    for (const { begun } of turns.values().take(atOnce)) begun.resolve()
+  }
+  return (file, body) =>
+    async (t, ...args) => {
+      const turn = turns.get(file) ?? { tests: 0, begun: Promise.withResolvers<void>() }
+      turns.set(file, turn)
+      turn.tests++
+      t.teardown(() => {
+        if (--turn.tests === 0) turns.delete(file)
+        // Timers and sockets of other files get their share first.
+        setImmediate(begin)
+      })
+      begin()
+      await turn.begun.promise
+      await body(t, ...args)
+    }
 }

@@ -2,9 +2,10 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { availableParallelism, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { createInterface } from 'node:readline'
+import { type Lane, lanesOf } from './lanes.ts'
 import { readTapLine, skipReason, type Totals } from './tap.ts'
 
 /** Folder of the repository. */
@@ -43,16 +44,6 @@ export interface Failure {
  * Enough for a message, a difference and its place in the code. The complete output is further up, where the test ran.
  */
 const FAILURE_LINES = 200
-
-/**
- * One more than there are cores: while a file waits for a socket or a child process, another one can use its core. In tests of
- * Python it is the child that needs the core.
- */
-const FILES_AT_ONCE = {
-  unit: availableParallelism() + 1,
-  python: availableParallelism(),
-  network: availableParallelism() + 1
-}
 
 const FOLDERS = '{proto,protocol,node,testnet,scripts}'
 
@@ -99,71 +90,9 @@ export async function runSuite(suite: SuiteName, files: string[], root: string =
     failures: [],
     times: []
   }
-  await Promise.all(lanesOf(suite, files, root).map(async (workers) => await runLane({ suite, root, workers }, result)))
+  await Promise.all(lanesOf(suite, files, root).map(async (lane) => await runLane(lane, result)))
   if (result.status === 0 && result.totals.failed > 0) result.status = 1
   return result
-}
-
-/** The files of each worker, which run in the same AVA process. */
-interface Lane {
-  suite: SuiteName
-  root: string
-  workers: string[][]
-}
-
-/**
- * Matches files that need their own worker, because they have serial tests or hooks before or between tests, change the process, its environment, its
- * timers or the methods of a class, or wait before they declare their tests. All others share workers: it takes 0.2 s of
- * processor time to start one, more than most test files need. See ava-worker.ts.
- */
-const ALONE =
-  /\b(test\.(serial|before|afterEach|beforeEach)|fake-timers|mock\.(timers|method)|globalThis|process\.(on|once|emit|exit|kill|chdir))\b|\bprocess\.env\S* = |^const .* = \(?await /m
-const STARTS = /\bnode:child_process\b/
-const WAITS = /\b(async|await|Promise)\b/
-
-/** Groups the files by worker, and these by the AVA process in which they run. The processes run at the same time. */
-function lanesOf(suite: SuiteName, files: string[], root: string): string[][][] {
-  const lanes = suite === 'unit' || suite === 'python' ? unitLanes(files, root) : otherLanes(files)
-  return lanes.filter(({ length }) => length > 0)
-}
-
-/**
- * The larger a process is, the longer it takes to start a program. So files that start some are apart from the others, of which
- * those that wait come first: those that calculate then keep all cores busy until the end.
- */
-function unitLanes(files: string[], root: string): string[][][] {
-  const {
-    alone = [],
-    starting = [],
-    waiting = [],
-    calculating = []
-  } = Object.groupBy(files, (file) => {
-    const text = readFileSync(join(root, file), 'utf8')
-    if (ALONE.test(text)) return 'alone'
-    if (STARTS.test(text) || importsOf(join(root, file), text).some((one) => STARTS.test(one))) return 'starting'
-    return WAITS.test(text) ? 'waiting' : 'calculating'
-  })
-  return [
-    [...neighbours(starting, 12), ...alone.map((file) => [file])],
-    [...neighbours(waiting, 40), ...neighbours(calculating, 48)]
-  ]
-}
-
-/** The text of each file of the project that a file imports. */
-function importsOf(file: string, text: string): string[] {
-  const paths = [...text.matchAll(/ from '(\.[^']+)'/g)].map(([, path = '']) => join(dirname(file), path))
-  return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'))
-}
-
-/** System tests in `testnet/local` start networks of processes. They take half of the total time but mostly wait. */
-function otherLanes(files: string[]): string[][][] {
-  const lanes = Map.groupBy(files, (file) => file.startsWith('testnet/local/') && file.endsWith('.system.test.ts'))
-  return [...lanes.values()].map((lane) => lane.map((file) => [file]))
-}
-
-/** Splits files into groups of at most `count`. Neighbours stay together, because they load the same modules. */
-function neighbours(files: string[], count: number): string[][] {
-  return Array.from({ length: Math.ceil(files.length / count) }, (_, at) => files.slice(at * count, (at + 1) * count))
 }
 
 /** Runs the files of a lane and adds their results to `result`. */
@@ -192,21 +121,23 @@ async function runLane(lane: Lane, result: SuiteResult): Promise<void> {
 
 /** Runs AVA. Returns its exit status, or the signal that ended it. */
 async function runAva(
-  { suite, root, workers }: Lane,
+  { suite, root, workers, flags }: Lane,
   ended: string,
   onLine: (line: string) => void
 ): Promise<number | NodeJS.Signals> {
-  const config =
-    suite === 'system' ? ['--config', 'scripts/ava.system.config.ts'] : ['--concurrency', `${FILES_AT_ONCE[suite]}`]
   const cli = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js')
   const preload = ['--preserve-symlinks', '--import', new URL('ava-main.ts', import.meta.url).href]
   const heads = workers.flatMap(([head = '']) => head)
-  const together = JSON.stringify(workers.filter(({ length }) => length > 1))
+  const forWorkers = {
+    TEST_FILES_ENDED: ended,
+    TEST_FILES_TOGETHER: JSON.stringify(workers.filter(({ length }) => length > 1)),
+    TEST_FILES_AT_ONCE: suite === 'unit' ? '6' : '1'
+  }
   // Workers of unit tests start and end often, and with small pages for buffers they need a tenth more processor time.
   const pages = suite === 'unit' ? { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } : {}
-  const child = spawn(process.execPath, [...preload, cli, '--tap', ...config, ...heads], {
+  const child = spawn(process.execPath, [...preload, cli, '--tap', ...flags, ...heads], {
     cwd: root,
-    env: { ...testEnvironment(suite), ...pages, TEST_FILES_ENDED: ended, TEST_FILES_TOGETHER: together },
+    env: { ...testEnvironment(suite), ...pages, ...forWorkers },
     stdio: ['ignore', 'pipe', 'inherit']
   })
   const closed = once(child, 'close')

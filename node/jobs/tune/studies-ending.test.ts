@@ -55,7 +55,7 @@ for (const [what, error, note] of [
     t.is(node.submitted.length, 12, 'none twice')
   })
 
-test('a job that could not be recorded is stopped, and its trial gets a new one', async (t) => {
+test.serial('a job that could not be recorded is stopped, and its trial gets a new one', async (t) => {
   const { dir, node, make, submission } = setUp(t)
   const append = Journal.prototype.append
   const disk = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {

@@ -180,7 +180,7 @@ test('a searcher gets every result once, also those that come while it starts', 
   )
 })
 
-test('a study is interrupted by a full disk, says so, and can be resumed once there is space', async (t) => {
+test.serial('a study is interrupted by a full disk, says so, and can be resumed once there is space', async (t) => {
   const { dir, make, submission } = setUp(t)
   const studies = make()
   await studies.begin(submission())

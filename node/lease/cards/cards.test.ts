@@ -10,12 +10,14 @@ const unit = (id: string) => ({
   ...{ cpus: 1, memoryMib: 1 }
 })
 
-test('a GPU on which a program of this machine computes is no longer offered, and the other one is', async (t) => {
-  await replayNvidiaSmi(t, {
-    cards: `GPU-aa, 00000000:18:00.0, 97, 9000, 24564, 71, 412.73, 450.00
+test.serial(
+  'a GPU on which a program of this machine computes is no longer offered, and the other one is',
+  async (t) => {
+    await replayNvidiaSmi(t, {
+      cards: `GPU-aa, 00000000:18:00.0, 97, 9000, 24564, 71, 412.73, 450.00
 GPU-bb, 00000000:5E:00.0, 0, 13, 24564, 34, 22.10, 450.00
 `,
-    processes: `
+      processes: `
 GPU 00000000:18:00.0
     Processes
         GPU instance ID                   : N/A
@@ -29,26 +31,27 @@ GPU 00000000:5E:00.0
     Processes                             : None
 
 `
-  })
-  const gpus = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
-  const resources = { gpus, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
-  const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
-  const cards = new Cards({ config: {} as Config, clock: systemClock, resources, jobs })
-  t.teardown(async () => await cards.close())
-  t.is(cards.settings().units.length, 2)
-  await new Promise<void>((resolve) => cards.subscribe(resolve))
-  t.deepEqual(cards.settings(), {
-    units: [unit('GPU-bb')],
-    withheld: [
-      {
-        unit: 'GPU-aa',
-        model: 'rtx4090',
-        reason: 'its owner uses it',
-        ownUse: `python3, pid ${process.pid}`
-      }
-    ]
-  })
-})
+    })
+    const gpus = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
+    const resources = { gpus, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
+    const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
+    const cards = new Cards({ config: {} as Config, clock: systemClock, resources, jobs })
+    t.teardown(async () => await cards.close())
+    t.is(cards.settings().units.length, 2)
+    await new Promise<void>((resolve) => cards.subscribe(resolve))
+    t.deepEqual(cards.settings(), {
+      units: [unit('GPU-bb')],
+      withheld: [
+        {
+          unit: 'GPU-aa',
+          model: 'rtx4090',
+          reason: 'its owner uses it',
+          ownUse: `python3, pid ${process.pid}`
+        }
+      ]
+    })
+  }
+)
 
 test('a GPU that cannot have its power limit is withheld until it can, or has another one', async (t) => {
   const gpus = [{ uuid: 'GPU-cc', index: 0, mig: [] }]

@@ -39,7 +39,7 @@ test('an input that makes the machine throw is dropped, and changes nothing', (t
   t.is(journal.seq, 1)
 })
 
-test('a timer whose turn failed fires again, and a failed restart stops the node', async (t) => {
+test.serial('a timer whose turn failed fires again, and a failed restart stops the node', async (t) => {
   t.timeout(60_000)
   const { mock } = await import('node:test')
   mock.timers.enable({ apis: ['setTimeout'] })

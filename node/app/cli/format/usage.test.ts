@@ -20,7 +20,7 @@ const CPU: UsageMeter = {
   ...{ mean: { utilisationPct: 10 }, peak: { utilisationPct: 30 } }
 }
 
-test('each GPU has what it does now, the mean and the peak', (t) => {
+test.serial('each GPU has what it does now, the mean and the peak', (t) => {
   const before = process.env['LC_ALL']
   process.env['LC_ALL'] = 'C.UTF-8'
   t.teardown(() => (before === undefined ? delete process.env['LC_ALL'] : (process.env['LC_ALL'] = before)))

@@ -100,7 +100,7 @@ test('a lease that leaves the queue does not delay those behind it', async (t) =
   t.is(world.builds.length, 2)
 })
 
-test('a folder whose size cannot be measured is an error, and does not count as empty', async (t) => {
+test.serial('a folder whose size cannot be measured is an error, and does not count as empty', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-du-'))
   const path = process.env['PATH'] ?? ''
   t.teardown(async () => {

@@ -5,7 +5,7 @@ import { install } from '@sinonjs/fake-timers'
 import test from 'ava'
 import { runSmi } from './smi.ts'
 
-test('a tool of the driver that hangs and cannot be killed is given up after a minute', async (t) => {
+test.serial('a tool of the driver that hangs and cannot be killed is given up after a minute', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-smi-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   // It ends with its folder.

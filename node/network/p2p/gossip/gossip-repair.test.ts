@@ -28,16 +28,17 @@ function setUp(protocols: string[], options: { ageMs?: number; hears?: boolean; 
   return { did, check: repair.check }
 }
 
-const cases: Array<[string, ReturnType<typeof setUp>, string[]]> = [
-  ['a connection with gossip is left alone', setUp(['/meshsub/1.2.0'], { hears: true }), []],
-  ['a new connection is left alone', setUp([], { ageMs: 1000 }), []],
-  ['a connection to a gossip peer that cannot be heard is closed', setUp(['/meshsub/1.2.0']), ['close']],
-  ['a peer without gossip is left alone', setUp(['/swarm/ping/1.0.0']), []],
-  ['a peer that was never identified is identified', setUp([]), ['identify']],
-  ['a connection is closed if its peer cannot be identified', setUp([], { identifyFails: true }), ['identify', 'close']]
+const cases: Array<[string, Parameters<typeof setUp>, string[]]> = [
+  ['a connection with gossip is left alone', [['/meshsub/1.2.0'], { hears: true }], []],
+  ['a new connection is left alone', [[], { ageMs: 1000 }], []],
+  ['a connection to a gossip peer that cannot be heard is closed', [['/meshsub/1.2.0']], ['close']],
+  ['a peer without gossip is left alone', [['/swarm/ping/1.0.0']], []],
+  ['a peer that was never identified is identified', [[]], ['identify']],
+  ['a connection is closed if its peer cannot be identified', [[], { identifyFails: true }], ['identify', 'close']]
 ]
-for (const [name, { did, check }, expected] of cases) {
+for (const [name, given, expected] of cases) {
   test(name, async (t) => {
+    const { did, check } = setUp(...given)
     await check()
     t.deepEqual(did, [], 'nothing happens at the first check')
     await check()

@@ -1,0 +1,82 @@
+/**
+ * Decides which test files share a worker of AVA, and which workers share a process. A worker loads and compiles its modules
+ * anew, which takes more processor time than most test files need. See ava-worker.ts.
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { dirname, join } from 'node:path'
+import type { SuiteName } from './suite.ts'
+
+/** One process of AVA. All lanes of a suite run at the same time. */
+export interface Lane {
+  suite: SuiteName
+  root: string
+  /** The files of each worker. */
+  workers: string[][]
+  /** AVA's flags. */
+  flags: string[]
+}
+
+type Plan = Pick<Lane, 'workers' | 'flags'>
+
+const CORES = availableParallelism()
+
+/** Hooks before or between tests would run for the tests of other files too. The others change the worker for good. */
+const ALONE = /\btest\.(before|afterEach|beforeEach)\b|\bprocess\.(exit|chdir)\(|^const .* = \(?await /m
+/** Changes to the process, its timers or the methods of a class. They disturb no other test if they are made in a serial one. */
+const CHANGES = /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|(process\.env|globalThis)\S* = )/
+const SERIAL = /\btest\.serial\b/
+const STARTS = /\bnode:child_process\b/
+const WAITS = /\b(async|await|Promise)\b/
+
+export function lanesOf(suite: SuiteName, files: string[], root: string): Lane[] {
+  const plans = suite === 'system' ? systemLanes(files) : sharedLanes(files, root)
+  return plans.filter(({ workers }) => workers.length > 0).map((plan) => ({ suite, root, ...plan }))
+}
+
+/**
+ * The larger a process is, the longer it takes to start a program. So files that start some are apart from the others. Files that
+ * wait come before those that calculate, which then keep all cores busy until the end and delay no timer of another file.
+ */
+function sharedLanes(files: string[], root: string): Plan[] {
+  const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
+  const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
+  // One more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
+  const flags = ['--concurrency', `${CORES + 1}`]
+  return [
+    { workers: [...split(starting, CORES), ...oneEach(alone)], flags },
+    { workers: [...split(waiting, CORES + 1), ...split(calculating, CORES)], flags }
+  ]
+}
+
+function kindOf(file: string): 'alone' | 'starting' | 'waiting' | 'calculating' {
+  const text = readFileSync(file, 'utf8')
+  if (ALONE.test(text) || (CHANGES.test(text) && !SERIAL.test(text))) return 'alone'
+  if (STARTS.test(text) || importsOf(file, text).some((one) => STARTS.test(one))) return 'starting'
+  return WAITS.test(text) ? 'waiting' : 'calculating'
+}
+
+/** The text of each file of the project that a file imports. */
+function importsOf(file: string, text: string): string[] {
+  const paths = [...text.matchAll(/ from '(\.[^']+)'/g)].map(([, path = '']) => join(dirname(file), path))
+  return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'))
+}
+
+/** System tests in `testnet/local` start networks of processes. They take half of the total time but mostly wait. */
+function systemLanes(files: string[]): Plan[] {
+  const lanes = Map.groupBy(files, (file) => file.startsWith('testnet/local/'))
+  return [...lanes.values()].map((lane) => ({
+    workers: oneEach(lane),
+    flags: ['--config', 'scripts/ava.system.config.ts']
+  }))
+}
+
+function oneEach(files: string[]): string[][] {
+  return files.map((file) => [file])
+}
+
+/** Splits files into at most `count` groups. Neighbours stay together, because they load the same modules. */
+function split(files: string[], count: number): string[][] {
+  const size = Math.ceil(files.length / count)
+  return [...Map.groupBy(files, (_, at) => Math.floor(at / size)).values()]
+}
