@@ -235,6 +235,14 @@ test('flags for a command: every setting once, and only given ones count', (t) =
   t.deepEqual(given, { region: 'eu' })
 })
 
+test('the listing shows a list that was emptied as none, and not as its default', (t) => {
+  const rows = listConfig(resolveConfig(env({ SWARM_PACKAGE_INDEXES: ',' })))
+  t.like(
+    rows.find((row) => row.key === 'packageIndexes'),
+    { value: 'none', source: 'environment' }
+  )
+})
+
 test('the listing shows every setting, its value and where it comes from', (t) => {
   const rows = listConfig(resolveConfig(env({ SWARM_REGION: 'eu' })))
   t.is(rows.length, CONFIG_KEYS.length)

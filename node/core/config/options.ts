@@ -69,9 +69,15 @@ export function listConfig({ config, sources }: LoadedConfig): ConfigRow[] {
       group: groupOf(key),
       variable: variableOf(key),
       flag: flagOf(key),
-      value: text === '' ? defaultText(key) : text,
+      value: text === '' ? emptyText(key) : text,
       source: sources[key],
       description
     }
   })
+}
+
+/** What stands for an empty value. An empty list may replace a default that has entries. */
+function emptyText(key: ConfigKey): string {
+  const usual = defaultOf(key, {})
+  return Array.isArray(usual) && usual.length > 0 ? 'none' : defaultText(key)
 }
