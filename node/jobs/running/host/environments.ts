@@ -69,11 +69,12 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
   })
   await layers.open()
   // Pip takes half a second to say it, for which no start should wait.
-  void isMirrored(settings).then((isIt) => {
-    if (isIt || indexes.length === config.packageIndexes.length) return
-    indexes.splice(0, indexes.length, ...config.packageIndexes)
-    notify()
-  })
+  if (config.packageIndexes.includes(PYTORCH))
+    void isMirrored(settings).then((isIt) => {
+      if (isIt) return
+      indexes.splice(0, indexes.length, ...config.packageIndexes)
+      notify()
+    })
   const watcher = watchFolders([dir, join(dir, 'requirements')], () => notify())
   return {
     layers,

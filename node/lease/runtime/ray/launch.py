@@ -22,6 +22,7 @@ process, and this program stays even if Ray ends.
 """
 
 import contextlib
+import gc
 import json
 import os
 import resource
@@ -298,10 +299,14 @@ def run_ray(messages):
     os.environ["RAY_enable_worker_prestart"] = "1"
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    # The imports make no garbage, and looking for some would take a sixth of their time.
+    gc.disable()
     import ray._private.node
     import ray._private.services
     import ray._private.utils
 
+    gc.freeze()
+    gc.enable()
     log_monitor = fork_log_monitor()
     scripts = import_ray_start(ray._private.utils)
     for module in (ray._private.node, ray._private.services, ray._private.utils):
