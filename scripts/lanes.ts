@@ -20,17 +20,20 @@ export interface Lane {
 type Plan = Pick<Lane, 'workers' | 'flags'>
 
 const CORES = availableParallelism()
+/** System files in one worker. If a test hangs, those after it do not run. */
+const SYSTEM_FILES = 10
 
 /** Hooks before or between tests would run for the tests of other files too. The others change the worker for good. */
-const ALONE = /\btest\.(before|afterEach|beforeEach)\b|\bprocess\.(exit|chdir)\(|^const .* = \(?await /m
+const ALONE = /\.(before|beforeEach|afterEach)(\.always)?\(|\bprocess\.(exit|chdir)\(/
 /** Changes to the process, its timers or the methods of a class. They disturb no other test if they are made in a serial one. */
 const CHANGES = /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|(process\.env|globalThis)\S* = )/
 const SERIAL = /\btest\.serial\b/
+const LAST_HOOK = /\.after(\.always)?\(/
 const STARTS = /\bnode:child_process\b/
 const WAITS = /\b(async|await|Promise)\b/
 
 export function lanesOf(suite: SuiteName, files: string[], root: string): Lane[] {
-  const plans = suite === 'system' ? systemLanes(files) : sharedLanes(files, root)
+  const plans = suite === 'system' ? systemLanes(files, root) : sharedLanes(files, root)
   return plans.filter(({ workers }) => workers.length > 0).map((plan) => ({ suite, root, ...plan }))
 }
 
@@ -62,13 +65,21 @@ function importsOf(file: string, text: string): string[] {
   return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'))
 }
 
-/** System tests in `testnet/local` start networks of processes. They take half of the total time but mostly wait. */
-function systemLanes(files: string[]): Plan[] {
-  const lanes = Map.groupBy(files, (file) => file.startsWith('testnet/local/'))
-  return [...lanes.values()].map((lane) => ({
-    workers: oneEach(lane),
-    flags: ['--config', 'scripts/ava.system.config.ts']
-  }))
+/**
+ * System tests in `testnet/local` start networks of processes. They take half of the total time but mostly wait. In a shared
+ * worker, a file's last hook would leave its processes running until all files have ended.
+ */
+function systemLanes(files: string[], root: string): Plan[] {
+  const isShared = (file: string): boolean =>
+    kindOf(join(root, file)) !== 'alone' && !LAST_HOOK.test(readFileSync(join(root, file), 'utf8'))
+  return [...Map.groupBy(files, (file) => file.startsWith('testnet/local/')).values()].map((lane) => {
+    const shared = lane.filter(isShared)
+    const workers = [
+      ...split(shared, shared.length / SYSTEM_FILES),
+      ...oneEach(lane.filter((file) => !shared.includes(file)))
+    ]
+    return { workers, flags: ['--config', 'scripts/ava.system.config.ts'] }
+  })
 }
 
 function oneEach(files: string[]): string[][] {

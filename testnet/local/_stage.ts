@@ -46,6 +46,9 @@ export interface JobOptions {
   confirm?: boolean
 }
 
+/** An empty list. No testnet reaches PyTorch's index, and a provider that allows it starts pip to ask for a mirror. */
+const NO_INDEXES = { SWARM_PACKAGE_INDEXES: ',' }
+
 /** A testnet that tests share. */
 export class Stage {
   readonly dir: string
@@ -68,7 +71,11 @@ export class Stage {
     prepare: (nodes: readonly NodePlan[]) => void = () => {}
   ): Promise<Stage> {
     const dir = mkdtempSync(join(tmpdir(), `swarm-stage-${process.pid}-`))
-    const whole = { seed: 1, ...options, dir: join(dir, 'net') }
+    const env: TestnetOptions['env'] = (index, role) => ({
+      ...(options.main?.(index, role) === undefined ? NO_INDEXES : {}),
+      ...options.env?.(index, role)
+    })
+    const whole = { seed: 1, ...options, env, dir: join(dir, 'net') }
     prepare(planTestnet(whole).nodes)
     const stage = new Stage(dir, await Testnet.up(whole))
     try {

@@ -76,13 +76,17 @@ export async function until<T>(
   }
 }
 
-/** Ends a process with SIGTERM, or with SIGKILL if it still runs after `graceMs`. Resolves when it has ended. */
-export async function stopProcess(id: ProcessId, graceMs = 15_000): Promise<void> {
-  if (!signalProcess(id, 'SIGTERM')) return
+/**
+ * Ends a process with SIGTERM, or with SIGKILL if it still runs after `graceMs`. Resolves when it has ended: with true if it ran
+ * and SIGTERM was enough.
+ */
+export async function stopProcess(id: ProcessId, graceMs = 15_000): Promise<boolean> {
+  if (!signalProcess(id, 'SIGTERM')) return false
   try {
-    await until(`pid ${id.pid} to end`, () => !isAlive(id) || undefined, graceMs)
+    return await until(`pid ${id.pid} to end`, () => !isAlive(id) || undefined, graceMs)
   } catch {
     await killProcess(id)
+    return false
   }
 }
 

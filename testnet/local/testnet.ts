@@ -3,7 +3,7 @@
  * connects them. The plan is saved first, so that `down` finds and removes everything from any process, also after a
  * crash.
  */
-import { existsSync, renameSync } from 'node:fs'
+import { existsSync, globSync, renameSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { answer, type ApiClient, apiClient } from '../../node/app/http/client.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
@@ -259,12 +259,13 @@ export class Testnet {
     if (readState(this.dir) === undefined) return
     await Promise.all(this.nodes.map(async (node) => await this.#processOf(node)))
     for (const id of Object.values(this.#state.processes)) signalProcess(id, 'SIGCONT')
-    await Promise.all(
-      Object.values(this.#state.processes).map(async (id) => {
-        await stopProcess(id)
+    const areInOrder = await Promise.all(
+      this.nodes.map(async ({ index }) => {
+        const id = this.#state.processes[index]
+        return id !== undefined && (await stopProcess(id))
       })
     )
-    for (const node of this.nodes) await sweepNode(node)
+    for (const node of this.nodes) if (!areInOrder[node.index] || hasJobFiles(node)) await sweepNode(node)
     await destroyNetwork(this.#state.plan.network)
     removeState(this.dir)
   }
@@ -322,6 +323,11 @@ export class Testnet {
   #save(): void {
     writeState(this.dir, this.#state)
   }
+}
+
+/** A node that ends in order removes its jobs, and last of all their records. Then no process has to be started to sweep. */
+function hasJobFiles({ dataDir }: NodePlan): boolean {
+  return globSync(['host/*/*', 'host/*.json', 'work/*'], { cwd: dataDir }).length > 0
 }
 
 /**

@@ -37,7 +37,7 @@ async function install(): Promise<string> {
   if (!isFree) return `port ${NOTEBOOK_PORT} is taken`
   try {
     await run('python3', ['-m', 'venv', join(folder, 'venv')])
-    const flags = ['-q', '--only-binary=:all:', '--target', packages]
+    const flags = ['-q', '--no-compile', '--only-binary=:all:', '--target', packages]
     await run(python, ['-m', 'pip', 'install', ...flags, 'jupyterlab>=4.4,<5'], { timeout: INSTALL_MS })
     return ''
   } catch (error) {
