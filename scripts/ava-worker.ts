@@ -60,7 +60,7 @@ async function declareAll(files: string[], atOnce: number): Promise<void> {
 function takeTurns(atOnce: number): (file: string, body: Body) => Body {
   const turns = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
   const begin = (): void => {
-    for (const { begun } of turns.values().take(atOnce)) begun.resolve()
+    for (const { begun } of [...turns.values()].slice(0, atOnce)) begun.resolve()
   }
   return (file, body) =>
     async (t, ...args) => {
