@@ -200,6 +200,24 @@ test.serial('a study is interrupted by a full disk, says so, and can be resumed 
   t.like(await until(studies, isOver), { state: 'completed', note: '' })
 })
 
+test.serial(
+  'a study still says that the disk is full if that happens just when a trial finds its provider',
+  async (t) => {
+    const { dir, make, submission } = setUp(t)
+    const append = Journal.prototype.append
+    const full = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {
+      if (this.file.startsWith(dir) && line.includes('trial/placed')) throw new Error('ENOSPC: no space left on device')
+      append.call(this, line)
+    })
+    t.teardown(() => full.mock.restore())
+    const studies = make()
+    await studies.begin(submission())
+    const view = await until(studies, isOver)
+    t.is(view.state, 'interrupted')
+    t.regex(view.note, /cannot be written \(ENOSPC/)
+  }
+)
+
 test('a lost provider’s trial gets another job', async (t) => {
   const { node, make, submission } = setUp(t)
   const studies = make()

@@ -181,8 +181,9 @@ export class StudyRun implements Run<StudyView> {
     this.#options.onChange()
   }
 
+  /** The last note before `leave` says why the study was left, so late news must not replace it. */
   #setNote(note: string): void {
-    if (note === this.#note) return
+    if (note === this.#note || this.#leaving.signal.aborted) return
     this.#note = note
     this.#notify()
   }
