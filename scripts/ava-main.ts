@@ -35,6 +35,9 @@ interface Reporter {
 /** By file: the titles of tests that had not finished. Contains all running files. */
 type PendingTests = Map<string, Set<string>>
 
+/** ava-worker.ts adds the file to the titles if several files share a worker. */
+const WITH_FILE = /^(\S+\.test\.[jt]s): (.*)$/s
+
 async function fixReporter(): Promise<void> {
   const file = new URL('../lib/reporters/tap.js', import.meta.resolve('ava'))
   const { default: TapReporter } = (await import(file.href)) as { default: { prototype: Reporter } }
@@ -44,8 +47,7 @@ async function fixReporter(): Promise<void> {
   TapReporter.prototype.startRun = function (this: Reporter, plan) {
     startRun.call(this, plan)
     this.prefixTitle = (testFile, title) => {
-      // ava-worker.ts adds the file to the titles if several files share a worker.
-      const [, file, own] = /^(\S+\.test\.[jt]s): (.*)$/s.exec(title) ?? []
+      const [, file, own] = WITH_FILE.exec(title) ?? []
       if (file === undefined && plan.files.length === 1) return title
       const place = relative('.', file === undefined ? testFile : resolve(file)).replace(/\.test\.[jt]s$/, '')
       return [...place.split(sep), own ?? title].join(' › ')
@@ -56,7 +58,9 @@ async function fixReporter(): Promise<void> {
     for (const [testFile, titles] of pendingTests) {
       // If all tests have finished and the file still runs, it has left something open. suite.ts reports that.
       if (titles.size === 0) continue
-      const title = `${this.relativeFile(testFile)}: timed out, since no test ended for ${period / 1000} s`
+      // In a shared worker, later files only wait for their turn.
+      const [oldest = ''] = titles
+      const title = `${WITH_FILE.exec(oldest)?.[1] ?? this.relativeFile(testFile)}: timed out, since no test ended for ${period / 1000} s`
       this.writeCrash({ logs: pending(titles) }, title)
       noteExplained(testFile)
     }

@@ -56,7 +56,7 @@ async function declareAll(files: string[], atOnce: number): Promise<void> {
   for (const declare of declarations) declare()
 }
 
-/** Returns what makes a test wait for the turn of its file. A turn lasts until none of the file's tests runs any more. */
+/** Returns a wrapper that makes a test wait for the turn of its file. A turn lasts until none of the file's tests runs any more. */
 function takeTurns(atOnce: number): (file: string, body: Body) => Body {
   const turns = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
   const begin = (): void => {

@@ -1,6 +1,6 @@
 /**
  * Settings of AVA for `*.system.test.ts`: tests that need root, Python, WireGuard or several processes. They run one at
- * a time, because they share the machine. suite.ts runs two such sequences in parallel.
+ * a time, because they share the machine. Two such sequences run in parallel, see lanes.ts.
  */
 export default {
   files: ['{proto,protocol,node,testnet,scripts}/**/*.system.test.ts'],

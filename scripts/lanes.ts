@@ -23,10 +23,11 @@ const CORES = availableParallelism()
 /** System files in one worker. If a test hangs, those after it do not run. */
 const SYSTEM_FILES = 10
 
-/** Hooks before or between tests would run for the tests of other files too. The others change the worker for good. */
-const ALONE = /\.(before|beforeEach|afterEach)(\.always)?\(|\bprocess\.(exit|chdir)\(/
-/** Changes to the process, its timers or the methods of a class. They disturb no other test if they are made in a serial one. */
-const CHANGES = /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|(process\.env|globalThis)\S* = )/
+/** These would also act on the tests of other files: hooks before or between tests, `only`, and the end or folder of the process. */
+const ALONE = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(/
+/** Changes to the process, its clock or the methods of a class. They disturb no other test if they are made in a serial one. */
+const CHANGES =
+  /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|syncBuiltinESMExports|(process\.env|globalThis|Date\.now)\S* = )/
 const SERIAL = /\btest\.serial\b/
 const LAST_HOOK = /\.after(\.always)?\(/
 const STARTS = /\bnode:child_process\b/
@@ -44,7 +45,7 @@ export function lanesOf(suite: SuiteName, files: string[], root: string): Lane[]
 function sharedLanes(files: string[], root: string): Plan[] {
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
-  // One more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
+  // Each lane has one worker more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
   const flags = ['--concurrency', `${CORES + 1}`]
   return [
     { workers: [...split(starting, CORES), ...oneEach(alone)], flags },
@@ -54,9 +55,13 @@ function sharedLanes(files: string[], root: string): Plan[] {
 
 function kindOf(file: string): 'alone' | 'starting' | 'waiting' | 'calculating' {
   const text = readFileSync(file, 'utf8')
-  if (ALONE.test(text) || (CHANGES.test(text) && !SERIAL.test(text))) return 'alone'
+  if (isAlone(text)) return 'alone'
   if (STARTS.test(text) || importsOf(file, text).some((one) => STARTS.test(one))) return 'starting'
   return WAITS.test(text) ? 'waiting' : 'calculating'
+}
+
+function isAlone(text: string): boolean {
+  return ALONE.test(text) || (CHANGES.test(text) && !SERIAL.test(text))
 }
 
 /** The text of each file of the project that a file imports. */
@@ -70,14 +75,12 @@ function importsOf(file: string, text: string): string[] {
  * worker, a file's last hook would leave its processes running until all files have ended.
  */
 function systemLanes(files: string[], root: string): Plan[] {
-  const isShared = (file: string): boolean =>
-    kindOf(join(root, file)) !== 'alone' && !LAST_HOOK.test(readFileSync(join(root, file), 'utf8'))
   return [...Map.groupBy(files, (file) => file.startsWith('testnet/local/')).values()].map((lane) => {
-    const shared = lane.filter(isShared)
-    const workers = [
-      ...split(shared, shared.length / SYSTEM_FILES),
-      ...oneEach(lane.filter((file) => !shared.includes(file)))
-    ]
+    const { alone = [], shared = [] } = Object.groupBy(lane, (file) => {
+      const text = readFileSync(join(root, file), 'utf8')
+      return isAlone(text) || LAST_HOOK.test(text) ? 'alone' : 'shared'
+    })
+    const workers = [...split(shared, shared.length / SYSTEM_FILES), ...oneEach(alone)]
     return { workers, flags: ['--config', 'scripts/ava.system.config.ts'] }
   })
 }
@@ -86,8 +89,8 @@ function oneEach(files: string[]): string[][] {
   return files.map((file) => [file])
 }
 
-/** Splits files into at most `count` groups. Neighbours stay together, because they load the same modules. */
+/** Splits files into at most `count` groups of two or more. Neighbours stay together, because they load the same modules. */
 function split(files: string[], count: number): string[][] {
-  const size = Math.ceil(files.length / count)
+  const size = Math.max(2, Math.ceil(files.length / count))
   return [...Map.groupBy(files, (_, at) => Math.floor(at / size)).values()]
 }

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import type { SuiteResult } from './suite.ts'
+import type { SuiteName, SuiteResult } from './suite.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 /**
  * The timeout in AVA's settings. In this test it does not depend on the time: it fires as soon as a test has written
- * the file `hangs`.
+ * the file `hangs-PID`, and only in that test's process.
  */
 const TIMEOUT = 86_400_000
 const CLOCK = `import { existsSync } from 'node:fs'
@@ -15,7 +15,7 @@ const { setTimeout } = globalThis
 globalThis.setTimeout = (run, ms, ...rest) => {
   if (ms !== ${TIMEOUT}) return setTimeout(run, ms, ...rest)
   const watch = setInterval(() => {
-    if (!existsSync('hangs')) return
+    if (!existsSync('hangs-' + process.pid)) return
     clearInterval(watch)
     run()
   }, 20).unref()
@@ -23,20 +23,20 @@ globalThis.setTimeout = (run, ms, ...rest) => {
 }`
 
 /** Runs test files, given by name and content, with AVA. */
-function runFiles(files: Record<string, string>): SuiteResult {
+function runFiles(files: Record<string, string>, suite: SuiteName = 'unit'): SuiteResult {
   // Below node_modules, so that the files can import AVA.
   const cache = join(ROOT, 'node_modules', '.cache')
   mkdirSync(cache, { recursive: true })
   const root = mkdtempSync(join(cache, 'suite-'))
   try {
-    // Files run one after the other, so that some have not started yet when the first is stopped.
-    const settings = { serial: true, timeout: `${TIMEOUT}ms` }
+    // In a serial run, some files have not started yet when the first is stopped.
+    const settings = { serial: suite === 'unit', timeout: `${TIMEOUT}ms` }
     const ava = { files: ['*.test.js'], require: [join(ROOT, 'scripts', 'ava-worker.ts')], ...settings }
     writeFileSync(join(root, 'package.json'), JSON.stringify({ type: 'module', ava }))
     writeFileSync(join(root, 'clock.mjs'), CLOCK)
     for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text)
     const program = `import { runSuite } from ${JSON.stringify(join(ROOT, 'scripts', 'suite.ts'))}
-      const result = await runSuite('unit', ${JSON.stringify(Object.keys(files))}, process.cwd())
+      const result = await runSuite('${suite}', ${JSON.stringify(Object.keys(files))}, process.cwd())
       console.log(JSON.stringify(result))`
     const env = { ...process.env, NODE_OPTIONS: `--import=${join(root, 'clock.mjs')}` }
     const output = execFileSync(process.execPath, ['--input-type=module', '--eval', program], { cwd: root, env })
@@ -51,7 +51,7 @@ const HANGS = `import { writeFileSync } from 'node:fs'
   test.serial('is done', (t) => t.pass())
   test.serial('waits for nothing', async () => {
     setInterval(() => {}, 1000)
-    writeFileSync('hangs', '')
+    writeFileSync('hangs-' + process.pid, '')
     await new Promise(() => {})
   })
   test.serial('comes after it', (t) => t.pass())`
@@ -93,4 +93,19 @@ test('after a call of process.exit a file fails once and names its pending tests
 test('other files still run after both, share a worker unless they change its environment, and are named with their tests', (t) => {
   t.deepEqual(totals, { passed: 5, failed: 3, skipped: 0, todo: 0 })
   t.true(failures.some(({ title }) => title === 'two › fails'))
+})
+
+test('in a shared worker a file waits until the one before it has ended, while its own tests run together', (t) => {
+  const first = `import test from 'ava'
+    const { promise, resolve } = Promise.withResolvers()
+    test('waits for its neighbour', async (t) => {
+      t.teardown(() => (process.isCleanedUp = true))
+      await promise
+      await new Promise(setImmediate)
+      t.pass()
+    })
+    test('is the neighbour', (t) => t.is(resolve(), undefined))`
+  const second = `import test from 'ava'
+    test('comes after it', async (t) => t.true(process.isCleanedUp))`
+  t.like(runFiles({ 'a.test.js': first, 'b.test.js': second }, 'network').totals, { passed: 3, failed: 0 })
 })

@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, relative } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Lane, lanesOf } from './lanes.ts'
 import { readTapLine, skipReason, type Totals } from './tap.ts'
@@ -30,7 +30,7 @@ export interface SuiteResult {
   status: number
   skips: string[]
   failures: Failure[]
-  /** Duration of each worker, with the first of its test files. */
+  /** Duration of each worker, with the first of its test files and the number of the others. */
   times: Array<{ file: string; ms: number }>
 }
 
@@ -108,7 +108,10 @@ async function runLane(lane: Lane, result: SuiteResult): Promise<void> {
     const { workers } = lane
     const how = await runAva(lane, ended, onLine)
     const times = readTimes(ended)
-    for (const [file, ms] of times) if (ms > 0) result.times.push({ file: relative(lane.root, file), ms })
+    for (const [head = '', ...more] of workers) {
+      const ms = times.get(join(lane.root, head)) ?? 0
+      if (ms > 0) result.times.push({ file: more.length === 0 ? head : `${head} and ${more.length} more`, ms })
+    }
     const hasEnded = ([head = '']: string[]): boolean => times.has(join(lane.root, head))
     const leaking = how === 0 ? [] : workers.filter((worker) => !hasEnded(worker)).flat()
     if (leaking.length > 0) explainLeak(leaking, result)

@@ -71,6 +71,7 @@ export class Stage {
     prepare: (nodes: readonly NodePlan[]) => void = () => {}
   ): Promise<Stage> {
     const dir = mkdtempSync(join(tmpdir(), `swarm-stage-${process.pid}-`))
+    // Release 0.1.0 does not know this setting.
     const env: TestnetOptions['env'] = (index, role) => ({
       ...(options.main?.(index, role) === undefined ? NO_INDEXES : {}),
       ...options.env?.(index, role)

@@ -259,13 +259,13 @@ export class Testnet {
     if (readState(this.dir) === undefined) return
     await Promise.all(this.nodes.map(async (node) => await this.#processOf(node)))
     for (const id of Object.values(this.#state.processes)) signalProcess(id, 'SIGCONT')
-    const areInOrder = await Promise.all(
+    const endedInOrder = await Promise.all(
       this.nodes.map(async ({ index }) => {
         const id = this.#state.processes[index]
         return id !== undefined && (await stopProcess(id))
       })
     )
-    for (const node of this.nodes) if (!areInOrder[node.index] || hasJobFiles(node)) await sweepNode(node)
+    for (const node of this.nodes) if (!endedInOrder[node.index] || hasJobFiles(node)) await sweepNode(node)
     await destroyNetwork(this.#state.plan.network)
     removeState(this.dir)
   }
@@ -325,7 +325,7 @@ export class Testnet {
   }
 }
 
-/** A node that ends in order removes its jobs, and last of all their records. Then no process has to be started to sweep. */
+/** Whether a node has left records or files of jobs. It removes a job's record last, so without one there is nothing to sweep. */
 function hasJobFiles({ dataDir }: NodePlan): boolean {
   return globSync(['host/*/*', 'host/*.json', 'work/*'], { cwd: dataDir }).length > 0
 }

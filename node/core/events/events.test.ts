@@ -42,7 +42,7 @@ test("files rotate and a job's history is read across them", async (t) => {
   t.true(even.length > 8)
 })
 
-test('older files stay while the disk has no room for a new one', async (t) => {
+test.serial('older files stay while the disk has no room for a new one', async (t) => {
   const { events } = await log(t, { maxBytes: 10, keep: 3 })
   const write = (i: number): void => {
     events.emit({ event: 'a:b', job: 'j-1', i })

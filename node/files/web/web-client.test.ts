@@ -20,7 +20,7 @@ function client(t: ExecutionContext, chosen?: string): WebClient {
   return made
 }
 
-const request = { signal: AbortSignal.timeout(60_000) }
+const request = { signal: new AbortController().signal }
 
 test('a server that no owner chose is not even connected to in a private network, by address or by name', async (t) => {
   const { url, asked } = await server(t)

@@ -127,7 +127,7 @@ test.serial('the programs end with the node, also if it is killed', async (t) =>
   t.pass()
 })
 
-test('nvidia-smi finds a driver of which only LD_LIBRARY_PATH of the node knows', async (t) => {
+test.serial('nvidia-smi finds a driver of which only LD_LIBRARY_PATH of the node knows', async (t) => {
   const before = process.env.LD_LIBRARY_PATH
   process.env.LD_LIBRARY_PATH = '/nonexistent/driver'
   const { promise: line, resolve: onLine } = Promise.withResolvers<string>()
