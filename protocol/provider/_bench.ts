@@ -7,9 +7,18 @@ import type { Edition, Effect, Input, ProviderSettings, Report } from '../machin
 import type { Award, Commit, LeaseGrant, Message, MessageType, PeerId, Signed, Terms } from '../messages/messages.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { emptyLedger, type Ledger } from '../standing/ledger.ts'
-import { difference } from '../simulate/equal.ts'
+import { changedParts } from '../simulate/equal.ts'
 import { alice, awardOf, commitOf, hash, JOB, REQUESTER, SETTINGS, signedBy, TERMS, WALL_START } from './_fixtures.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider.ts'
+
+type Table = ProviderState['table']
+
+/** Compares only what a turn has changed. The rest was compared before, and long tests have hundreds of leases. */
+function assertEqualChanges(was: Table, is: Table, other: Table): void {
+  const rest = (table: Table): Record<string, unknown> => ({ ...table, leases: undefined })
+  assert.equal(changedParts(rest(was), rest(is), rest(other)), undefined)
+  assert.equal(changedParts(was.leases, is.leases, other.leases), undefined)
+}
 
 /** A provider with its clock, its timers and the records that it made. */
 export class Bench {
@@ -63,8 +72,8 @@ export class Bench {
       if (effect.type === 'setTimer') this.timers.set(effect.key, this.mono + effect.afterMs)
       if (effect.type === 'clearTimer') this.timers.delete(effect.key)
     }
-    const isSame = this.state.table === before.table && this.#folded.table === folded.table
-    if (!isSame) assert.equal(difference(this.#folded.table, this.state.table), undefined)
+    assertEqualChanges(before.table, this.state.table, this.#folded.table)
+    assertEqualChanges(folded.table, this.#folded.table, this.state.table)
     return this
   }
 

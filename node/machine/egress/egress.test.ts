@@ -37,53 +37,56 @@ async function upstream(asked: string[]): Promise<Socket> {
   return socket
 }
 
-test('a job’s name server returns only public addresses, and never asks for names of the local network', async (t) => {
-  const asked: string[] = []
-  const server = await upstream(asked)
-  const forwarder = await NameForwarder.open({
-    address: '127.0.0.1',
-    port: 0,
-    own: ['198.51.100.96/28'],
-    servers: [`127.0.0.1:${server.address().port}`],
-    timeoutMs: 60_000
-  })
-  t.teardown(() => {
-    forwarder.close()
-    server.close()
-  })
-  const resolver = new Resolver({ timeout: 600_000, maxTimeout: 600_000, tries: 1 })
-  resolver.setServers([`127.0.0.1:${forwarder.port}`])
-  t.deepEqual((await resolver.resolve4('www.example.com')).sort(), ['198.51.100.7', PUBLIC])
-  t.deepEqual(await resolver.resolve4('WWW.example.com', { ttl: true }).then(([first]) => first?.ttl), 9)
-  for (const name of ['nas.example.com', 'half.example.com', 'own.example.com', 'meta.example.com'])
-    await t.throwsAsync(resolver.resolve4(name), { code: 'EREFUSED' }, name)
-  t.is(forwarder.refused, 4)
-  forwarder.forbid(['198.51.100.7'])
-  await t.throwsAsync(
-    resolver.resolve4('www.example.com'),
-    { code: 'EREFUSED' },
-    'an address that was forbidden later is refused'
-  )
-  await t.throwsAsync(resolver.resolve4('own.example.com'), { code: 'EREFUSED' }, 'earlier ones are still refused')
-  for (const name of ['gone.example.com', 'printer.local', 'nas.lan', 'localhost', 'router'])
-    await t.throwsAsync(resolver.resolve4(name), { code: 'ENOTFOUND' }, name)
-  await t.throwsAsync(resolver.resolve6('www.example.com'), { code: 'ENODATA' })
-  await t.throwsAsync(resolver.resolveTxt('www.example.com'), { code: 'EREFUSED' })
-  await t.throwsAsync(resolver.reverse('192.168.1.5'), { code: 'ENOTFOUND' })
-  const client = createSocket('udp4')
-  t.teardown(() => client.close())
-  const unusual = ['*.example.com', 'a/b.example.com', 'bücher.example', 'nas.l\\097n'].map((name) => query(name))
-  for (const packet of [...unusual, query('nas.lan_').fill('.', 20, 21)]) {
-    client.send(packet, forwarder.port, '127.0.0.1')
-    const [answer] = (await once(client, 'message')) as [Buffer]
-    t.is(answer.readUInt8(3) & 15, Code.unknown, packet.toString())
+test.serial(
+  'a job’s name server returns only public addresses, and never asks for names of the local network',
+  async (t) => {
+    const asked: string[] = []
+    const server = await upstream(asked)
+    const forwarder = await NameForwarder.open({
+      address: '127.0.0.1',
+      port: 0,
+      own: ['198.51.100.96/28'],
+      servers: [`127.0.0.1:${server.address().port}`],
+      timeoutMs: 60_000
+    })
+    t.teardown(() => {
+      forwarder.close()
+      server.close()
+    })
+    const resolver = new Resolver({ timeout: 600_000, maxTimeout: 600_000, tries: 1 })
+    resolver.setServers([`127.0.0.1:${forwarder.port}`])
+    t.deepEqual((await resolver.resolve4('www.example.com')).sort(), ['198.51.100.7', PUBLIC])
+    t.deepEqual(await resolver.resolve4('WWW.example.com', { ttl: true }).then(([first]) => first?.ttl), 9)
+    for (const name of ['nas.example.com', 'half.example.com', 'own.example.com', 'meta.example.com'])
+      await t.throwsAsync(resolver.resolve4(name), { code: 'EREFUSED' }, name)
+    t.is(forwarder.refused, 4)
+    forwarder.forbid(['198.51.100.7'])
+    await t.throwsAsync(
+      resolver.resolve4('www.example.com'),
+      { code: 'EREFUSED' },
+      'an address that was forbidden later is refused'
+    )
+    await t.throwsAsync(resolver.resolve4('own.example.com'), { code: 'EREFUSED' }, 'earlier ones are still refused')
+    for (const name of ['gone.example.com', 'printer.local', 'nas.lan', 'localhost', 'router'])
+      await t.throwsAsync(resolver.resolve4(name), { code: 'ENOTFOUND' }, name)
+    await t.throwsAsync(resolver.resolve6('www.example.com'), { code: 'ENODATA' })
+    await t.throwsAsync(resolver.resolveTxt('www.example.com'), { code: 'EREFUSED' })
+    await t.throwsAsync(resolver.reverse('192.168.1.5'), { code: 'ENOTFOUND' })
+    const client = createSocket('udp4')
+    t.teardown(() => client.close())
+    const unusual = ['*.example.com', 'a/b.example.com', 'bücher.example', 'nas.l\\097n'].map((name) => query(name))
+    for (const packet of [...unusual, query('nas.lan_').fill('.', 20, 21)]) {
+      client.send(packet, forwarder.port, '127.0.0.1')
+      const [answer] = (await once(client, 'message')) as [Buffer]
+      t.is(answer.readUInt8(3) & 15, Code.unknown, packet.toString())
+    }
+    t.deepEqual(
+      [...new Set(asked)].sort(),
+      [...Object.keys(NAMES), 'gone.example.com'].sort(),
+      'no local name is asked for'
+    )
   }
-  t.deepEqual(
-    [...new Set(asked)].sort(),
-    [...Object.keys(NAMES), 'gone.example.com'].sort(),
-    'no local name is asked for'
-  )
-})
+)
 
 test('an answer has as many addresses as fit into 512 bytes', (t) => {
   const found = Array.from({ length: 40 }, (_, index) => ({ address: `203.0.113.${index}`, ttl: 9 }))
