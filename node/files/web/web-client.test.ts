@@ -20,14 +20,14 @@ function client(t: ExecutionContext, chosen?: string): WebClient {
   return made
 }
 
-const request = { signal: new AbortController().signal }
+const request = () => ({ signal: AbortSignal.timeout(60_000) })
 
 test('a server that no owner chose is not even connected to in a private network, by address or by name', async (t) => {
   const { url, asked } = await server(t)
   const { port } = new URL(url)
   const web = client(t)
   for (const host of ['127.0.0.1', 'localhost', '[::1]', '[::ffff:127.0.0.1]', '2130706433', '0x7f.1'])
-    await t.throwsAsync(async () => await web.get(`http://${host}:${port}/`, request), {
+    await t.throwsAsync(async () => await web.get(`http://${host}:${port}/`, request()), {
       message: /which is not on the internet/
     })
   t.deepEqual(asked, [])
@@ -36,7 +36,7 @@ test('a server that no owner chose is not even connected to in a private network
 test('the server that the owner chose is reached wherever it is, and what it leads to in the same network too', async (t) => {
   const other = await server(t)
   const { url, asked } = await server(t, () => `${other.url}/file`)
-  const { status, body } = await client(t, new URL(url).host).get(url, { ...request, authorization: 'Basic secret' })
+  const { status, body } = await client(t, new URL(url).host).get(url, { ...request(), authorization: 'Basic secret' })
   body.resume()
   t.is(status, 200)
   t.deepEqual(asked, ['/ Basic secret'])
@@ -45,7 +45,7 @@ test('the server that the owner chose is reached wherever it is, and what it lea
 
 test('a login goes along with a redirect within the same server', async (t) => {
   const { url, asked } = await server(t, () => '/end')
-  const { body } = await client(t, new URL(url).host).get(url, { ...request, authorization: 'Basic secret' })
+  const { body } = await client(t, new URL(url).host).get(url, { ...request(), authorization: 'Basic secret' })
   body.resume()
   t.deepEqual(asked, ['/ Basic secret', '/end Basic secret'])
 })
