@@ -136,7 +136,7 @@ async function runAva(
     TEST_FILES_TOGETHER: JSON.stringify(workers.filter(({ length }) => length > 1)),
     TEST_FILES_AT_ONCE: suite === 'unit' ? '6' : '1'
   }
-  // Workers of unit tests start and end often, and with small pages for buffers they need a tenth more processor time.
+  // Unit tests fill many buffers, which takes less processor time with large pages.
   const pages = suite === 'unit' ? { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } : {}
   const child = spawn(process.execPath, [...preload, cli, '--tap', ...flags, ...heads], {
     cwd: root,

@@ -10,12 +10,11 @@ import { emptyLedger, type Ledger } from '../standing/ledger.ts'
 import { changedParts } from '../simulate/equal.ts'
 import { alice, awardOf, commitOf, hash, JOB, REQUESTER, SETTINGS, signedBy, TERMS, WALL_START } from './_fixtures.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider.ts'
-
-type Table = ProviderState['table']
+import type { ProviderTable } from './state.ts'
 
 /** Compares only what a turn has changed. The rest was compared before, and long tests have hundreds of leases. */
-function assertEqualChanges(was: Table, is: Table, other: Table): void {
-  const rest = (table: Table): Record<string, unknown> => ({ ...table, leases: undefined })
+function assertEqualChanges(was: ProviderTable, is: ProviderTable, other: ProviderTable): void {
+  const rest = (table: ProviderTable): Record<string, unknown> => ({ ...table, leases: undefined })
   assert.equal(changedParts(rest(was), rest(is), rest(other)), undefined)
   assert.equal(changedParts(was.leases, is.leases, other.leases), undefined)
 }

@@ -2,9 +2,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import type { ExecutionContext } from 'ava'
 import type { StudyPlan } from '../../../protocol/tune/study.ts'
 import { PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'
+import { Journal } from '../entries/journal.ts'
 import { FakeNode, type FakeOptions } from './_fake-node.ts'
 import { Studies, type StudiesOptions, type StudySubmission } from './studies.ts'
 import type { StudyView } from './view.ts'
@@ -77,3 +79,18 @@ export async function until(studies: Studies, done: (view: StudyView) => boolean
 
 /** Whether the study no longer runs. */
 export const isOver = ({ state }: StudyView): boolean => state !== 'running'
+
+/**
+ * Calls `check` before a journal below `dir` gets a line. If it throws, the line is not written. Only for serial tests.
+ * Returns a function that ends this.
+ */
+export function beforeAppend(t: ExecutionContext, dir: string, check: (line: string) => void): () => void {
+  const append = Journal.prototype.append
+  const replaced = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {
+    if (this.file.startsWith(dir)) check(line)
+    append.call(this, line)
+  })
+  const restore = (): void => replaced.mock.restore()
+  t.teardown(restore)
+  return restore
+}

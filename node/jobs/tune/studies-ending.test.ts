@@ -1,14 +1,12 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { StudyRecord } from '../../../protocol/tune/study.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { FakeNode } from './_fake-node.ts'
-import { isOver, learning, setUp, until } from './_studies.ts'
+import { beforeAppend, isOver, learning, setUp, until } from './_studies.ts'
 import { EntryFolder } from '../entries/entry-folder.ts'
-import { Journal } from '../entries/journal.ts'
 import type { StudySetup, TrialView } from './view.ts'
 
 /** Lets the node accept `count` jobs and then fail with an error. Returns a function that repairs it. */
@@ -57,21 +55,18 @@ for (const [what, error, note] of [
 
 test.serial('a job that could not be recorded is stopped, and its trial gets a new one', async (t) => {
   const { dir, node, make, submission } = setUp(t)
-  const append = Journal.prototype.append
-  const disk = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {
+  const freeDisk = beforeAppend(t, dir, (line) => {
     const { records } = JSON.parse(line.slice(line.indexOf(' '))) as { records: StudyRecord[] }
     const isLost = records.some((record) => record.type === 'trial/started' && record.trial === 4)
-    if (this.file.startsWith(dir) && isLost) throw full
-    append.call(this, line)
+    if (isLost) throw full
   })
-  t.teardown(() => disk.mock.restore())
   const studies = make()
   await studies.begin(submission({ asha: undefined }))
   t.is((await until(studies, isOver)).state, 'interrupted')
   await studies.close()
   const unrecorded = node.jobs().find(({ name }) => name === 'digits-4')?.job ?? ''
   t.deepEqual(node.stopped, [unrecorded])
-  disk.mock.restore()
+  freeDisk()
   const second = make()
   await second.open()
   const view = await until(second, isOver)

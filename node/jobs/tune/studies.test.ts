@@ -1,13 +1,11 @@
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import test from 'ava'
 import { isOver as hasEnded } from '../../../protocol/tune/trial-phases.ts'
 import { inspectArchive } from '../../files/archive/inspect.ts'
-import { isOver, setUp, until } from './_studies.ts'
-import { Journal } from '../entries/journal.ts'
+import { beforeAppend, isOver, setUp, until } from './_studies.ts'
 
 test('earlier results in the program’s folder are not packed with a study', async (t) => {
   const { dir, make, submission } = setUp(t)
@@ -185,17 +183,14 @@ test.serial('a study is interrupted by a full disk, says so, and can be resumed 
   const studies = make()
   await studies.begin(submission())
   await until(studies, ({ trials }) => trials.some(({ step }) => step > 0))
-  const append = Journal.prototype.append
-  const full = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {
-    if (this.file.startsWith(dir)) throw new Error('ENOSPC: no space left on device, write')
-    append.call(this, line)
+  const freeDisk = beforeAppend(t, dir, () => {
+    throw new Error('ENOSPC: no space left on device, write')
   })
-  t.teardown(() => full.mock.restore())
   await until(studies, isOver)
   const view = await studies.view('digits')
   t.is(view.state, 'interrupted')
   t.regex(view.note, /cannot be written \(ENOSPC.*free some space, then run `swarm tune resume digits`/)
-  full.mock.restore()
+  freeDisk()
   await studies.resume('digits')
   t.like(await until(studies, isOver), { state: 'completed', note: '' })
 })
@@ -204,12 +199,9 @@ test.serial(
   'a study still says that the disk is full if that happens just when a trial finds its provider',
   async (t) => {
     const { dir, make, submission } = setUp(t)
-    const append = Journal.prototype.append
-    const full = mock.method(Journal.prototype, 'append', function (this: Journal, line: string) {
-      if (this.file.startsWith(dir) && line.includes('trial/placed')) throw new Error('ENOSPC: no space left on device')
-      append.call(this, line)
+    beforeAppend(t, dir, (line) => {
+      if (line.includes('trial/placed')) throw new Error('ENOSPC: no space left on device')
     })
-    t.teardown(() => full.mock.restore())
     const studies = make()
     await studies.begin(submission())
     const view = await until(studies, isOver)
