@@ -16,7 +16,7 @@ jobs:
         with:
           node-version: 24
       - name: Install Swarm
-        run: npm install --global https://example.org/swarm-0.2.0.tgz
+        run: npm install --global https://example.org/swarm-0.3.0.tgz
       - name: Evaluate
         run: make evaluate
         env:
