@@ -12,25 +12,36 @@ import type { SwarmNode } from './node.ts'
 /** The nodes' clock starts one minute after their last job, because nodes forget ended jobs after a while. */
 const START_AT = {
   '0.1.0': Date.UTC(2026, 11, 20, 19, 13, 30),
-  '0.2.0': Date.UTC(2026, 11, 22, 1, 43, 30)
+  '0.2.0': Date.UTC(2026, 11, 22, 1, 43, 30),
+  '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58)
 }
 export type Release = keyof typeof START_AT
 
 /** The project of the user who had these nodes. */
 const PROJECT = '/home/ann/project'
-/** What still reads files of the project. */
-const READERS = ['requester/services/chat/service.json', 'requester/studies/rates/study.json']
+/** The files that name the project's folder, which is in another place after unpacking. */
+const WITH_PROJECT_PATH: Record<Release, string[]> = {
+  '0.1.0': [],
+  '0.2.0': ['requester/services/chat/service.json', 'requester/studies/rates/study.json'],
+  '0.3.0': [
+    'ann/maps/count/map.json',
+    'ann/steps/steps/steps.json',
+    'printed/ann-maps-count.json',
+    'printed/ann-steps-steps.json'
+  ]
+}
 
 /** Unpacks the data folders of a release, and returns the folder that they are in. */
 export async function unpackOld(t: ExecutionContext, release: Release): Promise<string> {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-released-'))
   t.teardown(() => rmSync(dir, { recursive: true, maxRetries: 20 }))
   await extract({ file: fileURLToPath(new URL(`_golden/data-folders-${release}.tar.gz`, import.meta.url)), cwd: dir })
-  if (release === '0.1.0') return dir
   const project = join(dir, 'project')
-  mkdirSync(join(project, 'base'), { recursive: true })
-  writeFileSync(join(project, 'base', 'config.json'), 'tiny\n')
-  for (const file of READERS.map((name) => join(dir, name)))
+  if (release === '0.2.0') {
+    mkdirSync(join(project, 'base'), { recursive: true })
+    writeFileSync(join(project, 'base', 'config.json'), 'tiny\n')
+  }
+  for (const file of WITH_PROJECT_PATH[release].map((name) => join(dir, name)))
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll(PROJECT, project))
   return dir
 }
@@ -40,17 +51,20 @@ export async function startOld(
   t: ExecutionContext,
   release: Release,
   dataDir: string,
-  bootstrap = ''
+  bootstrap = '',
+  settings: Record<string, string> = {}
 ): Promise<{ node: SwarmNode; config: Config }> {
   const { config } = loadConfig(
     {
       dataDir,
-      network: 'testnet-ae9e62',
+      // The nodes of 0.3.0 have their network in config.json.
+      ...(release === '0.3.0' ? {} : { network: 'testnet-ae9e62' }),
       profile: 'testnet',
       listen: '/ip4/127.0.0.1/tcp/0',
       mdns: false,
       offer: false,
-      ...(bootstrap === '' ? {} : { bootstrap })
+      ...(bootstrap === '' ? {} : { bootstrap }),
+      ...settings
     },
     {}
   )

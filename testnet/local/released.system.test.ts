@@ -1,7 +1,7 @@
 /** Nodes of earlier releases in one network with nodes of this version. Their code comes from the repository's history. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -11,7 +11,7 @@ import { createIdentity } from '../../node/network/p2p/identity.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
 
-const RELEASES = { '0.1.0': 'cff2485', '0.2.0': 'b63b89d5' }
+const RELEASES = { '0.1.0': 'cff2485', '0.2.0': 'b63b89d5', '0.3.0': 'ce02738c' }
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
 const missing = Object.values(RELEASES).filter(
   (commit) => spawnSync('git', ['-C', REPOSITORY, 'cat-file', '-e', `${commit}^{commit}`]).status !== 0
@@ -31,7 +31,7 @@ function unpackRelease(t: ExecutionContext, release: keyof typeof RELEASES): str
   const input = execFileSync('git', ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts], { maxBuffer: 2 ** 28 })
   execFileSync('tar', ['-x', '-C', dir], { input })
   symlinkSync(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
-  return join(dir, 'node/cli/main.ts')
+  return join(dir, release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
 }
 
 /** Gives nodes their keys, so that each of them initiates the tunnels to those after it. */
@@ -64,6 +64,16 @@ for _ in addresses[1:]:
     while piece := peer.recv(65536): got += len(piece)
     assert got == 200_000, got
 print('heard', len(addresses) - 1, 'others', flush=True)
+`
+
+const TWO_STEPS = `
+steps:
+  write:
+    command: bash -c "echo from the first step > note.txt"
+  read:
+    command: bash -c 'cat $SWARM_DATA/first/note.txt'
+    data:
+      first: job:write
 `
 
 /** The address of a public node, which the release does not announce by itself. */
@@ -146,5 +156,38 @@ it(`${TITLE} nodes of 0.2.0 run jobs with new ones, over relays too, whoever ask
     t.is([...stdout.matchAll(/heard 1 others/g)].length, 2, stdout)
   }
   await stage.expectNothingLeft(t, [requester])
+  stage.checkHistory(t)
+})
+
+it(`${TITLE} nodes of 0.3.0 run jobs, maps and pipelines with new ones, whoever asks`, async (t) => {
+  const main = unpackRelease(t, '0.3.0')
+  const [current, released] = [0, 1]
+  const stage = await Stage.up({
+    providers: 2,
+    requesters: 0,
+    main: (index) => (index === released ? main : undefined),
+    env: (index) => ({ SWARM_REGION: `region-${index}`, SWARM_PACKAGE_INDEXES: ',' })
+  })
+  t.teardown(() => stage.down())
+  for (const [asking, providing] of [
+    [current, released],
+    [released, current]
+  ] as const) {
+    const from = stage.testnet.node(asking)
+    await stage.waitForProviders([from])
+    const both = await stage.swarm(from, ...stage.program(ALL_PAIRS, ['--nodes', '2', '--per-node', '--ray', 'none']))
+    t.is(both.code, 0, both.stderr)
+    t.is([...both.stdout.matchAll(/heard 1 others/g)].length, 2, both.stdout)
+
+    const dir = stage.folder('import sys; print(int(sys.argv[1]) ** 2)')
+    const where = ['--region', `region-${providing}`, '--cpus', '1', '--memory', '300MB']
+    const map = await stage.start(from, ['map', ...where, '1..3', '--', 'python', 'main.py', '{}'], dir).ended
+    t.like(map, { code: 0, stdout: '1\n4\n9\n' }, map.stderr)
+
+    writeFileSync(join(dir, 'steps.yaml'), TWO_STEPS)
+    const steps = await stage.start(from, ['run', '-y', '--ray', 'none', ...where, 'steps.yaml'], dir).ended
+    t.is(steps.code, 0, steps.stderr)
+    t.regex(readFileSync(join(dir, 'swarm-results', 'steps', 'read', 'log.txt'), 'utf8'), /from the first step/)
+  }
   stage.checkHistory(t)
 })

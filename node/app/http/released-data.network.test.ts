@@ -1,0 +1,94 @@
+/**
+ * Opens the data folders of two nodes of release 0.3.0. Ann and Olga are friends in the closed network `lab`. Ann has run a
+ * map, a pipeline and a batch on Olga's machine and has a project key; Olga has banned somebody. The folder `printed` has
+ * what those nodes answered before they were stopped.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import test, { type ExecutionContext } from 'ava'
+import OpenAI from 'openai'
+import { readNetworkText } from '../../core/networks/invitation.ts'
+import { markOf } from '../../core/networks/networks.ts'
+import { startOld, unpackOld } from '../../jobs/_released.ts'
+import { answer, apiClient } from './client.ts'
+import type { ApiContext } from './context.ts'
+import { serveApi } from './server.ts'
+import { socketPath } from './socket.ts'
+
+const printed = (dir: string, name: string): string => readFileSync(join(dir, 'printed', name), 'utf8').trim()
+const answered = (dir: string, name: string) => JSON.parse(printed(dir, `${name}.json`))
+
+async function open(t: ExecutionContext, dir: string, name: string, bootstrap?: string) {
+  const { node, config } = await startOld(t, '0.3.0', join(dir, name), bootstrap)
+  const socket = socketPath(config.dataDir)
+  const server = await serveApi(node, {
+    socket,
+    version: '0.3.0',
+    maker: {} as ApiContext['maker'],
+    shutdown: async () => {},
+    onFault: (error) => t.fail(String(error))
+  })
+  t.teardown(server.close)
+  return { node, client: apiClient(socket), address: node.provider.view().settings.addrs[0] }
+}
+
+/** Asks again until there is an answer, for a minute at most. */
+async function eventually<T>(ask: () => Promise<T | undefined>): Promise<T> {
+  const deadline = AbortSignal.timeout(60_000)
+  for (;;) {
+    const found = await ask()
+    if (found !== undefined) return found
+    deadline.throwIfAborted()
+    await sleep(50)
+  }
+}
+
+test('a requester of 0.3.0 keeps its map and its pipeline, with their results', async (t) => {
+  const dir = await unpackOld(t, '0.3.0')
+  const { client } = await open(t, dir, 'ann')
+  const { version: _map, ...map } = answered(dir, 'ann-maps-count')
+  t.like(await answer(client.maps[':map'].$get({ param: { map: 'count' } })), map)
+  const { version: _steps, ...steps } = answered(dir, 'ann-steps-steps')
+  t.like(await answer(client.steps[':steps'].$get({ param: { steps: 'steps' } })), steps)
+  const results = join(dir, 'project', 'swarm-results')
+  t.is(readFileSync(join(results, 'count', 'results.txt'), 'utf8'), '1\n2\n3\n')
+  t.is(readFileSync(join(results, 'steps', 'double', 'olga', 'twice.txt'), 'utf8'), '42')
+})
+
+test('a requester of 0.3.0 keeps its batch, with the answers', async (t) => {
+  const dir = await unpackOld(t, '0.3.0')
+  const { client } = await open(t, dir, 'ann')
+  const { address, key } = await answer(client.services.$get())
+  const openAi = new OpenAI({ baseURL: address, apiKey: key })
+  const batch = answered(dir, 'batch')
+  // The address answers before the batches are opened.
+  t.like(await eventually(async () => (await openAi.batches.list()).data[0]), batch)
+  const lines = (await (await openAi.files.content(batch.output_file_id)).text()).trim().split('\n')
+  const answers = lines.map((line) => JSON.parse(line).response.body.choices[0].message.content)
+  t.deepEqual(answers.sort(), ['HELLO', 'WORLD'])
+})
+
+test('nodes of 0.3.0 keep their friends, bans and projects, and meet again in their closed network', async (t) => {
+  const dir = await unpackOld(t, '0.3.0')
+  const olga = await open(t, dir, 'olga')
+  t.like(await answer(olga.client.people.$get()), answered(dir, 'olga-people'))
+  const ann = await open(t, dir, 'ann', olga.address)
+  t.like(await answer(ann.client.people.$get()), answered(dir, 'ann-people'))
+  t.like(await answer(ann.client.people.projects.$get()), answered(dir, 'ann-people-projects'))
+
+  const { secret } = readNetworkText(printed(dir, 'network.txt').split('\n').at(-1) ?? '')
+  for (const { node } of [olga, ann]) t.like(await node.status(), { network: 'lab', networkMark: markOf(secret) })
+  await eventually(async () =>
+    (await answer(ann.client.peers.$get())).peers.find(({ peer }) => peer === olga.node.peer)
+  )
+})
+
+test('a project key of 0.3.0 lets a fresh node into the closed network and onto the machine of a friend', async (t) => {
+  const dir = await unpackOld(t, '0.3.0')
+  const olga = await open(t, dir, 'olga')
+  const { node } = await startOld(t, '0.3.0', join(dir, 'ci'), olga.address, {
+    projectKey: printed(dir, 'project.txt')
+  })
+  t.like(await eventually(async () => node.projects.machines[0]), { peer: olga.node.peer })
+})
