@@ -79,7 +79,8 @@ async function partOf(source: Source): Promise<Part> {
     const at = (index: number): InputFile => files[index] as InputFile
     return {
       count: files.length,
-      keyOf: (index) => keyOf(JSON.stringify([at(index).name, at(index).bytes, at(index).changedAt])),
+      keyOf: (index) =>
+        keyOf(JSON.stringify([at(index).name, at(index).bytes, at(index).content?.digest ?? at(index).changedAt])),
       nameOf: (index) => at(index).name,
       read: async (index) => ({ word: at(index).name, file: at(index) })
     }

@@ -12,6 +12,8 @@ export interface InputFile {
   name: string
   bytes: number
   changedAt: number
+  /** Its SHA-256, and the file's stamp when that was computed. Absent in maps of 0.3.0. */
+  content?: { digest: string; stamp: string }
 }
 
 /** Where pieces come from. */
