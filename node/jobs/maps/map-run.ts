@@ -27,6 +27,8 @@ const LEAVE_MS = 5_000
 const HOPELESS = 10
 /** More than anybody can lease. */
 const MOST_WORKERS = 1_000
+/** Workers can send any number of warnings. */
+const MAX_WARNINGS = 20
 
 export interface MapRunOptions {
   node: MapNode
@@ -51,6 +53,7 @@ export class MapRun implements Run<MapView> {
   readonly #workers: Workers
   readonly #left = Promise.withResolvers<void>()
   readonly #timer: NodeJS.Timeout
+  readonly #warnings: Set<string>
   #isEnding = false
   /** Answers to checks that are being compared. Until then, the map is not over. */
   #comparing = 0
@@ -65,6 +68,7 @@ export class MapRun implements Run<MapView> {
     const { node, folder, logs, setup, now } = options
     this.#options = options
     this.#collector = collector
+    this.#warnings = new Set(setup.warnings)
     this.left = this.#left.promise
     this.#spentMicro = collector.outcomes.spentMicro
     this.#countedAt = this.#savedAt = now()
@@ -87,8 +91,10 @@ export class MapRun implements Run<MapView> {
         // Another worker may have done it meanwhile.
         if (this.#phaseOf(piece) === PiecePhase.open) this.#setAside(piece, '', reason)
       },
-      onLost: (piece, provider) =>
-        this.#setAside(piece, provider, 'it ended the job that did it, perhaps because it needs more than --memory'),
+      onLost: (piece, provider, reason) => this.#setAside(piece, provider, reason),
+      onWarning: (warning) => {
+        if (this.#warnings.size < MAX_WARNINGS) this.#warnings.add(warning)
+      },
       onChange: () => this.#onChange(),
       // The end waits for the job that is just being submitted, and that one for this call.
       giveUp: async (reason) => void this.end(MapState.failed, reason)
@@ -138,6 +144,7 @@ export class MapRun implements Run<MapView> {
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],
       failures: this.#collector.failures,
+      warnings: [...this.#warnings],
       version: this.#version
     }
   }
@@ -155,14 +162,18 @@ export class MapRun implements Run<MapView> {
     if (this.#isEnding) return await this.left
     this.#isEnding = true
     clearInterval(this.#timer)
+    const isComplete = state === MapState.completed
+    const loopProblem = this.setup.loopProblem ?? (isComplete ? await this.#workers.endLoops() : undefined)
     this.#countCost()
     // Jobs cost until they end, and a full disk can delay the rest for long.
     const ended = this.#workers.end()
     await this.#collector.finish()
-    const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders } = this.view
+    const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders, warnings } = this.view
     const checks = { checked, redone, wrongProviders }
-    const end = { state, reason, at: Date.now(), pieces, done, failed, failures, spentMicro, ...checks }
-    await this.#state.settle((setup) => ({ ...setup, end }))
+    const outcome =
+      isComplete && loopProblem !== undefined ? { state: MapState.failed, reason: loopProblem } : { state, reason }
+    const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, spentMicro, ...checks }
+    await this.#state.settle((setup) => ({ ...setup, warnings, loopProblem, end }))
     this.#notify()
     await ended
     await this.#close()
@@ -299,7 +310,7 @@ export class MapRun implements Run<MapView> {
 
   #note(ready: number): string {
     const trouble = ready === 0 && this.#workers.trouble !== '' ? `the last worker ended: ${this.#workers.trouble}` : ''
-    return [this.#state.trouble, this.#collector.trouble, this.#checker.trouble, trouble]
+    return [this.#state.trouble, this.#collector.trouble || this.#workers.diskTrouble, this.#checker.trouble, trouble]
       .filter((part) => part !== '')
       .join('; ')
   }

@@ -7,7 +7,9 @@ import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isStopping } from '../entries/errors.ts'
 import { filesBeside, withPinnedSystem } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
+import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOf, findSources } from './inputs/sources.ts'
+import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import type { MapNode } from './workers/workers.ts'
 import { type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
@@ -15,6 +17,9 @@ import { type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
 /** What does the pieces at providers, and `swarm.pieces`. They travel with the program, so that any version of Swarm will do. */
 const OWN_FILES = {
   '_swarm_map.py': fileURLToPath(new URL('worker/_swarm_map.py', import.meta.url)),
+  '_swarm_map_files.py': fileURLToPath(new URL('worker/_swarm_map_files.py', import.meta.url)),
+  '_swarm_map_program.py': fileURLToPath(new URL('worker/_swarm_map_program.py', import.meta.url)),
+  '_swarm_map_runner.py': fileURLToPath(new URL('worker/_swarm_map_runner.py', import.meta.url)),
   '_swarm_pieces.py': fileURLToPath(new URL('../../files/door/python/swarm/_pieces.py', import.meta.url))
 }
 
@@ -68,7 +73,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       const folder = this.folder(name)
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
-      const sources = await findSources(plan.inputs, { from, chunk: plan.chunk })
+      const sources = await findSources(plan.inputs, { from, chunk: plan.chunk, header: plan.header })
+      const warnings = [...(await inputWarnings(sources, from)), ...commandWarnings(job.command)]
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#ownFiles(), ...alsoFrom],
@@ -76,7 +82,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         without: [...without, ...(await filesBeside(job)), output, ...filesOf(sources)]
       }
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
-        const setup = { ...plan, sources, openedAt: Date.now() }
+        const setup = { ...plan, sources, warnings, openedAt: Date.now() }
         const isSame =
           known !== undefined &&
           (await digestOfFile(folder.archive)) === sha256 &&
@@ -90,8 +96,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await current?.left
         this.drop(name)
         if (!isSame) for (const file of ['journal', 'outputs']) await rm(join(folder.dir, file), { force: true })
-        await folder.save(setup, { archive, env })
-        await this.#start(setup, false)
+        const saved = { ...setup, loopProblem: isSame ? known.loopProblem : undefined }
+        await folder.save(saved, { archive, env })
+        await this.#start(saved, false)
       })
       return { ...(await this.view(name)), leftOut }
     })
@@ -143,9 +150,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   }
 
   /** A map that has ended, or could not be continued. */
-  protected override viewOf({ name, output, openedAt, end }: MapSetup): MapView {
+  protected override viewOf({ name, output, openedAt, end, warnings = [] }: MapSetup): MapView {
     const { state = MapState.stopped, reason = 'it could not go on', at = openedAt, ...counts } = end ?? {}
-    const shown = { note: '', workers: [], output, openedAt, endedAt: at, version: at }
+    const shown = { note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
     return { name, state, reason, ...NOTHING, ...counts, ...shown }
   }
 }

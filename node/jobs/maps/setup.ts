@@ -23,6 +23,8 @@ export interface MapPlan {
   inputs: string[]
   /** How many lines of a file are a piece. Default: a file is a piece */
   chunk?: number | undefined
+  /** Whether each chunk begins with the first line of its file. Default: false */
+  header?: boolean | undefined
   /** Absolute path of the folder for the results. */
   output: string
   /** The most that all pieces together may cost, in millionths of a credit. Default: no limit */
@@ -56,6 +58,10 @@ export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
+  /** As in `MapView`. */
+  warnings?: string[] | undefined
+  /** What the program did after its loop that makes the results incomplete. It holds as long as they are reused. */
+  loopProblem?: string | undefined
   /** Absent while it runs. */
   end?: PieceCounts &
     Pick<MapView, 'failures' | 'spentMicro' | 'checked' | 'redone' | 'wrongProviders'> & {
@@ -100,6 +106,8 @@ export interface MapView extends PieceCounts {
   wrongProviders: string[]
   /** The pieces that have failed, with the end of what they said. The first ones, if there are many. */
   failures: Array<{ piece: number; input: string; reason: string }>
+  /** Likely mistakes in the inputs or the program, and workers that were given up. */
+  warnings?: string[] | undefined
   /** What was not packed of the program's folder, and why. Only in the answer to a submission. */
   leftOut?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */

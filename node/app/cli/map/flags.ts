@@ -9,6 +9,7 @@ import type { RunFlags } from '../run/submission/submission.ts'
 
 export interface MapFlags extends RunFlags, CommonFlags {
   chunk?: string
+  header?: boolean
   maxCost?: string
   check?: string
   tolerance?: string
@@ -19,6 +20,7 @@ export function addMapFlags<C extends Command>(map: C): C {
   map
     .option('--name <NAME>', "name of the map (default: the program's); one with this name does only what is missing")
     .option('--chunk <N>', 'cut each file into pieces of so many lines (default: a file is a piece)')
+    .option('--header', 'with --chunk: repeat the first line of each file, such as the header of a CSV, in each piece')
   const ofMap = reworded({
     output: 'folder for the results (default: swarm-results/NAME)',
     by: 'when all should be done, like 18:00 or 3h; no more providers are taken than that needs'

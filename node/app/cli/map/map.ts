@@ -12,7 +12,7 @@ import { connect, findNode } from '../connection/connect.ts'
 import { programJob } from '../../../jobs/job.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { type Output, printJson, processOutput } from '../terminal/output.ts'
+import { type Output, printJson, processOutput, warn } from '../terminal/output.ts'
 import { commandWords } from '../run/command-words.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
@@ -20,6 +20,7 @@ import { printLeftOut } from '../run/run.ts'
 import { readSubmission } from '../run/submission/submission.ts'
 import { ifGiven, readAs, whole } from '../run/submission/values.ts'
 import { createSteps } from '../format/steps.ts'
+import { plain } from '../format/text.ts'
 import { type MapFlags, readTyped } from './flags.ts'
 import { progressText, summary } from './text.ts'
 
@@ -44,6 +45,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const folder = outputFolder(flags.output ?? join('swarm-results', name), name, new Date())
   const limits = {
     chunk: ifGiven(flags.chunk, (value) => whole('--chunk', value, 1, 1_000_000_000)),
+    header: flags.header,
     maxCostMicro: ifGiven(flags.maxCost, (value) => readAs(COST, '--max-cost', value)),
     ...readCheck(flags),
     doneBy: made.doneBy
@@ -102,6 +104,15 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
   const { err } = output
   const steps = createSteps(err, first.openedAt)
   let told = ''
+  const warned = new Set<string>()
+  const warnOfNew = ({ warnings = [] }: MapView): void => {
+    for (const warning of warnings.filter((one) => !warned.has(one))) {
+      steps.clear()
+      warn(err, plain(warning))
+      warned.add(warning)
+    }
+  }
+  warnOfNew(first)
   return await followWork(output, first, {
     isDetached,
     goesOn: 'the map continues in the background',
@@ -115,6 +126,7 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
       return await answer(client.maps[':map'].wait.$get(asked, { init: { signal } }))
     },
     show(view) {
+      warnOfNew(view)
       if (view.state !== MapState.running) return
       steps.now(progressText(view))
       // Not every second, but whenever another tenth is done, or something else is wrong.

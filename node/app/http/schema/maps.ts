@@ -9,6 +9,7 @@ export const MapSubmitSchema = z.object({
   job: ProgramJobSchema,
   inputs: z.array(z.string().min(1)).min(1),
   chunk: z.number().int().positive().optional(),
+  header: z.boolean().optional(),
   dir: AbsolutePath,
   from: AbsolutePath,
   without: FolderSchema.shape.without,
@@ -34,6 +35,7 @@ export const MapSchema: z.ZodType<MapView> = z.object({
   ...all(Count.optional(), 'endedAt', 'leftMs', 'leftMicro'),
   wrongProviders: z.array(z.string()),
   failures: z.array(z.object({ piece: Count, input: z.string(), reason: z.string() })),
+  warnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional()
 }) as unknown as z.ZodType<MapView>
 

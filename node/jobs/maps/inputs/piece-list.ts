@@ -2,7 +2,8 @@
 import { hash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
 import type { EntryError } from '../../entries/errors.ts'
-import { type InputFile, type Source, wrong } from './sources.ts'
+import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
+import { type InputFile, isTable, type Source, wrong } from './sources.ts'
 
 const LINE_FEED = 0x0a
 
@@ -73,7 +74,7 @@ export class PieceList {
 }
 
 async function partOf(source: Source): Promise<Part> {
-  if (source.type === 'lines') return await linesPart(source.file, source.each)
+  if (source.type === 'lines') return await linesPart(source)
   if (source.type === 'files') {
     const { files } = source
     const at = (index: number): InputFile => files[index] as InputFile
@@ -106,31 +107,42 @@ function keyOf(content: string | Uint8Array): bigint {
 }
 
 /** Reads the whole file once, and keeps where each piece begins. */
-async function linesPart(file: InputFile, each: number): Promise<Part> {
+async function linesPart({ file, each, header }: Extract<Source, { type: 'lines' }>): Promise<Part> {
+  const headerLines = header === true ? 1 : 0
+  // Many files with tabs know no quoting, so they count as tables only with --header.
+  const hasQuotedFields = isTable(file) && (header === true || /\.csv$/i.test(file.name))
   const starts: number[] = [0]
   const keys: bigint[] = []
-  let [lines, at] = [0, 0]
+  let [lines, at] = [-headerLines, 0]
+  let encoding: Encoding = 'utf-8'
+  let findLines: LineFinder | undefined
   let rest: Buffer[] = []
+  let head: Buffer = Buffer.alloc(0)
   for await (const chunk of createReadStream(file.path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>) {
+    if (at === 0) encoding = encodingOf(chunk)
+    findLines ??= lineFinder(encoding, hasQuotedFields)
     let from = 0
-    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, end + 1)) {
+    for (const end of findLines(chunk)) {
       if (++lines % each !== 0) continue
-      keys.push(keyOf(Buffer.concat([...rest, chunk.subarray(from, end + 1)])))
-      starts.push(at + end + 1)
+      // With the header, since a piece is another one if that changes.
+      const text = Buffer.concat([head, ...rest, chunk.subarray(from, end)])
+      if (lines === 0) head = text
+      else keys.push(keyOf(text))
+      starts[keys.length] = at + end
       rest = []
-      from = end + 1
+      from = end
     }
     if (from < chunk.length) rest.push(chunk.subarray(from))
     at += chunk.length
   }
-  if (rest.length > 0) {
-    keys.push(keyOf(Buffer.concat(rest)))
+  if (rest.length > 0 && lines >= 0) {
+    keys.push(keyOf(Buffer.concat([head, ...rest])))
     starts.push(at)
   }
   if (at !== file.bytes) throw hasChanged(file)
   const offsets = Float64Array.from(starts)
-  const reader = new LineReader(file)
-  const firstLine = (index: number): number => index * each + 1
+  const reader = new LineReader(file, encoding)
+  const firstLine = (index: number): number => headerLines + index * each + 1
   return {
     count: keys.length,
     keyOf: (index) => keys[index] ?? 0n,
@@ -140,7 +152,7 @@ async function linesPart(file: InputFile, each: number): Promise<Part> {
         : `${file.name}:${firstLine(index)}-${firstLine(index) + each - 1}`,
     read: async (index) => {
       const start = offsets[index] ?? 0
-      return { word: '', text: reader.read(start, (offsets[index + 1] ?? 0) - start) }
+      return { word: '', text: reader.read(head, start, (offsets[index + 1] ?? 0) - start) }
     },
     close: () => reader.close()
   }
@@ -152,22 +164,34 @@ async function linesPart(file: InputFile, each: number): Promise<Part> {
  */
 class LineReader {
   readonly #file: InputFile
+  readonly #encoding: Encoding
   #open: number | undefined
   #isClosed = false
 
-  constructor(file: InputFile) {
+  constructor(file: InputFile, encoding: Encoding) {
+    this.#encoding = encoding
     this.#file = file
   }
 
   /** The last line of a file may have no end. Programs that read lines expect one. @throws EntryError INPUT */
-  read(start: number, bytes: number): Buffer {
+  read(head: Buffer, start: number, bytes: number): Buffer {
     // A worker can ask for its next piece while the map ends. A file that was opened then would stay open.
     if (this.#isClosed) throw wrong('the map has ended')
     this.#open ??= openSync(this.#file.path, 'r')
     if (fstatSync(this.#open).mtimeMs !== this.#file.changedAt) throw hasChanged(this.#file)
-    const text = Buffer.alloc(bytes)
-    readSync(this.#open, text, 0, bytes, start)
+    const raw = Buffer.concat([head], head.length + bytes)
+    readSync(this.#open, raw, head.length, bytes, start)
+    const text = this.#encoding === 'utf-8' ? raw : this.#asUtf8(raw)
     return text.at(-1) === LINE_FEED ? text : Buffer.concat([text, Buffer.of(LINE_FEED)])
+  }
+
+  /** Without the mark at the beginning of the file, no program could read a later piece as UTF-16. */
+  #asUtf8(raw: Buffer): Buffer {
+    try {
+      return Buffer.from(new TextDecoder(this.#encoding, { fatal: true }).decode(raw))
+    } catch {
+      throw wrong(`${this.#file.path} begins as UTF-16, and a part of it is not: save it as UTF-8`)
+    }
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 /** Finds the inputs of a map from the words that its user has typed. */
 import { glob, stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
+import { shownName } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { EntryError } from '../../entries/errors.ts'
 
@@ -22,8 +23,8 @@ export type Source =
   | { type: 'numbers'; first: number; last: number; width: number }
   | { type: 'words'; words: string[] }
   | { type: 'files'; files: InputFile[] }
-  /** A piece is so many lines of a file. */
-  | { type: 'lines'; file: InputFile; each: number }
+  /** A piece is so many lines of a file. With `header`, the first line comes before those of each piece. */
+  | { type: 'lines'; file: InputFile; each: number; header?: true }
 
 const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
 const PATTERN = /[*?[{]/
@@ -35,10 +36,15 @@ export interface SourceOptions {
   from: string
   /** How many lines of a file are a piece. Default: a file is a piece */
   chunk?: number | undefined
+  /** Whether each chunk begins with the first line of its file. */
+  header?: boolean | undefined
 }
 
 /** @throws EntryError INPUT */
 export async function findSources(words: readonly string[], options: SourceOptions): Promise<Source[]> {
+  if (options.header === true && options.chunk === undefined)
+    throw wrong('--header repeats the first line of a file in each chunk: add --chunk, or leave --header out')
+  const header = options.header === true ? { header: true as const } : {}
   const sources: Source[] = []
   for (const word of words) {
     const source = await sourceOf(word, options)
@@ -50,9 +56,13 @@ export async function findSources(words: readonly string[], options: SourceOptio
     if (source.type !== 'files')
       throw wrong(`'${word}' is no file, and --chunk cuts files into pieces: name a file, or leave --chunk out`)
     const each = options.chunk
-    sources.splice(-1, 1, ...source.files.map((file) => ({ type: 'lines' as const, file, each })))
+    sources.splice(-1, 1, ...source.files.map((file) => ({ type: 'lines' as const, file, each, ...header })))
   }
   return sources
+}
+
+export function isTable({ name }: InputFile): boolean {
+  return /\.[ct]sv$/i.test(name)
 }
 
 /** The paths of all input files. */
@@ -75,7 +85,11 @@ async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> 
     const files: InputFile[] = []
     for (const name of (await Array.fromAsync(glob(word, { cwd: from }))).sort()) {
       const one = resolve(from, name)
-      if ((await stat(one).catch(() => undefined))?.isFile() === true) files.push(await inputFile(one, from))
+      const info = await stat(one).catch((error: NodeJS.ErrnoException) => {
+        const why = name.includes('\ufffd') ? 'its name is not UTF-8' : `it cannot be read (${error.code})`
+        throw wrong(`'${word}' matches ${shownName(name)}, but ${why}: rename or remove it, or narrow the pattern`)
+      })
+      if (info.isFile()) files.push(await inputFile(one, from))
     }
     if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the folder`)
     return { type: 'files', files }

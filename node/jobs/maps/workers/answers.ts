@@ -1,10 +1,14 @@
 /** What a worker says. It runs at a stranger's machine, so everything is checked. */
 import type { IncomingMessage } from 'node:http'
+import { plainPath } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { fieldsIn } from '../../../core/text/json.ts'
+import { reasonIn } from '../../../core/text/last-words.ts'
 
-/** A worker sends no more than 2 MiB of outputs at one time, and one more result. */
-const MAX_BYTES = 16 * 1024 * 1024
+/** A worker sends no more than 2 MiB of outputs at one time, and one more result, which can name 100,000 files. */
+const MAX_BYTES = 64 * 1024 * 1024
+/** The longest warning or reason of a worker that is shown. */
+const MAX_TEXT = 400
 const LINE_FEED = 0x0a
 /** The number of a piece, and that of the time when it was given. */
 const ID = /^\d{1,10}-\d{1,16}$/
@@ -20,6 +24,8 @@ export interface Answer {
   piece: number
   /** Under this name, the worker was given the piece. */
   id: string
+  /** The worker counts its answers. */
+  number: number
   exit: number
   tookMs: number
   /** The end of what it has said on standard error. Empty if it is done. */
@@ -36,8 +42,8 @@ export interface WorkerState {
   /** What it was given and this node has not stored: first the piece that runs. */
   has: number[]
   answers: Answer[]
-  /** Up to here, it has sent all answers. */
-  last: number
+  /** What users should know about how their program ran. */
+  warnings: string[]
 }
 
 /** @throws Error if it is longer than `maxBytes` */
@@ -49,8 +55,28 @@ export async function bodyOf(answer: IncomingMessage, maxBytes = MAX_BYTES): Pro
     if (size > maxBytes) throw new Error('the worker sends more than it may')
     parts.push(part)
   }
-  if (answer.statusCode !== 200) throw new Error(`the worker answered with ${answer.statusCode}`)
-  return Buffer.concat(parts)
+  const body = Buffer.concat(parts)
+  if (answer.statusCode === 200) return body
+  const reason = body.length === 0 ? '' : `: ${body.toString('utf8', 0, MAX_TEXT)}`
+  throw new Error(`the worker answered with ${answer.statusCode}${reason}`)
+}
+
+/** What a program did after its loop over `swarm.pieces()` that makes the results incomplete. Undefined if nothing. */
+export function problemAfterLoop(body: Buffer): string | undefined {
+  const { late, files, exit, log } = fieldsIn(body) ?? {}
+  if (late === true)
+    return 'the program called done() after its loop had taken the next piece, so results are missing: finish each piece inside the loop'
+  const names = textsIn(files)
+  if (names.length > 0)
+    return `the program wrote ${names.join(', ')} after its loop over swarm.pieces(), which belongs to no piece and is not returned: write files inside the loop`
+  // From 128 on it was a signal. Libraries crash while Python shuts down, and lose nothing by it.
+  if (typeof exit !== 'number' || exit === 0 || exit >= 128) return undefined
+  const reason = reasonIn(String(log).trimEnd().split('\n'))
+  return `the program failed with exit code ${exit} after its loop over swarm.pieces()${reason === undefined ? '' : `: ${reason}`}`
+}
+
+function textsIn(value: unknown): string[] {
+  return Array.isArray(value) ? value.slice(0, 10).map((text) => String(text).slice(0, MAX_TEXT)) : []
 }
 
 /** @param pieces how many the map has @throws Error if it makes no sense */
@@ -65,17 +91,16 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
     return piece
   }
   let at = end + 1
-  let last = 0
   const answers = results.map((result: Record<string, unknown>): Answer => {
     const inline = numberIn(result['inline'])
     const outputBytes = numberIn(result['bytes'])
     const output = outputBytes === inline ? body.subarray(at, at + inline) : undefined
     if (output !== undefined && output.length !== inline) throw new Error('the worker sends less than it said')
     at += inline
-    last = Math.max(last, numberIn(result['number']))
     return {
       piece: pieceIn(result['piece']),
       id: result['piece'] as string,
+      number: numberIn(result['number']),
       exit: Math.min(255, numberIn(result['exit'])),
       tookMs: numberIn(result['ms']),
       log: typeof result['log'] === 'string' ? result['log'] : '',
@@ -85,11 +110,13 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
     }
   })
   const ids = [running, ...waiting, ...(Array.isArray(answered) ? answered : results.map(({ piece }) => piece))]
-  return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, last }
+  const warnings = results.flatMap((result: Record<string, unknown>) => textsIn(result['warnings']))
+  return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings }
 }
 
 function fileIn({ path, bytes, mode }: Record<string, unknown>): WrittenFile {
-  const name = String(path)
+  // Written as it is, a name that is not UTF-8 would lose bytes, and could replace another file.
+  const name = String(path).isWellFormed() ? String(path) : plainPath(String(path))
   const problem = pathProblem(name)
   if (problem !== undefined) throw new Error(`the worker sends a file whose name cannot be: ${problem}`)
   return { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }

@@ -10,8 +10,10 @@ import { Queue } from '../../../core/turns.ts'
 import type { Replica } from '../../serving/replicas/replica.ts'
 import { EntryError } from '../../entries/errors.ts'
 import { hasChanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
+import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
-import { type Answer, bodyOf, stateIn, type WorkerState, type WrittenFile } from './answers.ts'
+import { type Answer, bodyOf, problemAfterLoop, stateIn, type WrittenFile } from './answers.ts'
+import { Failures } from './failures.ts'
 
 /** Parts of input files, and of batches of pieces. */
 const PART_BYTES = 4 * 1024 * 1024
@@ -21,6 +23,8 @@ const ANSWER_MS = 60_000
 /** Results are asked for this often at most, so that short pieces come in groups. A worker has pieces for longer. */
 const GATHER_MS = 300
 const RETRY_MS = 500
+/** So many files of a piece are downloaded at once. */
+const PARALLEL_FILES = 8
 /** The name of the lines of a piece, for programs that want a file. */
 const LINES_FILE = 'piece-lines.txt'
 
@@ -32,7 +36,7 @@ export interface Arrived extends Answer {
 }
 
 export interface WorkerLinkOptions {
-  replica: Pick<Replica, 'id' | 'ask'>
+  replica: Pick<Replica, 'id' | 'ask' | 'isThere'>
   list: Pick<PieceList, 'count' | 'read'>
   /** The program, with `{}` where a piece stands. */
   command: readonly string[]
@@ -46,23 +50,36 @@ export interface WorkerLinkOptions {
   onAnswers: (answers: Arrived[]) => Promise<void>
   /** A piece cannot be sent, for example because its file is gone. */
   onNoInput: (piece: number, reason: string) => void
+  onWarning: (warning: string) => void
+  /** The worker can be reached, but requests to it keep failing. */
+  onBroken: (reason: string) => void
   signal: AbortSignal
 }
 
 export class WorkerLink {
   readonly #options: WorkerLinkOptions
   readonly #sending = new Queue()
+  readonly #collecting: Failures
+  readonly #delivering: Failures
   #worker = ''
   /** Tells apart the times when a piece was given, also after a restart of this node. */
   #gives = Date.now()
 
   constructor(options: WorkerLinkOptions) {
+    const { replica, onBroken } = options
     this.#options = options
+    this.#collecting = new Failures(replica, (reason) => onBroken(`its results cannot be collected: ${reason}`))
+    this.#delivering = new Failures(replica, (reason) => onBroken(`it cannot take pieces: ${reason}`))
+  }
+
+  /** Why this node cannot take results at the moment, or ''. */
+  get trouble(): string {
+    return this.#collecting.trouble
   }
 
   /** Follows the worker until the signal aborts. Never rejects. */
   async follow(): Promise<void> {
-    const { signal, list, onHello, onAnswers } = this.#options
+    const { signal, list, onHello, onAnswers, onWarning, isWanted } = this.#options
     for (let after = 0; !signal.aborted; ) {
       const askedAt = performance.now()
       try {
@@ -75,15 +92,33 @@ export class WorkerLink {
           after = 0
           onHello(state.has)
         }
-        await onAnswers(await this.#fetchAll(state))
-        after = state.last === 0 ? after : state.last
+        for (const warning of state.warnings) onWarning(warning)
+        const arrived: Arrived[] = []
+        let last = after
+        try {
+          for (const answer of state.answers) {
+            if (isWanted(answer.piece)) arrived.push(await this.#fetchAll(answer))
+            last = answer.number
+          }
+        } finally {
+          // An answer that cannot be fetched does not hold up those before it.
+          await onAnswers(arrived)
+          after = last
+        }
+        this.#collecting.clear()
         const earlyMs = askedAt + GATHER_MS - performance.now()
         if (state.answers.length > 0 && earlyMs > 0) await this.#pause(earlyMs)
-      } catch {
-        // Its provider may be away for a moment. If it stays away, the job counts as lost.
+      } catch (error) {
+        if (!signal.aborted) await this.#collecting.add(error)
         await this.#pause(RETRY_MS)
       }
     }
+  }
+
+  /** Ends the loop of a program over `swarm.pieces()`. @returns what it did then that makes the results incomplete */
+  async endLoop(): Promise<string | undefined> {
+    // The worker of a map from release 0.3.0 does not know this request.
+    return await this.#ask('POST', '/end').then(problemAfterLoop, () => undefined)
   }
 
   /** Sends pieces, after all that were sent before. */
@@ -137,28 +172,35 @@ export class WorkerLink {
     }
   }
 
-  async #fetchAll({ answers }: WorkerState): Promise<Arrived[]> {
-    const arrived: Arrived[] = []
-    for (const answer of answers) {
-      if (!this.#options.isWanted(answer.piece)) continue
-      const { id, output, outputBytes } = answer
-      const outputFile = output === undefined ? await this.#fetch(id, 'out', outputBytes) : undefined
-      const arrivedFiles: Arrived['arrivedFiles'] = []
-      for (const [index, file] of answer.files.entries())
-        arrivedFiles.push({ ...file, at: await this.#fetch(id, index, file.bytes) })
-      arrived.push({ ...answer, outputFile, arrivedFiles })
+  async #fetchAll(answer: Answer): Promise<Arrived> {
+    const { id, output, outputBytes, files } = answer
+    const outputFile = output === undefined ? await this.#fetch(id, 'out', outputBytes) : undefined
+    const arrivedFiles: Arrived['arrivedFiles'] = []
+    const waiting = files.entries()
+    const fetchSome = async (): Promise<void> => {
+      for (const [index, file] of waiting)
+        arrivedFiles[index] = { ...file, at: await this.#fetch(id, index, file.bytes) }
     }
-    return arrived
+    // All have to be over before another try writes the same files.
+    for (const ended of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, fetchSome)))
+      if (ended.status === 'rejected') throw ended.reason
+    return { ...answer, outputFile, arrivedFiles }
   }
 
   async #fetch(id: string, file: number | 'out', bytes: number): Promise<string> {
     const at = join(this.#options.arriving, `${this.#options.replica.id}-${id}-${file}`)
-    const answer = await this.#open('GET', `/content?piece=${id}&file=${file}`, this.#options.signal)
+    const stalled = new AbortController()
+    using timer = setTimeout(() => stalled.abort(), ANSWER_MS)
+    const signal = AbortSignal.any([this.#options.signal, stalled.signal])
+    const answer = await this.#open('GET', `/content?piece=${id}&file=${file}`, signal)
+    // Throws the worker's reason.
+    if (answer.statusCode !== 200) await bodyOf(answer)
     let left = bytes
     await pipeline(
       answer,
       async function* (parts: AsyncIterable<Buffer>) {
         for await (const part of parts) {
+          timer.refresh()
           left -= part.length
           if (left < 0) throw new Error('the worker sends more than it said')
           yield part
@@ -176,9 +218,10 @@ export class WorkerLink {
     while (!signal.aborted) {
       try {
         await work()
-        return
+        return this.#delivering.clear()
       } catch (error) {
         if (error instanceof EntryError) throw error
+        if (!signal.aborted) await this.#delivering.add(error)
         await this.#pause(RETRY_MS)
       }
     }
@@ -217,11 +260,11 @@ interface Asked {
 
 /** What a worker is told of a piece. Without `{}` in the command, the piece is the standard input. */
 function asAsked(command: readonly string[], { word, text, file }: PieceInput): Asked {
-  const isNamed = command.some((one) => one.includes('{}'))
-  const as = text !== undefined && isNamed ? LINES_FILE : undefined
-  const name = as ?? word
+  const placeholders = placeholdersIn(command)
+  const isNamed = placeholders.includes('{}')
+  const as = text !== undefined && placeholders.length > 0 ? LINES_FILE : undefined
   return {
-    command: isNamed ? command.map((one) => one.replaceAll('{}', () => name)) : [...command],
+    command: fillCommand(command, as ?? word, file !== undefined),
     word,
     files: file === undefined ? [] : [file.name],
     text: text ?? (file === undefined && !isNamed ? Buffer.from(`${word}\n`) : Buffer.alloc(0)),

@@ -16,7 +16,10 @@ import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.
 const PORT = 20_070
 /** It only has to start Python. */
 const LOAD_MS = 120_000
+const ENDED_JOB = 'it ended the job that did it, perhaps because it needs more than --memory'
 const WRONG = 'its results were wrong'
+/** After so many workers in a row that were given up, the next one would do no better. */
+const MAX_BROKEN = 3
 const COMMAND = ['python3', '_swarm_map.py']
 
 /** What is known of a provider. */
@@ -31,7 +34,8 @@ export interface Origin {
 /** The part of a node that maps use. */
 export type MapNode = ServingNode & Pick<SwarmNode, 'peers' | 'foundWrong'> & PinningNode
 
-export interface WorkersOptions extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput'> {
+export interface WorkersOptions
+  extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning'> {
   node: MapNode
   folder: EntryFolder<MapSetup>
   /** Folder with a folder for the log of each job. */
@@ -45,7 +49,7 @@ export interface WorkersOptions extends Pick<WorkerLinkOptions, 'list' | 'arrivi
   /** Whether results of this provider were wrong. */
   isWrong: (provider: string) => boolean
   /** A piece was set aside because its worker was lost with it. */
-  onLost: (piece: number, provider: string) => void
+  onLost: (piece: number, provider: string, reason: string) => void
   onChange: () => void
   giveUp: (reason: string) => Promise<void>
   /** Monotonic, ms. */
@@ -70,6 +74,8 @@ export class Workers {
   readonly #linked = new Map<JobId, Linked>()
   /** Jobs of an earlier life of this node that have not said yet which pieces they have. */
   readonly #earlier = new Set<JobId>()
+  /** How many workers were given up since the last answer. */
+  #broken = 0
 
   constructor(options: WorkersOptions) {
     const { node, folder, logs, wanted, now, onChange, giveUp } = options
@@ -84,6 +90,11 @@ export class Workers {
   /** Why the last job ended that nobody had asked to. */
   get trouble(): string {
     return this.#replicas.trouble
+  }
+
+  /** Why this node cannot take results at the moment, or ''. */
+  get diskTrouble(): string {
+    return [...this.#linked.values()].find(({ link }) => link.trouble !== '')?.link.trouble ?? ''
   }
 
   get placed(): number {
@@ -150,6 +161,12 @@ export class Workers {
     for (const linked of this.#linked.values()) this.#keep(linked)
   }
 
+  /** Ends the loops of programs over `swarm.pieces()`. @returns what one did then that makes the results incomplete */
+  async endLoops(): Promise<string | undefined> {
+    const problems = await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
+    return problems.find((problem) => problem !== undefined)
+  }
+
   /** No longer looks after the jobs, which go on. */
   async leave(): Promise<void> {
     for (const { over } of this.#linked.values()) over.abort()
@@ -170,6 +187,8 @@ export class Workers {
     const link = new WorkerLink({
       ...{ replica, list, arriving, isWanted, onNoInput, signal: over.signal },
       command: setup.job.command,
+      onWarning: this.#options.onWarning,
+      onBroken: (reason) => this.#giveUp(linked, reason),
       onHello: (has) => {
         // Any other one can only have what it was given. It could claim all pieces.
         const given = this.#earlier.delete(replica.id) ? has : dispatcher.has(replica.id)
@@ -184,6 +203,7 @@ export class Workers {
       },
       onAnswers: async (answers) => {
         if (answers.length === 0) return
+        this.#broken = 0
         await onAnswers({ job: replica.id, provider }, answers)
         linked.done += answers.filter(({ exit }) => exit === 0).length
       }
@@ -207,19 +227,35 @@ export class Workers {
     return own
   }
 
-  #unlink({ replica, provider, over, turn }: Linked): void {
+  #giveUp(linked: Linked, reason: string): void {
+    if (linked.over.signal.aborted) return
+    const { onWarning, giveUp, onChange } = this.#options
+    const text = `the worker at ${linked.provider} was given up, because ${reason}`
+    onWarning(text)
+    this.#unlink(linked, text)
+    void linked.replica.leave(reason)
+    if (++this.#broken < MAX_BROKEN) onChange()
+    else void giveUp(`${MAX_BROKEN} workers in a row were given up, the last one because ${reason}`)
+  }
+
+  /** @param fault why the piece that it has first may be to blame */
+  #unlink({ replica, provider, over, turn }: Linked, fault?: string): void {
     over.abort()
     turn?.end()
     this.#linked.delete(replica.id)
     const { node, dispatcher, onLost } = this.#options
-    const piece = dispatcher.leave(replica.id, FAULTS.includes(node.job(replica.id).outcome?.cause))
-    if (piece !== undefined) onLost(piece, provider)
+    const piece = dispatcher.leave(
+      replica.id,
+      fault !== undefined || FAULTS.includes(node.job(replica.id).outcome?.cause)
+    )
+    if (piece !== undefined) onLost(piece, provider, fault ?? ENDED_JOB)
   }
 
   #keep(linked: Linked): void {
     const isBusy = this.#options.dispatcher.has(linked.replica.id).length > 0
     if (isBusy) linked.turn ??= linked.replica.load.begin()
-    else {
+    // The worker with the last piece stays for `endLoops`.
+    else if (this.#options.wanted() > 0) {
       linked.turn?.end()
       linked.turn = undefined
     }

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import codecs
+import contextlib
 import http.client
 import json
 import os
@@ -36,6 +38,8 @@ class Piece:
         self.path = path
         self._source = source
         self._finish = finish
+        self._data: bytes | None = None
+        self._on_late: Callable[[], object] | None = None
         self.is_done = False
 
     @property
@@ -44,17 +48,23 @@ class Piece:
         source = self.path or self._source
         if source is None:
             return self.word.encode()
-        with open(source, "rb") as file:
-            return file.read()
+        # Standard input can be read only once.
+        if self._data is None or self.path is not None:
+            with open(source, "rb") as file:
+                self._data = file.read()
+        return self._data
 
     @property
     def text(self) -> str:
-        return self.data.decode()
+        """Its content as text: UTF-8, or UTF-16 with a byte-order mark. The mark is left out."""
+        data = self.data
+        return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 
     @property
     def lines(self) -> list[str]:
-        """Its lines without their ends."""
-        return self.text.splitlines()
+        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line."""
+        lines = self.text.replace("\r\n", "\n").split("\n")
+        return lines if lines[-1] else lines[:-1]
 
     def done(self, result: Any = None) -> None:
         """Sends its result: text and bytes as they are, anything else as a line of JSON."""
@@ -65,6 +75,10 @@ class Piece:
         self._end(1, f"{reason}\n".encode())
 
     def _end(self, status: int, data: bytes) -> None:
+        if self._on_late is not None:
+            # A thread pool can swallow the exception.
+            self._on_late()
+            raise RuntimeError(f"piece {self.number} is over: call done() before the loop takes the next piece")
         if self.is_done:
             raise RuntimeError(f"piece {self.number} is done already")
         self._finish(status, data)
@@ -75,7 +89,7 @@ def pieces() -> Iterator[Piece]:
     """Yields each piece that this program is to do, until the map is over.
 
     One that is left without `done()` counts as done, without a result. Outside of a map, the only piece is the standard input,
-    and its result is printed.
+    and its result is printed. In a map, what the program prints goes to the log, and is no part of any result.
     """
     address = os.environ.get("SWARM_PIECES")
     if not address:
@@ -84,27 +98,47 @@ def pieces() -> Iterator[Piece]:
         return
     url = urlsplit(address)
     while True:
-        given = json.loads(_ask(url, "GET", f"{url.path}?{url.query}"))
+        for stream in (sys.stdout, sys.stderr):
+            # What a piece has printed belongs in its own log.
+            with contextlib.suppress(AttributeError, OSError, ValueError):
+                stream.flush()
+        asked = {"logs": _log_files()}
+        given = json.loads(_ask(url, f"{url.path}?{url.query}", json.dumps(asked).encode()))
         if given is None:
             return
         number = given["piece"]
 
         def finish(status: int, data: bytes, number: str = number) -> None:
-            _ask(url, "POST", f"/done?piece={number}&exit={status}", data)
+            _ask(url, f"/done?piece={number}&exit={status}", data)
 
         piece = Piece(given["number"], given["word"], given["path"], given["source"], finish)
         yield piece
         if not piece.is_done:
             piece.done()
+            piece._on_late = lambda: _ask(url, "/late", b"")
 
 
-def _ask(url: SplitResult, method: str, path: str, body: bytes | None = None) -> bytes:
+def _log_files() -> list[str]:
+    """The files of `logging`. They may stay open between pieces, because each record is written whole."""
+    logging = sys.modules.get("logging")
+    if logging is None:
+        return []
+    loggers = [logging.root, *logging.root.manager.loggerDict.values()]
+    handlers = [handler for logger in loggers for handler in getattr(logger, "handlers", ())]
+    return [os.path.realpath(each.baseFilename) for each in handlers if isinstance(each, logging.FileHandler)]
+
+
+def _ask(url: SplitResult, path: str, body: bytes) -> bytes:
     """The worker is a process beside this one, so an error can only be a moment's."""
     for left in reversed(range(10)):
         connection = http.client.HTTPConnection(url.netloc)
         try:
-            connection.request(method, path, body)
-            return connection.getresponse().read()
+            connection.request("POST", path, body)
+            response = connection.getresponse()
+            answer = response.read()
+            if response.status != 200:
+                raise RuntimeError(f"the worker of the map has failed: {answer.decode(errors='replace')}")
+            return answer
         except (OSError, http.client.HTTPException):
             if left == 0:
                 raise

@@ -1,0 +1,150 @@
+"""Collects the files that a piece has written, so that the next piece finds its folders as they were sent."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import stat
+from collections.abc import Collection, Iterator
+from typing import Any, NamedTuple
+
+try:
+    from _swarm_files.changes import changed
+except ImportError:
+
+    def changed(*_: Any) -> Any:  # type: ignore[misc]
+        return ()
+
+
+LAYER = "/changes"
+# As many as the result of a job may have.
+MAX_FILES = 100_000
+
+
+class Written(NamedTuple):
+    # Its name among the results.
+    name: str
+    path: str
+    info: os.stat_result
+
+
+class Workspace:
+    """The working directory and `$SWARM_OUTPUT`."""
+
+    def __init__(self, work: str, sent: str, output: str) -> None:
+        self._work, self._sent, self._output = work, sent, os.path.realpath(output)
+        self._inputs: dict[str, os.stat_result] = {}
+        # The log files that stay open between pieces: their inode, and how many bytes earlier pieces have taken.
+        self._taken: dict[str, tuple[int, int]] = {}
+
+    def place(self, source: str, name: str) -> None:
+        """Moves an input file to where the program looks for it."""
+        target = os.path.join(self._work, name)
+        os.makedirs(os.path.dirname(target), exist_ok=True)
+        os.replace(source, target)
+        # The clock of a file system is coarse, and would hide an edit in the next milliseconds.
+        earlier = os.path.getmtime(target) - 2
+        os.utime(target, (earlier, earlier))
+        self._inputs[target] = os.lstat(target)
+
+    def remove_inputs(self) -> None:
+        for path in self._inputs:
+            if self._is_input(path):
+                self._reset(path)
+        self._inputs = {}
+
+    def written(self) -> list[Written]:
+        """As in a job, `$SWARM_OUTPUT` keeps a name that both folders have, and the other file goes below `work/`."""
+        files = list(self._in_output(""))
+        names = {file.name for file in files}
+        for name, info in changed(self._work, self._sent, LAYER, _raise):
+            path = os.path.join(self._work, name)
+            if self._is_input(path):
+                continue
+            while name in names:
+                name = f"work/{name}"
+            names.add(name)
+            files.append(Written(name, path, info))
+        return files
+
+    def unfinished(self, open_files: dict[str, bool]) -> list[str]:
+        """The names of those open files that are results. A sent file can look unchanged while its new end is in a buffer."""
+        inside = [path for path in open_files if path.startswith((f"{self._work}/", f"{self._output}/"))]
+        if not inside:
+            return []
+        names = {file.path: file.name for file in self.written()}
+        for path in inside:
+            if open_files[path] and os.path.isfile(self._as_sent(path)):
+                names.setdefault(path, os.path.relpath(path, self._work))
+        return [names[path] for path in inside if path in names]
+
+    def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> list[dict[str, Any]]:
+        """Moves all results into `folder`. Of `open_logs`, it copies what is new. Raises OSError."""
+        written = self.written()
+        files: list[dict[str, Any]] = []
+        try:
+            if len(written) > MAX_FILES:
+                raise OSError(f"it wrote {len(written)} files, and the limit is {MAX_FILES}: pack them into an archive")
+            # Links go first, while their targets are still there.
+            for name, path, info in sorted(written, key=lambda file: not stat.S_ISLNK(file.info.st_mode)):
+                kept = os.path.join(folder, f"out-{len(files)}")
+                if stat.S_ISLNK(info.st_mode) and os.path.isfile(path) and os.access(path, os.W_OK):
+                    shutil.copy(path, kept)
+                elif not stat.S_ISREG(info.st_mode):
+                    warnings.append(f"{name} is not returned: it is neither a file nor a link to a file of the program")
+                    continue
+                elif path in open_logs or path in self._taken:
+                    if not self._copy_new_part(path, info, kept):
+                        continue
+                else:
+                    if not info.st_mode & stat.S_IRUSR:
+                        os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
+                    shutil.move(path, kept)
+                now = os.stat(kept)
+                files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
+        finally:
+            # Also after an error, or the next piece would return them as its own.
+            for file in written:
+                if file.path not in open_logs:
+                    self._reset(file.path)
+        return files
+
+    def _copy_new_part(self, path: str, info: os.stat_result, kept: str) -> bool:
+        inode, start = self._taken.get(path, (0, 0))
+        if inode != info.st_ino or start > info.st_size:
+            start = 0
+        with open(path, "rb") as source, open(kept, "wb") as target:
+            source.seek(start)
+            shutil.copyfileobj(source, target)
+            self._taken[path] = (info.st_ino, source.tell())
+            return source.tell() > start
+
+    def _in_output(self, folder: str) -> Iterator[Written]:
+        os.makedirs(self._output, exist_ok=True)
+        for entry in list(os.scandir(os.path.join(self._output, folder))):
+            if entry.is_dir(follow_symlinks=False):
+                yield from self._in_output(f"{folder}{entry.name}/")
+            else:
+                yield Written(folder + entry.name, entry.path, entry.stat(follow_symlinks=False))
+
+    def _as_sent(self, path: str) -> str:
+        return self._sent + path[len(self._work) :] if path.startswith(f"{self._work}/") else ""
+
+    def _reset(self, path: str) -> None:
+        self._taken.pop(path, None)
+        if os.path.lexists(path):
+            os.remove(path)
+        sent = self._as_sent(path)
+        if os.path.isfile(sent) or os.path.islink(sent):
+            shutil.copy2(sent, path, follow_symlinks=False)
+
+    def _is_input(self, path: str) -> bool:
+        before = self._inputs.get(path)
+        if before is None or not os.path.lexists(path):
+            return False
+        now = os.lstat(path)
+        return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
+
+
+def _raise(error: OSError) -> None:
+    raise error

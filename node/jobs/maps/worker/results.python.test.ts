@@ -1,0 +1,107 @@
+/** A map returns everything that its pieces produce, and nothing else. */
+import { readdirSync, readFileSync } from 'node:fs'
+import type { RequestListener } from 'node:http'
+import { basename, join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import test from 'ava'
+import { setUp } from '../_maps.ts'
+
+const PYTHON = ['python3', 'main.py']
+
+/** The contents of all returned files with this name. */
+function contents(output: string, name: string): Buffer[] {
+  const all = readdirSync(join(output, 'files'), { recursive: true, encoding: 'utf8' })
+  return all.filter((path) => basename(path) === name).map((path) => readFileSync(join(output, 'files', path)))
+}
+
+test('printed text is in no result, and a failed piece has its own text and traceback in its log', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'main.py': `
+import logging, swarm
+logging.basicConfig(filename='run.log', format='%(message)s')
+print('loaded', flush=True)
+for piece in swarm.pieces():
+    print('begin', piece.word)
+    piece.done(12 // (int(piece.word) - 3))
+    print('end', flush=True)
+    open('after-done', 'w').write(piece.word)
+    logging.error(piece.word)
+logging.error('over')
+`
+  })
+  await begin(['1..5'], PYTHON)
+  t.like(await ended(), { state: 'completed', done: 4, failed: 1, warnings: [] })
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '-6\n-12\n12\n6\n')
+  const log = readFileSync(join(output, 'failed/piece-3.log'), 'utf8')
+  for (const part of [/begin 3/, /Traceback/, /ZeroDivisionError/]) t.regex(log, part)
+  t.notRegex(log, /begin [^3]/)
+  t.deepEqual(contents(output, 'after-done').map(String).sort(), ['1', '2', '4', '5'])
+  t.deepEqual(contents(output, 'run.log').map(String).sort(), ['1\n', '2\n', '4\n', '5\n'])
+})
+
+test('files that stay open come back whole, with what was in their buffers', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'main.py': `
+import gzip, swarm
+with gzip.open('rows.gz', 'wt') as rows:
+    for piece in swarm.pieces():
+        rows.write(piece.word)
+`
+  })
+  await begin(['1..4'], PYTHON)
+  const view = await ended()
+  t.like(view, { state: 'completed', done: 4 })
+  t.regex(String(view.warnings), /keeps a file open/)
+  const rows = contents(output, 'rows.gz').map((packed) => String(gunzipSync(packed)))
+  t.deepEqual(rows.sort(), ['1', '2', '3', '4'])
+})
+
+for (const [what, program, reason] of [
+  ['writes a file after its loop', `for p in swarm.pieces(): p.done(1)\nopen('sum', 'w')`, /wrote sum after its loop/],
+  ['raises after its loop', 'for p in swarm.pieces(): p.done(1)\n1 / 0', /ZeroDivisionError/],
+  ['takes all pieces first', 'for p in list(swarm.pieces()): p.done(1)', /called done\(\) after its loop/]
+] as const)
+  test(`a program that ${what} fails the map, also the second time`, async (t) => {
+    const { write, begin, ended } = setUp(t)
+    write({ 'main.py': `import swarm\n${program}` })
+    for (const time of ['first', 'second']) {
+      await begin(['1..2'], PYTHON)
+      const view = await ended()
+      t.is(view.state, 'failed', time)
+      t.regex(view.reason, reason)
+    }
+  })
+
+test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose nothing', async (t) => {
+  const { begin, ended, output } = setUp(t)
+  const line = `echo a; echo b > /dev/stdout; echo 1 > "$SWARM_OUTPUT/same"; echo 2 > same; ln -s same link; ln -s gone dangling
+    echo 3 > $'\\xfe'; echo 4 > $'\\xff'; (sleep 0.2; echo 5 > late) &`
+  await begin(['x'], ['bash', '-c', line])
+  t.regex(String((await ended()).warnings), /dangling is not returned/)
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a\nb\n')
+  const names = ['same', 'work/same', 'link', '%FE', '%FF', 'late']
+  t.is(names.map((name) => readFileSync(join(output, 'files', name), 'utf8')).join(''), '1\n2\n2\n3\n4\n5\n')
+})
+
+test('a worker whose results cannot be collected is given up with the reason, and another does its pieces', async (t) => {
+  const results: object[] = []
+  const broken: RequestListener = (req, res) => {
+    const { url = '' } = req
+    if (url.startsWith('/content')) res.end('longer than announced')
+    else if (url.startsWith('/results'))
+      res.end(`${JSON.stringify({ worker: 'w', waiting: [], running: null, results })}\n`)
+    else {
+      if (url === '/pieces') results.push({ piece: '0-1', number: 1, exit: 0, files: [{ path: 'a', bytes: 1 }] })
+      req.resume().on('end', () => res.end())
+    }
+  }
+  const { node, begin, ended, output } = setUp(t, broken)
+  node.room = 1
+  await begin(['7..7'], ['echo', '{}'])
+  const view = await ended()
+  t.like(view, { state: 'completed', done: 1 })
+  t.regex(String(view.warnings), /given up, because its results cannot be collected: the worker sends more/)
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '7\n')
+})
