@@ -11,6 +11,9 @@ import { say, SetupError } from '../node/app/setup/progress.mjs'
 import { handOver } from './setup/exec.mjs'
 import { findNode, installPackages } from './setup/packages.mjs'
 
+// This signal would open Node's inspector to every local user, and Node 20 has no flag against it.
+process.on('SIGUSR1', () => {})
+
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
 /**
@@ -73,7 +76,7 @@ async function main(name, args) {
     NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'node'),
     ...(command.settings === true && existsSync(file) ? { SWARM_DOT_ENV: file } : {})
   }
-  handOver(node, [join(root, target), ...first, ...args], env)
+  handOver(node, ['--disable-sigusr1', join(root, target), ...first, ...args], env)
 }
 
 /** The settings that matter to the set-up. */
@@ -85,7 +88,7 @@ const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_DATA_DIR']
  * @param {string} node
  */
 function isSetUp(node) {
-  const args = [join(root, 'node', 'app', 'cli', 'main.ts'), 'setup']
+  const args = ['--disable-sigusr1', join(root, 'node', 'app', 'cli', 'main.ts'), 'setup']
   const isKept = ([name]) => !name.startsWith('SWARM_') || SETUP_VARIABLES.includes(name)
   const env = Object.fromEntries(Object.entries(process.env).filter(isKept))
   return spawnSync(node, args, { env, stdio: ['ignore', 'ignore', 'inherit'] }).status === 0

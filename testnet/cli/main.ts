@@ -1,4 +1,5 @@
 /** The main file of `swarm-testnet`. */
+import '../../node/core/no-inspector.ts'
 import { execute } from '../../node/app/cli/command/command.ts'
 import { exitOnClosedPipe } from '../../node/app/cli/terminal/output.ts'
 import { mendUserFolders } from '../../node/core/disk/user-folders.ts'

@@ -1,4 +1,5 @@
 /** The main file of `swarm`. `v8-settings.ts`, `lighter-modules.ts` and `start/memory.ts` keep an idle node small. */
+import '../../core/no-inspector.ts'
 import { enableCompileCache } from 'node:module'
 import { mendUserFolders } from '../../core/disk/user-folders.ts'
 import './lighter-modules.ts'

@@ -31,7 +31,7 @@ export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   if (existsSync(READY)) return await read(READY)
   const folder = await mkdtemp(join(tmpdir(), 'swarm-page-'))
   try {
-    await promisify(execFile)(process.execPath, [BUNDLER, CODE_FOLDER, folder])
+    await promisify(execFile)(process.execPath, ['--disable-sigusr1', BUNDLER, CODE_FOLDER, folder])
     return await read(folder)
   } catch (cause) {
     const message = `the page could not be made of ${CODE_FOLDER}: run \`npm install\` there, then start the node again`

@@ -46,7 +46,8 @@ function bundled({ root, isPackage }: Source, content: Content): Content {
   const program = join(root, BUNDLER)
   const fill: Content['fill'] = (folder) => {
     if (!content.fill(folder)) return false
-    if (!isPackage && existsSync(program)) spawnSync(process.execPath, [program, folder, ENTRY], { stdio: 'ignore' })
+    if (!isPackage && existsSync(program))
+      spawnSync(process.execPath, ['--disable-sigusr1', program, folder, ENTRY], { stdio: 'ignore' })
     return true
   }
   return { ...content, fill }
