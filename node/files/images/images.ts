@@ -2,7 +2,7 @@
  * The container images of this node: those that its own jobs name, and those that leases here fetch. Whoever runs a job here
  * chooses the registry, so leases reach registries at public addresses alone, unless the owner of this node named one.
  */
-import { isAbsolute, join } from 'node:path'
+import { isAbsolute } from 'node:path'
 import { allowsRegistry, ANY_IMAGE, namesRegistry } from '../../../protocol/fit/image.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -73,7 +73,7 @@ export class Images {
     this.#stored = new StoredImages(options.dir)
     const { dir, env = {}, onWait } = options
     const isPlain = (host: string): boolean => this.#allowed.isPlain(host)
-    this.#own = new OwnRegistries({ loginFile: join(dir, 'logins.json'), env, isPlain, onWait })
+    this.#own = new OwnRegistries({ dir, env, isPlain, onWait })
   }
 
   /** The image that a name means now. @throws ImageError with what to do */

@@ -1,7 +1,8 @@
-import { chmodSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch, writeSet } from '../data/_sets.ts'
+import { GivenLogins } from './given-logins.ts'
 import { findLogin, loginText, parseLogin } from './login.ts'
 
 const GHCR = { host: 'ghcr.io', repository: 'owner/name' }
@@ -63,8 +64,11 @@ esac`
   await writeSet(dirname(helper), { 'docker-credential-test': script })
   chmodSync(helper, 0o755)
   const env = { HOME, PATH: `${dirname(helper)}:/usr/bin:/bin` }
-  t.deepEqual(await findLogin(GHCR, env), { username: 'me', password: 'kept' })
-  t.deepEqual(await findLogin({ host: 'azure.example', repository: 'x' }, env), { identityToken: 'refresh' })
+  t.deepEqual(await findLogin(GHCR, env), { username: 'me', password: 'kept', isFromHelper: true })
+  t.deepEqual(await findLogin({ host: 'azure.example', repository: 'x' }, env), {
+    identityToken: 'refresh',
+    isFromHelper: true
+  })
   t.deepEqual(await findLogin(HUB, env), { username: 'me', password: 'hub' })
 })
 
@@ -72,4 +76,19 @@ test('a login can be passed on as one word, and other words are none', (t) => {
   for (const login of [{ username: 'me', password: 'ü: x' }, { identityToken: 'a.b:c' }])
     t.deepEqual(parseLogin(loginText(login)), login)
   for (const text of ['', 'basic:', 'basic:eA==', 'other:eDp5']) t.is(parseLogin(text), undefined, text)
+})
+
+test("a helper's secret never reaches the disk, and what 0.3.0 stored is taken off it", async (t) => {
+  const login = (password: string) => ({ username: 'me', password })
+  const dir = await homeOf(t, { 'logins.json': { 'a.example/x': loginText(login('earlier')) } })
+  const onDisk = (): string[] =>
+    readdirSync(dir).flatMap((name) => Object.keys(JSON.parse(readFileSync(join(dir, name), 'utf8'))))
+  const logins = new GivenLogins(dir)
+  t.deepEqual(onDisk(), [])
+  t.deepEqual(logins.get('a.example/x'), login('earlier'), 'running services keep their login')
+  for (const host of ['b', 'c']) t.true(logins.set(`${host}.example/x`, loginText(login('from a file'))))
+  t.true(logins.set('c.example/x', loginText({ ...login('from a helper'), isFromHelper: true })))
+  t.like(logins.get('c.example/x'), login('from a helper'))
+  t.deepEqual(onDisk(), ['b.example/x'])
+  t.deepEqual(new GivenLogins(dir).get('b.example/x'), login('from a file'))
 })

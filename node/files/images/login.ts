@@ -6,11 +6,15 @@ import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { decodeText } from '../../core/disk/text-file.ts'
 import { fieldsIn, textIn } from '../../core/text/json.ts'
 import { DOCKER_HUB, type ImageName } from './name.ts'
 
 /** With a password, or with an identity token, which stands for one. */
-export type Login = { username: string; password: string } | { identityToken: string }
+export type Login = ({ username: string; password: string } | { identityToken: string }) & {
+  /** A credential helper keeps it off the disk, and so does Swarm. */
+  isFromHelper?: true
+}
 
 /** Helpers of clouds may ask a server. */
 const HELPER_MS = 30_000
@@ -26,25 +30,30 @@ export async function findLogin(
   env: NodeJS.ProcessEnv
 ): Promise<Login | undefined> {
   for (const file of loginFiles(env)) {
-    const config = fieldsIn(await readFile(file, 'utf8').catch(() => '')) ?? {}
+    const config =
+      fieldsIn(
+        await readFile(file)
+          .then((bytes) => decodeText(bytes, file))
+          .catch(() => '')
+      ) ?? {}
     const login = await loginIn(config, host, repository, env)
     if (login !== undefined) return login
   }
   return undefined
 }
 
-/** As one text, in which it can be passed on and stored. */
+/** As one text, in which it can be passed on. Nodes of 0.3.0 would store a helper's secret, and do not accept its text. */
 export function loginText(login: Login): string {
   const [kind, text] =
     'identityToken' in login ? ['identity', login.identityToken] : ['basic', `${login.username}:${login.password}`]
-  return `${kind}:${Buffer.from(text).toString('base64')}`
+  return `${login.isFromHelper ? 'helper-' : ''}${kind}:${Buffer.from(text).toString('base64')}`
 }
 
 /** Reads what `loginText` wrote. Undefined for anything else. */
 export function parseLogin(text: string): Login | undefined {
-  const [, kind, coded = ''] = /^(identity|basic):([A-Za-z0-9+/=]+)$/.exec(text) ?? []
-  if (kind === 'identity') return { identityToken: decoded(coded) }
-  return kind === undefined ? undefined : passwordIn(decoded(coded))
+  const [, helper, kind, coded = ''] = /^(helper-)?(identity|basic):([A-Za-z0-9+/=]+)$/.exec(text) ?? []
+  const login = kind === 'identity' ? { identityToken: decoded(coded) } : passwordIn(decoded(coded))
+  return login !== undefined && helper !== undefined ? { ...login, isFromHelper: true } : login
 }
 
 /** Where podman, skopeo and buildah look, in their order. Docker's own file is the last. */
@@ -70,7 +79,7 @@ async function loginIn(
   const names = namesOf(host)
   const helper = textIn(names.map((name) => helpers[name]).find((each) => each !== undefined) ?? credsStore)
   const helped = helper === '' ? undefined : await askHelper(helper, host === DOCKER_HUB ? HUB_KEY : host, env)
-  if (helped !== undefined) return helped
+  if (helped !== undefined) return { ...helped, isFromHelper: true }
   const stored = new Map(
     Object.entries((auths ?? {}) as Record<string, unknown>).map(([key, value]) => [plainKey(key), value])
   )

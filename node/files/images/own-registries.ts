@@ -2,22 +2,22 @@
  * The registries that this node's own jobs name. They are reached as the person's other programs reach them: with the person's
  * logins, proxies and certificates, and also in the person's own network.
  */
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import { ownWebOptions } from '../web/own-options.ts'
-import { StoredTokens } from '../web/stored-tokens.ts'
 import type { WebOptions } from '../web/web-client.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
+import { GivenLogins } from './given-logins.ts'
 import { MANIFEST_TYPES } from './image-manifest.ts'
-import { findLogin, type Login, parseLogin } from './login.ts'
+import { findLogin, type Login } from './login.ts'
 import type { ImageName } from './name.ts'
 import { Registry } from './registry.ts'
 
 export interface OwnRegistriesOptions {
-  /** Keeps the logins that commands have given to this node, since its services go on after a restart. */
-  loginFile: string
+  /** The folder for `GivenLogins`. */
+  dir: string
   env: NodeJS.ProcessEnv
   /** Whether a registry is asked without encryption. */
   isPlain: (host: string) => boolean
@@ -27,8 +27,7 @@ export interface OwnRegistriesOptions {
 /** Close it after use. */
 export class OwnRegistries {
   readonly #options: OwnRegistriesOptions
-  /** By repository. */
-  readonly #logins: StoredTokens
+  readonly #logins: GivenLogins
   readonly #open = new Map<string, Registry>()
   /** How each is reached. */
   readonly #web = new Map<string, Pick<WebOptions, 'ca' | 'proxyEnv'>>()
@@ -37,7 +36,7 @@ export class OwnRegistries {
 
   constructor(options: OwnRegistriesOptions) {
     this.#options = options
-    this.#logins = new StoredTokens(options.loginFile)
+    this.#logins = new GivenLogins(options.dir)
   }
 
   /** @throws ImageError registry */
@@ -55,9 +54,7 @@ export class OwnRegistries {
 
   /** From now on, an image is read with this login, as `loginText` writes it. */
   useLogin({ host, repository }: ImageName, login: string): void {
-    mkdirSync(dirname(this.#options.loginFile), { recursive: true, mode: 0o700 })
-    if (parseLogin(login) !== undefined && this.#logins.set(`${host}/${repository}`, login))
-      this.#open.get(host)?.forget(repository)
+    if (this.#logins.set(`${host}/${repository}`, login)) this.#open.get(host)?.forget(repository)
   }
 
   /** Whether an image that was just read can only be had with a login. Registries do not count such a request. */
@@ -110,7 +107,7 @@ export class OwnRegistries {
   }
 
   async #login(host: string, repository: string): Promise<Login | undefined> {
-    const given = parseLogin(this.#logins.get(`${host}/${repository}`) ?? '')
+    const given = this.#logins.get(`${host}/${repository}`)
     return given ?? (await findLogin({ host, repository }, this.#options.env))
   }
 }

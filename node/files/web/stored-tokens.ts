@@ -27,7 +27,15 @@ export class StoredTokens {
   set(server: string, token: string): boolean {
     if (!TOKEN.test(token) || this.#tokens.get(server) === token) return false
     this.#tokens.set(server, token)
-    if (this.#file !== undefined) replaceFileSync(this.#file, JSON.stringify(Object.fromEntries(this.#tokens)))
+    this.#save()
     return true
+  }
+
+  delete(server: string): void {
+    if (this.#tokens.delete(server)) this.#save()
+  }
+
+  #save(): void {
+    if (this.#file !== undefined) replaceFileSync(this.#file, JSON.stringify(Object.fromEntries(this.#tokens)))
   }
 }
