@@ -6,6 +6,8 @@ import { ConfigError } from './errors.ts'
 import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
 import { replaceFileSync } from '../disk/replace-file.ts'
+import { pastedJson } from '../text/pasted.ts'
+import { valueIn } from '../text/json.ts'
 
 /**
  * Reads config.json. A missing file counts as an empty object.
@@ -21,7 +23,7 @@ export function readConfigFile(path: string): Record<string, unknown> {
   }
   let value: unknown
   try {
-    value = JSON.parse(text)
+    value = valueIn(text) ?? JSON.parse(pastedJson(text))
   } catch (cause) {
     throw new ConfigError(path, text.slice(0, 40), 'one JSON object of settings, or delete the file', { cause })
   }
@@ -42,6 +44,12 @@ export function patchConfigFile(path: string, patch: Partial<Config>): void {
   }
   makeFolderSync(dirname(path), 0o700)
   replaceFileSync(path, `${JSON.stringify(next, null, 2)}\n`)
+}
+
+/** @throws ConfigError for a value that `patchConfigFile` would not accept */
+export function checkConfigPatch(patch: Partial<Config>): void {
+  for (const [key, value] of Object.entries(patch) as [ConfigKey, unknown][])
+    if (value !== undefined) toJson(key, value)
 }
 
 /** Numbers, booleans and lists are written as JSON has them, everything else as the text that a flag would take. */

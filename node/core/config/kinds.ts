@@ -12,6 +12,7 @@ import { IMAGES, parseImages } from '../offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../offering/power-limit.ts'
 import { expandPath } from './paths.ts'
 import { readProjectKey } from './project-key.ts'
+import { pastedToken } from '../text/pasted.ts'
 
 /** One type of value. */
 export interface Kind<T> {
@@ -38,7 +39,7 @@ export function text(pattern: RegExp, accepted: string, placeholder: string): Ki
 export const projectKey: Kind<string> = {
   schema: z
     .string()
-    .transform((text) => text.replaceAll(/\s/g, ''))
+    .transform(pastedToken)
     .refine((text) => readProjectKey(text) !== undefined),
   accepted: 'all of the text that `swarm project add` has printed',
   placeholder: 'KEY',

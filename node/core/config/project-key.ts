@@ -3,6 +3,7 @@
  * with a peer key of its own, and shows friends of the owner that it works for the project.
  */
 import * as z from 'zod'
+import { pastedToken } from '../text/pasted.ts'
 
 const BEGINNING = 'swarm-project-'
 /** A secret of GitHub has 48 kB at most. */
@@ -31,7 +32,7 @@ export function writeProjectKey(key: ProjectKey): string {
 
 /** Undefined if it is no whole key. */
 export function readProjectKey(text: string): ProjectKey | undefined {
-  const word = text.replaceAll(/\s/g, '')
+  const word = pastedToken(text)
   if (!PATTERN.test(word)) return undefined
   try {
     return ProjectKeySchema.parse(JSON.parse(Buffer.from(word.slice(BEGINNING.length), 'base64url').toString()))

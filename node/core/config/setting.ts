@@ -1,6 +1,7 @@
 /** Looks up one setting by its key, to parse a value or to find its default. */
 import { ConfigError } from './errors.ts'
 import { CONFIG_TABLE, type Config, type ConfigKey, type Setting } from './table.ts'
+import { pastedValue } from '../text/pasted.ts'
 
 /** Stands for a value that nobody may read. */
 export const HIDDEN = '…'
@@ -14,10 +15,14 @@ export type AnySetting = Setting<string | number | boolean | object>
  */
 export function parseSetting<K extends ConfigKey>(key: K, raw: unknown, field: string): Config[K] {
   const { kind } = settingOf(key)
-  const result = kind.schema.safeParse(raw)
+  const result = kind.schema.safeParse(Array.isArray(raw) ? raw.map(cleaned) : cleaned(raw))
   if (result.success) return result.data as Config[K]
   const value = kind.isSecret === true ? HIDDEN : typeof raw === 'string' ? raw : JSON.stringify(raw)
   throw new ConfigError(field, value, kind.accepted, { cause: result.error })
+}
+
+function cleaned(raw: unknown): unknown {
+  return typeof raw === 'string' ? pastedValue(raw) : raw
 }
 
 /** The default of a setting on this machine. */

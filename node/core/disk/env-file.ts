@@ -3,6 +3,7 @@
  * stays as it is written: `#` begins a comment only after a blank, and `$` has no meaning.
  */
 import { SwarmError } from '../../../protocol/errors.ts'
+import { pastedLines } from '../text/pasted.ts'
 
 /** One line of a file, or several if the value is in quotes. */
 export interface EnvEntry {
@@ -32,7 +33,7 @@ const END_OF_VALUE = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y
  * @throws EnvFileError
  */
 export function parseEnvFile(text: string, name: string): EnvEntry[] {
-  const normal = text.replaceAll(/\r\n?/g, '\n')
+  const normal = pastedLines(text).replaceAll(/\r\n?/g, '\n')
   const entries: EnvEntry[] = []
   let [from, line] = [0, 1]
   while (from < normal.length) {

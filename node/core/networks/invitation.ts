@@ -7,6 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import { checkClosedName, type ClosedNetwork, SECRET_BYTES, NetworkError, NetworkErrorCode } from './networks.ts'
+import { pastedToken } from '../text/pasted.ts'
 
 /** Who begins a network: its name, and what takes others in. */
 export interface NetworkInvitation extends ClosedNetwork {
@@ -30,8 +31,7 @@ export function writeNetworkText({ name, secret, addresses }: NetworkInvitation)
 
 /** @throws NetworkError */
 export function readNetworkText(text: string): NetworkInvitation {
-  // Chats and mails break long words into lines.
-  const [, name = '', word = ''] = /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(text.replaceAll(/\s/g, '')) ?? []
+  const [, name = '', word = ''] = /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(pastedToken(text).replace('%23', '#')) ?? []
   const bytes = bytesOf(word)
   const secret = bytes.subarray(0, SECRET_BYTES)
   const doors = bytes.subarray(SECRET_BYTES + SUM_BYTES)

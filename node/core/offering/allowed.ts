@@ -3,6 +3,7 @@
  * jobs always may.
  */
 import { PEER_ID } from '../text/peer-id.ts'
+import { pastedValue } from '../text/pasted.ts'
 
 /** Nobody else, not even friends. */
 export const ME = 'me'
@@ -17,7 +18,8 @@ export const ALLOWED = "me, friends, everyone or '*', or peer ids like 12D3KooWâ
 export const LET_FRIENDS_IN = 'swarm provider set --allow friends'
 
 /** The form in which an entry is kept, or undefined if it is none. */
-export function allowedEntry(typed: string): string | undefined {
+export function allowedEntry(pasted: string): string | undefined {
+  const typed = pastedValue(pasted)
   const word = typed === 'everyone' ? EVERYBODY : typed
   return isWord(word) || PEER_ID.test(word) ? word : undefined
 }

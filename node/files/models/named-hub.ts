@@ -3,13 +3,14 @@
  * variables for slow hubs, proxies and certificates. Only the node whose job it is heeds them. Providers ask the hub that
  * their owners chose.
  */
-import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { HUB_ADDRESS } from '../../core/config/table.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { TOKEN } from '../web/stored-tokens.ts'
 import type { HubOptions } from './hub-client.ts'
+import { pastedValue } from '../../core/text/pasted.ts'
+import { readTextFile } from '../../core/disk/text-file.ts'
 
 export const PUBLIC_HUB = 'https://huggingface.co'
 const HUB_URL = new RegExp(`^${HUB_ADDRESS}$`)
@@ -40,7 +41,7 @@ export function hubOptions(env: NodeJS.ProcessEnv): HubOptions {
  */
 export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
   if (/^(1|true|yes|on)$/i.test(env['HF_HUB_DISABLE_IMPLICIT_TOKEN'] ?? '')) return undefined
-  const token = (env['HF_TOKEN'] || env['HUGGING_FACE_HUB_TOKEN'] || readToken(env)).trim()
+  const token = pastedValue(env['HF_TOKEN'] || env['HUGGING_FACE_HUB_TOKEN'] || readToken(env))
   return TOKEN.test(token) ? token : undefined
 }
 
@@ -49,7 +50,7 @@ function readToken(env: NodeJS.ProcessEnv): string {
   const cache = env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache')
   const file = env['HF_TOKEN_PATH'] || join(env['HF_HOME'] || join(cache, 'huggingface'), 'token')
   try {
-    return readFileSync(file, 'utf8')
+    return readTextFile(file)
   } catch {
     return ''
   }

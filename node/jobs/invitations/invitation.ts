@@ -6,6 +6,7 @@ import * as z from 'zod'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { valueIn } from '../../core/text/json.ts'
+import { pastedToken } from '../../core/text/pasted.ts'
 
 const InvitationSchema = z.object({
   network: z.string(),
@@ -40,7 +41,7 @@ export function sealInvitation(invitation: Invitation, sign: Sign): string {
 
 /** @throws InvitationError */
 export function openInvitation(sealed: string, network: string, verify: Verify): Invitation {
-  const [body = '', signature = ''] = sealed.trim().replace(BEGINNING, '').split('.')
+  const [body = '', signature = ''] = pastedToken(sealed).replace(BEGINNING, '').split('.')
   const text = Buffer.from(body, 'base64url').toString('utf8')
   const invitation = sealed.length > MAX_CHARS ? undefined : InvitationSchema.safeParse(valueIn(text)).data
   const bytes = new Uint8Array(Buffer.from(signature, 'base64url'))

@@ -10,6 +10,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { USUAL_NETWORK } from '../../../protocol/network/names.ts'
 import { SECRET_BYTES } from '../../core/networks/networks.ts'
 import { InvitationError } from '../invitations/invitation.ts'
+import { pastedToken } from '../../core/text/pasted.ts'
 
 /** What the text says. */
 export interface FriendInvitation {
@@ -52,8 +53,7 @@ export function writeFriendText({ network, secret, peer, addrs, key }: FriendInv
 
 /** @throws InvitationError */
 export function readFriendText(text: string): FriendInvitation {
-  // Chats and mails break long words into lines.
-  const word = text.replaceAll(/\s/g, '').replace(FRIEND_BEGINNING, '')
+  const word = pastedToken(text).replace(new RegExp(FRIEND_BEGINNING, 'i'), '')
   try {
     if (word.length > MAX_CHARS) throw new Error('too long')
     const all = Buffer.from(fromString(word, 'base58btc'))

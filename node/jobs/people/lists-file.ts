@@ -10,7 +10,7 @@ import { PeopleError, PeopleErrorCode } from './errors.ts'
  */
 export function readLists<Lists extends object>(file: string, empty: Lists): Lists {
   if (!existsSync(file)) return empty
-  const lists = fieldsIn(readFileSync(file, 'utf8')) ?? {}
+  const lists = fieldsIn(new TextDecoder().decode(readFileSync(file))) ?? {}
   if (Object.keys(empty).every((name) => Array.isArray(lists[name]))) return lists as Lists
   const message = `${file} is damaged: bring back a copy, or delete it to begin without any ${Object.keys(empty).join(' or ')}`
   throw new PeopleError(PeopleErrorCode.damaged, message)

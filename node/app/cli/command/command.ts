@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander'
 import { takeDotEnv } from '../../../core/config/dot-env.ts'
 import { printFailure, UsageError } from './errors.ts'
 import { ExitCode } from './exit-codes.ts'
+import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
 
 /** Flags that every command has. */
@@ -34,9 +35,9 @@ class LazyCommand extends Command {
   runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
     return this.helpCommand(false).action(async () => {
       const { [name]: action } = await load()
-      const flags = this.optsWithGlobals<CommonFlags>()
+      const flags = cleanFlags(this, this.optsWithGlobals<CommonFlags>())
       const output = processOutput(flags.json === true)
-      const common = { args: this.args, output, env: process.env, command: this }
+      const common = { args: cleanArguments(this), output, env: process.env, command: this }
       process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok
     })
   }

@@ -24,6 +24,7 @@ import { decodeText } from '../../../core/disk/text-file.ts'
 import { type FieldPath, innerIssues, keysAt } from '../../../core/text/schema-fields.ts'
 import { UsageError } from './errors.ts'
 import { readGivenBytes } from './given-file.ts'
+import { pastedLines } from '../../../core/text/pasted.ts'
 
 /** Nobody writes a larger file by hand. */
 const MAX_BYTES = 1 << 20
@@ -86,7 +87,7 @@ export function readYamlFile<T>(file: string, schema: z.ZodType<T>, options: Yam
 
 function readText(file: string): string {
   const bytes = readGivenBytes(file)
-  if (bytes.length <= MAX_BYTES) return decodeText(bytes, file)
+  if (bytes.length <= MAX_BYTES) return pastedLines(decodeText(bytes, file))
   throw new UsageError(`${file} is larger than 1 MiB, which is too much for such a file`)
 }
 

@@ -15,6 +15,7 @@ import { printJson, type Sink } from '../terminal/output.ts'
 import { printInvitation } from '../terminal/print-invitation.ts'
 import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
 import { time } from '../run/submission/values.ts'
+import { pastedToken } from '../../../core/text/pasted.ts'
 
 interface JoinFlags {
   name?: string
@@ -50,7 +51,7 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
 export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { flags, args, output } = invocation
   // A chat may have broken the text into lines.
-  const invitation = args.join('')
+  const invitation = pastedToken(args.join(''))
   if (invitation.startsWith('swarm-invitation-')) {
     const { join: joinService } = await import('../serve/share.ts')
     return await joinService({ ...invocation, args: [invitation] })
