@@ -1,13 +1,41 @@
 /** Removes the files of a node from its data folder. */
-import { readdir, rm, rmdir } from 'node:fs/promises'
+import { lstat, readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isOfNode } from '../../files/archive/node-folder.ts'
+import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
+import { isOfNode } from '../../files/archive/node-files.ts'
+import { KEY_FILE } from '../../files/archive/node-folder.ts'
 
-/** Removes what nodes make there, and the data folder too if it is then empty. @returns the absolute paths of what was removed */
-export async function removeData(dataDir: string): Promise<string[]> {
-  const names = (await readdir(dataDir).catch(() => [])).filter(isOfNode)
-  const paths = names.map((name) => join(dataDir, name))
-  for (const path of paths) await rm(path, { recursive: true, force: true })
-  await rmdir(dataDir).catch(() => {})
-  return paths
+/** Without any of these, no node has run in a folder. A lost key is no reason to keep the rest. */
+const SIGNS_OF_NODE = [KEY_FILE, 'store.pid', 'events.ndjson', 'node.log', 'image-layers', 'blob-cache']
+
+/**
+ * Removes what nodes make there, and the data folder too if it is then empty.
+ * @returns the absolute paths of what was removed, and of what is the user's own
+ */
+export async function removeData(dataDir: string): Promise<{ removed: string[]; kept: string[] }> {
+  const names = await readdir(dataDir).catch((): string[] => [])
+  const hasRun = dataDir === defaultDataDir() || names.some((name) => SIGNS_OF_NODE.includes(name))
+  const removed: string[] = []
+  const kept: string[] = []
+  // The key goes last, so that an interrupted removal can be repeated.
+  for (const name of names.toSorted((a, b) => Number(a === KEY_FILE) - Number(b === KEY_FILE))) {
+    const path = join(dataDir, name)
+    // After a mistyped --data-dir, folders such as `images` and `work` are the user's.
+    const isRemoved = isOfNode(name) && (hasRun || !(await lstat(path)).isDirectory())
+    if (isRemoved) await rm(path, { recursive: true, force: true })
+    const list = isRemoved ? removed : kept
+    list.push(path)
+  }
+  for (const folder of [dataDir, defaultDataDir()]) await rmdir(folder).catch(() => {})
+  await removeEmpty(stateDir(), STATE_DEPTH)
+  return { removed, kept }
+}
+
+/** `running/<machine>`. Deeper folders are copies that other nodes still use. */
+const STATE_DEPTH = 2
+
+async function removeEmpty(folder: string, depth: number): Promise<void> {
+  if (depth > 0)
+    for (const name of await readdir(folder).catch(() => [])) await removeEmpty(join(folder, name), depth - 1)
+  await rmdir(folder).catch(() => {})
 }

@@ -7,7 +7,8 @@ import { extract } from 'tar'
 import { openUpload } from '../../app/cli/copy/upload.ts'
 import { scan } from '../data/scan.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
-import { isNodeFolder, isOfNode, nodeFolderOf } from './node-folder.ts'
+import { isOfNode } from './node-files.ts'
+import { isNodeFolder, nodeFolderOf } from './node-folder.ts'
 import { selectEntries } from './select.ts'
 
 const RELEASES = ['0.1.0', '0.2.0']
@@ -87,7 +88,7 @@ test("a user's own folder that looks similar is packed whole", async (t) => {
   const { dir } = await project(t)
   const own = join(dir, 'own')
   mkdirSync(join(own, 'store'), { recursive: true })
-  writeFileSync(join(own, 'identity.key'), `-----BEGIN PRIVATE KEY-----\n${'a'.repeat(40)}`)
+  writeFileSync(join(own, 'identity.key'), 'a'.repeat(68))
   writeFileSync(join(own, 'store', 'CURRENT'), 'mine')
   t.is((await pack(own)).entries.length, 3)
   cpSync(join(dir, '0.1.0', 'requester', 'identity.key'), join(dir, 'peer', 'identity.key'))

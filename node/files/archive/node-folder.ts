@@ -5,6 +5,7 @@
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { bytesOf, shownName } from './byte-names.ts'
+import { isOfNode, isPrivateToNode } from './node-files.ts'
 
 /** The private key of a node, in its data folder. */
 export const KEY_FILE = 'identity.key'
@@ -14,21 +15,8 @@ const KEY_BYTES = 68
 /** The journal, which every node has from its first start on. */
 const STORE = 'store'
 
-/**
- * The files and folders that nodes make in their data folder. Anything else belongs to the user, who may have chosen a folder
- * with other files.
- */
-const OF_NODES =
-  /^(?:identity(?:-\w+)?\.key|config\.json|events\.ndjson(?:\.\d+)?|node\.log|store|store\.pid|swarm\.sock|offered|pause\.json|forwarded-ports\.json|hub-tokens\.json|people\.json|traffic\.json|peers|blobs|blob-cache|jobs|studies|maps|map-jobs|steps|services|replicas|fine-tuning|storage|saved|work|host)(?:\.new)?$/
-/** Those that have no secrets, but models and results, which other jobs may need. */
-const TO_SHARE = ['fine-tuning', 'replicas']
-
 /** Why a node's folder is left out of the one that it lies in. */
 export const NODE_STAYS = 'it is the folder of a Swarm node, whose private keys never leave this machine'
-
-export function isOfNode(name: string): boolean {
-  return OF_NODES.test(name)
-}
 
 /** Whether this is the data folder of a node. A user's own folder may have a file `identity.key` of another kind. */
 export async function isNodeFolder(dir: string): Promise<boolean> {
@@ -55,7 +43,7 @@ export async function nodeFolderOf(path: string): Promise<string | undefined> {
   if (await isNodeFolder(real)) return real
   for (let folder = dirname(real); ; folder = dirname(folder)) {
     const [name = ''] = relative(folder, real).split(sep)
-    if (isOfNode(name) && !TO_SHARE.includes(name) && (await isNodeFolder(folder))) return folder
+    if (isPrivateToNode(name) && (await isNodeFolder(folder))) return folder
     if (dirname(folder) === folder) return undefined
   }
 }

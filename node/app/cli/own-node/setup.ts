@@ -48,7 +48,9 @@ async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<v
       await sweepHost(dataDir).catch((error: Error) =>
         output.err.line(`what jobs left on this host was not removed: ${error.message}`)
       )
-    paths.push(...(await removeData(dataDir)))
+    const { removed, kept } = await removeData(dataDir)
+    paths.push(...removed)
+    if (kept.length > 0) output.err.line(`kept ${dataDir}: it has files that are not Swarm's, such as ${kept[0]}`)
   }
   if (output.json) return printJson(output, { removed: paths, packages, staying })
   const { line } = output.out

@@ -1,0 +1,33 @@
+/**
+ * The names that nodes use in their data folder. Anything else there belongs to the user, who may have chosen a folder with other
+ * files. A test compares these lists with the sources.
+ */
+
+/** They have keys, variables of jobs, or what only this node may know. */
+const PRIVATE = `
+  identity(?:-\\w+)?\\.key config\\.json networks\\.json hub-tokens\\.json people\\.json guests\\.json projects\\.json
+  events\\.ndjson(?:\\.\\d+)? node\\.log store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
+  peers blobs blob-cache jobs studies maps map-jobs steps services storage saved work host page`
+
+/** Models, results, caches and statistics, which jobs may need or which do no harm. */
+const OTHERS = `
+  fine-tuning replicas batches uploads images image-layers packages environments
+  usage\\.json agents\\.json setup\\.json broken-promises\\.json measured-providers\\.json
+  peers-[a-z0-9-]+(?:@[0-9a-f]+)? [a-z0-9-]+-\\d+\\.network [a-z0-9-]+-exclusions\\.json`
+
+/** What a crash leaves of a file that was being replaced, and the lock of a file. */
+const LEFTOVER = '(?:(?:\\.[\\w-]+)?\\.new|\\.lock)?'
+
+function anyOf(list: string): RegExp {
+  return new RegExp(`^(?:${list.trim().split(/\s+/).join('|')})${LEFTOVER}$`)
+}
+
+const [IS_PRIVATE, IS_OTHER] = [anyOf(PRIVATE), anyOf(OTHERS)]
+
+export function isOfNode(name: string): boolean {
+  return IS_PRIVATE.test(name) || IS_OTHER.test(name)
+}
+
+export function isPrivateToNode(name: string): boolean {
+  return IS_PRIVATE.test(name)
+}
