@@ -2,6 +2,8 @@
 import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
+import { checkConfigPatch } from '../../../core/config/file.ts'
+import { given } from '../../../core/given.ts'
 import type { ApiContext } from '../context.ts'
 import { ProviderQuerySchema } from '../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../schema/status.ts'
@@ -25,6 +27,8 @@ export function providerRoutes({ node }: ApiContext) {
     .get('/provider', (c) => c.json(node.provider.view()))
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
       const { save, ...patch } = c.req.valid('json')
+      // Checked first, so that a refused request changes nothing. Numbers that are not saved may be outside a setting's range.
+      checkConfigPatch(save === true ? savedOffer(patch) : given({ region: patch.region || undefined }))
       const view = await node.provider.set(patch)
       if (save === true) patchConfigFile(configFileOf((await node.status()).dataDir), savedOffer(patch))
       return c.json(view)
