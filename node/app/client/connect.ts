@@ -22,7 +22,7 @@ export interface ConnectOptions {
   socket?: string
   /** Whether to start a node in the background if none runs. It offers nothing of this machine. Default: true */
   start?: boolean
-  /** Called with what takes time or may surprise. Default: nobody is told */
+  /** Called with what takes time or may surprise. Default: only files that were left out are reported, on stderr */
   onNote?: (note: string) => void
 }
 
@@ -34,8 +34,9 @@ export async function connect({
   dataDir,
   socket: apiSocket,
   start = true,
-  onNote = () => {}
+  onNote: given
 }: ConnectOptions = {}): Promise<Swarm> {
+  const onNote = given ?? ((): void => {})
   const flags = { ...(dataDir === undefined ? {} : { dataDir }), ...(apiSocket === undefined ? {} : { apiSocket }) }
   const invocation = { flags, env: process.env, output: outputTo(onNote) }
   const { err } = invocation.output
@@ -49,12 +50,17 @@ export async function connect({
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
     return await withHubNews(client, { image, apt, data: sets }, onNote, submit)
   }
+  const noteLeftOut = (reasons: readonly string[] = []): void => {
+    // A program may miss these files, so this is said even if nobody listens to notes.
+    const say = given ?? ((note: string): void => console.warn(`swarm: ${note}`))
+    for (const reason of reasons) say(`left out ${reason}`)
+  }
   return {
     socket: place.socket,
     async run(job) {
       const json = { folder: process.cwd(), job: withVariables(job) }
       const { job: id, archive } = await send(job, async () => await answer(client.run.job.$post({ json })))
-      for (const reason of archive.leftOut) onNote(`left out ${reason}`)
+      noteLeftOut(archive.leftOut)
       const npm = archive.files === 0 ? undefined : await npmNote(resolve(job.workingDir ?? ''))
       if (npm !== undefined) onNote(npm)
       return jobOf(client, id)
@@ -62,18 +68,21 @@ export async function connect({
     job: (id) => jobOf(client, id),
     async map({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name } = await send(job, async () => await answer(client.run.map.$post({ json })))
+      const { name, leftOut } = await send(job, async () => await answer(client.run.map.$post({ json })))
+      noteLeftOut(leftOut)
       return mapOf(client, name)
     },
     async tune({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name } = await send(job, async () => await answer(client.run.study.$post({ json })))
+      const { name, leftOut } = await send(job, async () => await answer(client.run.study.$post({ json })))
+      noteLeftOut(leftOut)
       return studyOf(client, name)
     },
     async serve({ job = {}, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
       const fetching = { ...job, data: { ...job.data, model: fields.model ?? null } }
-      const { name } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
+      const { name, leftOut } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
+      noteLeftOut(leftOut)
       return serviceOf(client, name)
     },
     call: async (name, ...[asked = {}]) => (await callOperation(place.socket, name, asked)) as never

@@ -3,6 +3,8 @@
  * has the same rules, so that it does not upload what is left out anyway.
  */
 import ignore, { type Ignore } from 'ignore'
+import { NamedCredentials } from './credentials.ts'
+import { pastedPatterns } from '../../core/text/pasted.ts'
 
 /** Files with patterns. Later ones decide, so `.swarmignore` can include (`!data/`) what `.gitignore` leaves out. */
 export const IGNORE_FILES = ['.gitignore', '.swarmignore']
@@ -13,22 +15,21 @@ export const ENVIRONMENT_FILE = 'pyvenv.cfg'
 /** Never packed, whatever the ignore files say: git's own folder is large and may contain credentials. */
 const NEVER_PACKED = ['.git']
 
-/** Files in which programs keep passwords and keys. They are only packed if an ignore file includes them (`!.env`). */
-const SECRETS = ignore().add(['.env', '.env.*', '!.env.example'])
-
 /** The patterns that apply in one folder: its own, and those of the folders above it. */
 export class IgnoreRules {
   readonly #own: Ignore | undefined
+  readonly #named: NamedCredentials
   readonly #above: { rules: IgnoreRules; name: string } | undefined
 
-  private constructor(own: Ignore | undefined, above: { rules: IgnoreRules; name: string } | undefined) {
-    this.#own = own
+  private constructor(text: string, above: { rules: IgnoreRules; name: string } | undefined) {
+    this.#own = text.trim() === '' ? undefined : ignore().add(text)
+    this.#named = new NamedCredentials(text)
     this.#above = above
   }
 
   /** The rules of a folder, by the texts of its ignore files. `above` has those of its parent, and the folder's name there. */
   static of(texts: readonly string[], above?: { rules: IgnoreRules; name: string }): IgnoreRules {
-    return new IgnoreRules(texts.every((text) => text === '') ? undefined : ignore().add(texts.join('\n')), above)
+    return new IgnoreRules(pastedPatterns(texts.join('\n')), above)
   }
 
   /** Whether an entry of this folder is left out. A folder that is left out is not searched, as in git. */
@@ -36,9 +37,9 @@ export class IgnoreRules {
     return NEVER_PACKED.includes(name) || (this.#verdict(isFolder ? `${name}/` : name) ?? false)
   }
 
-  /** Whether an entry may contain secrets and no ignore file mentions it. */
-  isSecret(name: string): boolean {
-    return SECRETS.ignores(name) && this.#verdict(name) === undefined
+  /** Whether an ignore file names a credential file (`!.env`), so that it is packed. */
+  namesCredential(path: string): boolean {
+    return this.#named.has(path) || this.#above?.rules.namesCredential(`${this.#above.name}/${path}`) === true
   }
 
   /** Whether an ignore file leaves out this entry, or includes it on purpose. */

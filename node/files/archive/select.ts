@@ -4,6 +4,8 @@ import { lstat, readdir, readFile, readlink, realpath, stat } from 'node:fs/prom
 import { join } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
+import { credentialNotes, isCredentialFile } from './credential-files.ts'
+import { isCredentialPath } from './credentials.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
@@ -57,6 +59,7 @@ export async function selectEntries(
   const selection: Selection = { entries: [], leftOut: [] }
   const top = await realpath(dir)
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
+  const credentials: string[] = []
   const walk = async (path: string, rules: IgnoreRules): Promise<void> => {
     const children = await list(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {
@@ -70,10 +73,8 @@ export async function selectEntries(
       if (rules.ignores(child.name, child.isFolder)) continue
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
-      if (rules.isSecret(child.name)) {
-        selection.leftOut.push(
-          `${shownName(name)}: it may contain secrets; pass its variables to the program with --env-file, or pack it with !${child.name} in .swarmignore`
-        )
+      if (!child.isFolder && (await isCredentialFile(join(top, name))) && !rules.namesCredential(child.name)) {
+        credentials.push(name)
         continue
       }
       const before = selection.entries.length
@@ -82,6 +83,8 @@ export async function selectEntries(
       if (!added || !child.isFolder) continue
       try {
         await walk(name, await readRules(join(dir, name), { rules, name: child.name }))
+        // Nothing is left of a folder such as `.ssh`, unless a file in it was named.
+        if (isCredentialPath(`${name}/`) && selection.entries.length === before + 1) selection.entries.pop()
       } catch (error) {
         if (!isUnsafe(error) || !(await isVirtualEnvironment(join(dir, name)))) throw error
         // It has links to the Python of this machine.
@@ -93,6 +96,7 @@ export async function selectEntries(
     }
   }
   await walk('', await readRules(dir))
+  selection.leftOut.unshift(...credentialNotes(credentials))
   return selection
 }
 

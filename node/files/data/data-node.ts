@@ -3,7 +3,10 @@ import type { BlobCache } from '../blob/cache.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Asking, Models } from '../models/models.ts'
+import { isPlace } from './address.ts'
 import type { DataLibrary, NamedData } from './library.ts'
+import type { RequestedData } from './own-sets.ts'
+import { leftOutOfSet } from './scan.ts'
 
 /** A data set with a name on this node. */
 export interface DataView {
@@ -34,6 +37,8 @@ export interface DataNode {
   remove(name: string): Promise<void>
   /** Stands for the content of a file or folder, or of the set with this name. Rejects with `DataError`. */
   digest(name: string, path?: string): Promise<Digest>
+  /** One sentence for each credential file that is left out of these data sets. */
+  leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** The address of a model with the commit that it means now. Rejects with `ModelError`. */
   pin(address: string, asking: Asking): Promise<string>
   /** From now on, jobs of this node read models of a hub with this token. @throws ModelError */
@@ -57,10 +62,19 @@ export function createDataNode(
     add: async (name, path) => await viewOf(library, await library.add(name, path, clock.wallMs())),
     remove: async (name) => await library.remove(name),
     digest: async (name, path) => (await library.hash(path ?? library.path(name))).sealed.digest,
+    leftOut: async (sets) => await leftOutOf(library, sets),
     pin: async (address, asking) => (await models.list(address, asking)).address,
     useToken: (token, hub) => models.useToken(token, hub),
     useLogin: (image, login) => images.useLogin(image, login)
   }
+}
+
+async function leftOutOf(library: DataLibrary, data: readonly RequestedData[]): Promise<string[]> {
+  const notes: string[] = []
+  for (const { name, path = library.names().find((named) => named.name === name)?.path } of data)
+    if (path !== undefined && isPlace(path))
+      for (const note of await leftOutOfSet(path)) notes.push(`of the data set ${name} (${path}): ${note}`)
+  return notes
 }
 
 async function viewOf(library: DataLibrary, { name, path, addedAt }: NamedData): Promise<DataView> {

@@ -97,11 +97,14 @@ export class DataLibrary {
     await this.#section.batch(keys.map((key) => ({ type: 'del' as const, key })))
   }
 
-  /** The set at a path, as it is on the disk now. Reads only files without stored digests. @throws DataError */
-  async hash(root: string): Promise<InPlaceSet> {
+  /**
+   * The set at a path, as it is on the disk now. Reads only files without stored digests. @throws DataError
+   * @param isResult see `scan`
+   */
+  async hash(root: string, isResult = false): Promise<InPlaceSet> {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
       throw new DataError(DataErrorCode.missing, `the path is longer than ${MAX_ROOT_BYTES} bytes: use a shorter one`)
-    const found = await scan(root)
+    const found = await scan(root, false, isResult)
     const chunkBytes = chunkBytesOf(root, found)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     for (const each of found) {

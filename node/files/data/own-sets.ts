@@ -98,7 +98,7 @@ export class OwnSets {
   }
 
   /** Hashes the files at a path, or asks the hub for the list of a model's files. */
-  async #find(name: string, path: string, asking: Asking): Promise<FoundSet> {
+  async #find(name: string, path: string, asking: Asking, isResult = false): Promise<FoundSet> {
     const { library, models } = this.#options
     if (isHubAddress(path) && models !== undefined) {
       // The files of a commit never change. So another replica of a service starts even while the hub is away.
@@ -108,7 +108,7 @@ export class OwnSets {
       const hub = models.hubOf(asking.hub)
       return { root: address, sealed: manifest, holding: this.#listed(manifest, hub), hub }
     }
-    const set = await library.hash(path).catch((error: unknown) => {
+    const set = await library.hash(path, isResult).catch((error: unknown) => {
       throw error instanceof DataError
         ? new DataError(error.code, `data set ${name}: ${error.message}`, { cause: error })
         : error
@@ -132,7 +132,7 @@ export class OwnSets {
       }
     }
     if (path === undefined) throw new ResultGoneError(name, job, { cause: gone })
-    return await this.#find(name, path, {}).catch((error: unknown) => {
+    return await this.#find(name, path, {}, true).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
       const message = `data set ${name}: the job ${job} has left no files: what a later job needs has to be in $SWARM_OUTPUT`
       throw new DataError(error.code, message, { cause: error })

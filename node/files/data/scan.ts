@@ -1,8 +1,9 @@
 /** Finds the files of a data set on its owner's disk: one file, or everything below a folder. Links are followed. */
-import type { BigIntStats } from 'node:fs'
+import type { BigIntStats, Dirent } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { nameOf, shownName } from '../archive/byte-names.ts'
+import { CredentialFilter } from '../archive/credential-files.ts'
 import { pathProblem } from '../archive/names.ts'
 import { KEY_FILE, nodeFolderProblem } from '../archive/node-folder.ts'
 import type { Manifest } from '../blob/manifest.ts'
@@ -42,23 +43,25 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
 }
 
 /**
- * All files of a set, sorted. @throws DataError: missing, empty, unreadable, too-large
+ * All files of a set but its credential files, sorted. @throws DataError: missing, empty, unreadable, too-large
  * @param isOwn whether a node has put these files into its own folder. All others that lie there stay there.
+ * @param isResult whether a job has written these files. They have been at a provider, so all of them belong to the set
  */
-export async function scan(root: string, isOwn = false): Promise<FoundFile[]> {
+export async function scan(root: string, isOwn = false, isResult = isOwn): Promise<FoundFile[]> {
   const found = await statOf(root)
   if (found === undefined)
     throw new DataError(DataErrorCode.missing, `${root} does not exist: name a file or folder of this machine`)
   const refuse = isOwn ? async (): Promise<void> => {} : refuseNodes
   await refuse(root, 'name a file or folder outside of it')
   const files: FoundFile[] = []
+  const filter = isResult || !found.isDirectory() ? undefined : await CredentialFilter.of(root)
   if (found.isFile()) files.push(foundFile(basename(root), root, found))
-  else if (found.isDirectory()) await walk(root, '', { above: new Set([await realpath(root)]), files, refuse })
+  else if (found.isDirectory()) await walk(root, '', { above: new Set([await realpath(root)]), files, refuse, filter })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a folder`)
   if (files.every(({ stamp }) => stamp.sizeBytes === 0))
     throw new DataError(
       DataErrorCode.empty,
-      `${root} holds ${files.length === 0 ? 'no files' : 'nothing but empty files'}: name a file or folder with data in it`
+      `${root} holds ${files.length === 0 ? 'no files' : 'nothing but empty files'}${filter?.leftOut.length ? ' besides credential files, which are left out' : ''}: name a file or folder with data in it`
     )
   return files.sort((a, b) => (a.path < b.path ? -1 : 1))
 }
@@ -68,12 +71,14 @@ interface Walk {
   above: Set<string>
   files: FoundFile[]
   refuse: typeof refuseNodes
+  filter: CredentialFilter | undefined
 }
 
-async function walk(folder: string, path: string, { above, files, refuse }: Walk): Promise<void> {
+async function walk(folder: string, path: string, { above, files, refuse, filter }: Walk): Promise<void> {
   const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw unreadable(folder, cause)
   })
+  const realFolder = await realpath(folder)
   for (const entry of entries) {
     const name = nameOf(entry.name)
     const file = join(folder, name)
@@ -87,6 +92,8 @@ async function walk(folder: string, path: string, { above, files, refuse }: Walk
       )
     const inside = path === '' ? name : `${path}/${name}`
     const found = await statOf(file)
+    if (found?.isDirectory() !== true && (await filter?.leavesOut(inside, await realPathOf(entry, realFolder))))
+      continue
     if (found === undefined)
       throw new DataError(DataErrorCode.missing, `${file} is a link to nothing: remove it from the set`)
     if (found.isFile()) files.push(foundFile(inside, file, found))
@@ -94,7 +101,7 @@ async function walk(folder: string, path: string, { above, files, refuse }: Walk
       const real = await realpath(file)
       if (above.has(real))
         throw new DataError(DataErrorCode.unreadable, `${file} is a link to a folder that it lies in`)
-      await walk(file, inside, { above: new Set([...above, real]), files, refuse })
+      await walk(file, inside, { above: new Set([...above, real]), files, refuse, filter })
     } else
       throw new DataError(DataErrorCode.unreadable, `${file} is neither a file nor a folder: remove it from the set`)
     if (files.length > MAX_FILES)
@@ -103,6 +110,33 @@ async function walk(folder: string, path: string, { above, files, refuse }: Walk
         `more than ${MAX_FILES} files below ${folder}: pack small files together`
       )
   }
+}
+
+/** One sentence for each credential file that `scan` leaves out. It is much quicker, and leaves all errors to `scan`. */
+export async function leftOutOfSet(root: string): Promise<string[]> {
+  const filter = await CredentialFilter.of(root)
+  let seen = 0
+  const search = async (path: string, real: string, above: readonly string[]): Promise<void> => {
+    for (const entry of await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => [])) {
+      if (seen - filter.leftOut.length > MAX_FILES) return
+      const [inside, target] = [join(path, nameOf(entry.name)), await realPathOf(entry, real)]
+      const found = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
+      if (found.isDirectory()) {
+        if (!above.includes(target)) await search(inside, target, [...above, target])
+      } else {
+        seen += 1
+        await filter.leavesOut(inside, target)
+      }
+    }
+  }
+  const top = await realpath(root).catch(() => root)
+  await search('', top, [top])
+  return filter.notes()
+}
+
+async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {
+  const file = join(realFolder, nameOf(entry.name))
+  return entry.isSymbolicLink() ? await realpath(file).catch(() => file) : file
 }
 
 /** @throws DataError unreadable */

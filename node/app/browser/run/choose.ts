@@ -1,4 +1,5 @@
 /** Chooses what is sent of a folder: what `swarm run` sends too. */
+import { credentialNames, isCredential, MAX_SUSPECT_BYTES } from '../../../files/archive/credentials.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 
 /** A file, and its path in the folder that was dropped or chosen. */
@@ -7,10 +8,16 @@ export interface Dropped {
   file: File
 }
 
-/** Those that are sent. `leftOut` counts the others. */
-export async function chooseFiles(all: readonly Dropped[]): Promise<{ files: Dropped[]; leftOut: number }> {
+/** The files that are sent. `leftOut` counts the others, and `credentials` names those of them that may contain secrets. */
+export interface Chosen {
+  files: Dropped[]
+  leftOut: number
+  credentials: string[]
+}
+
+export async function chooseFiles(all: readonly Dropped[]): Promise<Chosen> {
   const texts = new Map<string, string>()
-  for (const { path, file } of all) if (IGNORE_FILES.includes(nameOf(path))) texts.set(path, await file.text())
+  for (const { path, file } of all) if (IGNORE_FILES.includes(nameOf(path))) texts.set(path, await textOf(file))
   const environments = new Set(
     all.filter(({ path }) => nameOf(path) === ENVIRONMENT_FILE).map(({ path }) => folderOf(path))
   )
@@ -26,11 +33,25 @@ export async function chooseFiles(all: readonly Dropped[]): Promise<{ files: Dro
     rules.set(folder, made)
     return made
   }
-  const files = all.filter(({ path }) => {
+  const files: Dropped[] = []
+  const credentials: string[] = []
+  for (const { path, file } of all) {
     const own = rulesOf(folderOf(path))
-    return own !== undefined && !own.ignores(nameOf(path), false) && !own.isSecret(nameOf(path))
-  })
-  return { files, leftOut: all.length - files.length }
+    if (own === undefined || own.ignores(nameOf(path), false)) continue
+    const read = async (): Promise<string> => (file.size > MAX_SUSPECT_BYTES ? '' : await file.text())
+    // A chosen folder may itself be `.aws`, which only this path shows.
+    const isSecret = await isCredential(file.webkitRelativePath || path, read)
+    if (isSecret && !own.namesCredential(nameOf(path))) credentials.push(path)
+    else files.push({ path, file })
+  }
+  return { files, leftOut: all.length - files.length, credentials: credentialNames(credentials) }
+}
+
+/** PowerShell saves UTF-16, which `File.text` does not read. */
+async function textOf(file: File): Promise<string> {
+  const bytes = new Uint8Array(await file.arrayBuffer())
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
+  return new TextDecoder(encoding).decode(bytes)
 }
 
 function nameOf(path: string): string {

@@ -6,14 +6,9 @@ import { commandWords } from '../../cli/run/command-words.ts'
 import { ask } from '../api.tsx'
 import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
 import { Card, Empty, Failed } from '../parts/layout.tsx'
-import { chooseFiles, type Dropped } from './choose.ts'
+import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
 import { Gpus, Machines, useKinds } from './machines.tsx'
 import { droppedFiles, upload } from './upload.ts'
-
-interface Chosen {
-  files: Dropped[]
-  leftOut: number
-}
 
 export function Run(): JSX.Element {
   const [chosen, setChosen] = useState<Chosen>()
@@ -58,6 +53,9 @@ export function Run(): JSX.Element {
               <strong>{count(chosen.files.length, 'file')}</strong>
               {chosen.leftOut > 0 && <span class="muted">, without {chosen.leftOut} that stay here</span>}
             </p>
+          )}
+          {chosen !== undefined && chosen.credentials.length > 0 && (
+            <p class="muted">Left out, because they may contain secrets: {chosen.credentials.join(', ')}</p>
           )}
         </div>
         {chosen?.files.length === 0 && <Empty>There is nothing in it that could be sent.</Empty>}

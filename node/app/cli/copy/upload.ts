@@ -2,6 +2,7 @@
 import { lstat, readdir, realpath } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { nameOf, pathIn, shownName } from '../../../files/archive/byte-names.ts'
+import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from '../../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { writeTar } from '../../../files/archive/write-tar.ts'
@@ -27,10 +28,12 @@ export async function openUpload(local: string): Promise<Upload> {
   const [folder, name] = [dirname(path), basename(path)]
   const entries: SelectedEntry[] = []
   const notes: string[] = []
+  const filter = await CredentialFilter.of(path)
   const add = async (own: string): Promise<void> => {
     const info = await lstat(pathIn(folder, own))
     const type = info.isFile() ? 'file' : info.isDirectory() ? 'folder' : info.isSymbolicLink() ? 'link' : undefined
     if (type === undefined) return void notes.push(`${shownName(own)}: neither a file, a folder nor a link`)
+    if (type !== 'folder' && own !== name && (await filter.leavesOut(own.slice(name.length + 1)))) return
     const children = type === 'folder' ? await readdir(pathIn(folder, own), { encoding: 'buffer' }) : []
     if (children.some((child) => nameOf(child) === KEY_FILE) && (await isNodeFolder(join(folder, own))))
       return void notes.push(`${shownName(own)}: ${NODE_STAYS}`)
@@ -38,6 +41,7 @@ export async function openUpload(local: string): Promise<Upload> {
     for (const child of children) await add(`${own}/${nameOf(child)}`)
   }
   await add(name)
+  notes.push(...filter.notes())
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   const files = entries.filter(({ type }) => type !== 'folder').length
   const written = { files: 0, bytes: 0, leftOut: notes }

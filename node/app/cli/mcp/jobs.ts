@@ -10,12 +10,14 @@ import type { JobView } from '../../../jobs/job.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
+import { plain } from '../format/text.ts'
 import { bytes, count, credits } from '../format/units.ts'
 import { commandWords } from '../run/command-words.ts'
 import { withHubNews } from '../run/submission/hub-news.ts'
 import { withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
 import { readSubmission, type RunFlags, type Submission } from '../run/submission/submission.ts'
+import { agentFolder } from './folder.ts'
 import { jobText } from './job-text.ts'
 import { lookUntil, type Session } from './session.ts'
 import { labelOf } from './tool-words.ts'
@@ -50,7 +52,7 @@ export const RunShape = z.object({
     .string()
     .optional()
     .describe(
-      'folder with the program, as an absolute path. All of it is sent to strangers, without what .gitignore and .swarmignore name. Its requirements.txt or pyproject.toml is installed'
+      'folder with the program, as an absolute path. All of it is sent to strangers, without credential files and what .gitignore and .swarmignore name. Its requirements.txt or pyproject.toml is installed'
     ),
   ...MachineShape,
   ...fileShape(reworded({ nodes: 'number of providers, which become one Ray cluster (default: 1)' })),
@@ -69,7 +71,7 @@ export const RunShape = z.object({
 
 export async function run(session: Session, asked: z.output<typeof RunShape>, signal: AbortSignal): Promise<string> {
   const { invocation, place, spending } = session
-  const folder = resolve(asked.folder ?? '.')
+  const folder = agentFolder(asked.folder, invocation.env)
   const forMs = asked.minutes * 60_000
   const made = readSubmission(flagsOf(asked, folder), commandWords(asked.command, 'command'), invocation.env, false, {
     label: labelOf
@@ -92,7 +94,8 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
   const sent = `sent ${count(archive.files, 'file')} of ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
-  return `${await jobText(client, job, 10)}\n${sent}`
+  const leftOut = archive.leftOut.map((reason) => `left out ${plain(reason)}`)
+  return [await jobText(client, job, 10), sent, ...leftOut].join('\n')
 }
 
 function flagsOf(asked: z.output<typeof RunShape>, folder: string): RunFlags {

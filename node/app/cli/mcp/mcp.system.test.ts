@@ -41,6 +41,7 @@ test('an agent runs a program, and what that writes cannot pass for the words of
   t.regex(JSON.stringify(await ask('tools/list', {})), /"cpus":\{[^}]*"type":"number"/)
   t.regex(await call('run', { command: 'python nothing.py' }), /nothing\.py is not in the working directory/)
   t.regex(await call('wait', { id: 'j-nobody' }), /no job or service j-nobody\nnext: call status/)
+  t.regex(await call('run', { command: 'ls', folder: '../'.repeat(20) }), /is a home directory or contains one/)
   child.stdin.end()
   t.deepEqual(await once(child, 'exit'), [0, null])
 })

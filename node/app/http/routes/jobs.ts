@@ -24,6 +24,7 @@ import {
   WaitQuery
 } from '../schema/jobs.ts'
 import { receiptJson } from '../schema/receipts.ts'
+import { submitJob } from '../left-out.ts'
 import { accept, check } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
 
@@ -43,7 +44,7 @@ export function jobRoutes(context: ApiContext) {
       return response as Response & TypedResponse<JobPage, 200, 'json'>
     })
     .post('/', accept('json', SubmitSchema), async (c) =>
-      c.json(await node.submit(c.req.valid('json'), c.req.raw.signal), 201)
+      c.json(await submitJob(node, c.req.valid('json'), c.req.raw.signal), 201)
     )
     .post('/forecast', accept('json', ForecastAskSchema), async (c) => c.json(await node.forecast(c.req.valid('json'))))
     .get('/:job', job, async (c) => c.json(await node.findJob(c.req.valid('param').job)))
@@ -84,7 +85,7 @@ export function jobRoutes(context: ApiContext) {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
       const again = check(SubmitSchema, await maker.again(earlier, view, c.req.valid('json').flags))
-      return c.json(await node.submit(again), 201)
+      return c.json(await submitJob(node, again), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
       await node.confirm(c.req.valid('param').job, c.req.valid('json').accept)

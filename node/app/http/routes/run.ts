@@ -5,6 +5,7 @@ import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import type { ApiContext } from '../context.ts'
+import { beginWorkload, submitJob } from '../left-out.ts'
 import { SubmitSchema } from '../schema/jobs.ts'
 import { MapSubmitSchema } from '../schema/maps.ts'
 import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '../schema/run.ts'
@@ -23,7 +24,7 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
       const made = await describe(c.req.valid('json'))
-      return c.json({ ...(await node.submit(made, c.req.raw.signal)), output: made.output }, 201)
+      return c.json({ ...(await submitJob(node, made, c.req.raw.signal)), output: made.output }, 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { inputs, chunk, ...asked } = c.req.valid('json')
@@ -35,13 +36,16 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
       const { dir, ...more } = 'dir' in source ? source : { dir: '' }
       const places = { ...more, dir: dir || asked.folder, from: asked.folder, output }
       const map = { name, job, inputs, chunk, env, doneBy, ...places }
-      return c.json(await maps.begin(check(MapSubmitSchema, map)), 201)
+      return c.json(await beginWorkload(node, maps, check(MapSubmitSchema, map)), 201)
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {
       const { folder, ...study } = c.req.valid('json')
-      return c.json(await studies.begin(check(StudySubmitSchema, await maker.study(study, folder))), 201)
+      return c.json(await beginWorkload(node, studies, check(StudySubmitSchema, await maker.study(study, folder))), 201)
     })
     .post('/service', accept('json', RunServiceSchema), async (c) =>
-      c.json(await services.begin(check(ServiceSubmitSchema, await maker.service(c.req.valid('json')))), 201)
+      c.json(
+        await beginWorkload(node, services, check(ServiceSubmitSchema, await maker.service(c.req.valid('json')))),
+        201
+      )
     )
 }

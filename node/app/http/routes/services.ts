@@ -2,16 +2,19 @@
 import { Hono } from 'hono'
 import { fieldsIn } from '../../../core/text/json.ts'
 import type { ApiContext } from '../context.ts'
+import { beginWorkload } from '../left-out.ts'
 import { ApiError } from '../errors.ts'
 import { ChatSchema, ServiceParam, ServiceScaleSchema, ServiceSubmitSchema } from '../schema/services.ts'
 import { MAX_WAIT_MS, SinceQuery } from '../schema/common.ts'
 import { accept } from '../validate.ts'
 
-export function serviceRoutes({ services }: ApiContext) {
+export function serviceRoutes({ node, services }: ApiContext) {
   const service = accept('param', ServiceParam)
   return new Hono()
     .get('/', async (c) => c.json(await services.list()))
-    .post('/', accept('json', ServiceSubmitSchema), async (c) => c.json(await services.begin(c.req.valid('json')), 201))
+    .post('/', accept('json', ServiceSubmitSchema), async (c) =>
+      c.json(await beginWorkload(node, services, c.req.valid('json')), 201)
+    )
     .get('/:service', service, async (c) => c.json(await services.view(c.req.valid('param').service)))
     .post('/:service/chat', service, accept('json', ChatSchema), async (c) => {
       // Its gateway finds a replica, and starts one if none runs.

@@ -2,6 +2,7 @@
 import { Hono } from 'hono'
 import * as z from 'zod'
 import type { ApiContext } from '../context.ts'
+import { beginWorkload, type Workload } from '../left-out.ts'
 import { MAX_WAIT_MS, SinceQuery } from '../schema/common.ts'
 import { ProgramName } from '../schema/jobs.ts'
 import { MapSubmitSchema } from '../schema/maps.ts'
@@ -25,16 +26,16 @@ function named<const One extends string>(one: One) {
 }
 
 /** @param one the parameter with its name @param all the field with all of them */
-function workRoutes<const One extends string, const All extends string, Schema extends z.ZodType, View extends object>(
-  one: One,
-  all: All,
-  schema: Schema,
-  works: Works<z.output<Schema>, View>
-) {
+function workRoutes<
+  const One extends string,
+  const All extends string,
+  Schema extends z.ZodType<Workload>,
+  View extends { leftOut?: string[] | undefined }
+>(node: ApiContext['node'], one: One, all: All, schema: Schema, works: Works<z.output<Schema>, View>) {
   const param = named(one)
   return new Hono()
     .get('/', async (c) => c.json({ [all]: await works.list() } as Record<All, View[]>))
-    .post('/', accept('json', schema), async (c) => c.json(await works.begin(c.req.valid('json')), 201))
+    .post('/', accept('json', schema), async (c) => c.json(await beginWorkload(node, works, c.req.valid('json')), 201))
     .get(`/:${one}`, param, async (c) => c.json(await works.view(c.req.valid('param')[one])))
     .get(`/:${one}/wait`, param, accept('query', SinceQuery), async (c) => {
       const signal = AbortSignal.any([c.req.raw.signal, AbortSignal.timeout(MAX_WAIT_MS)])
@@ -47,14 +48,14 @@ function workRoutes<const One extends string, const All extends string, Schema e
     })
 }
 
-export const studyRoutes = ({ studies }: ApiContext) =>
-  workRoutes('study', 'studies', StudySubmitSchema, studies).post('/:study/resume', named('study'), async (c) =>
+export const studyRoutes = ({ node, studies }: ApiContext) =>
+  workRoutes(node, 'study', 'studies', StudySubmitSchema, studies).post('/:study/resume', named('study'), async (c) =>
     c.json(await studies.resume(c.req.valid('param').study))
   )
 
-export const mapRoutes = ({ maps }: ApiContext) =>
-  workRoutes('map', 'maps', MapSubmitSchema, maps).post('/:map/resume', named('map'), async (c) =>
+export const mapRoutes = ({ node, maps }: ApiContext) =>
+  workRoutes(node, 'map', 'maps', MapSubmitSchema, maps).post('/:map/resume', named('map'), async (c) =>
     c.json(await maps.resume(c.req.valid('param').map))
   )
 
-export const stepsRoutes = ({ steps }: ApiContext) => workRoutes('steps', 'steps', StepsSubmitSchema, steps)
+export const stepsRoutes = ({ node, steps }: ApiContext) => workRoutes(node, 'steps', 'steps', StepsSubmitSchema, steps)

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch, writeSet } from '../../data/_sets.ts'
@@ -5,6 +6,7 @@ import { layerOf, miniImage } from '../_mini-image.ts'
 import { Images } from '../images.ts'
 import { STEP, writeBuilder, writeProgram } from './_builder.ts'
 import { savedImages } from './_saved.ts'
+import { leftOutOfImage } from './build.ts'
 
 const IMAGE = miniImage([layerOf({ 'opt/run': '#!/bin/sh\n' })], { packing: 'none' })
 
@@ -53,4 +55,24 @@ test('a build ends when nobody waits for it any more', async (t) => {
   while (lines.length === 0) await new Promise((resolve) => setImmediate(resolve))
   left.abort(new Error('left'))
   await t.throwsAsync(built)
+})
+
+test('a builder sees no credential files but those that the Dockerfile names', async (t) => {
+  const { dir, bin, images, folder } = await opened(t)
+  const files = ['.env', '.env.local', '.npmrc', '.aws/credentials', 'src/a.py', 'big/x', 'logs/keep', 'logs/other']
+  await writeSet(folder, {
+    ...Object.fromEntries(files.map((name) => [name, 'x'])),
+    Dockerfile: 'FROM x\nCOPY .npmrc /root/\nCOPY . .\n',
+    '.dockerignore': '.env.local\r\n./big/\r\nlogs\r\n!logs/keep\r\n'
+  })
+  writeProgram(bin, 'docker', `#!/bin/sh\ncd "$4" && find . -type f > '${dir}/seen'; exit 1`)
+  await t.throwsAsync(async () => await images.resolve(folder), { code: 'ERR_IMAGE_BUILD' })
+  t.deepEqual(
+    readFileSync(join(dir, 'seen'), 'utf8').trim().split('\n').sort(),
+    ['.dockerignore', '.npmrc', 'Dockerfile', 'logs/keep', 'logs/other', 'src/a.py'].map((name) => `./${name}`)
+  )
+  t.deepEqual(
+    (await leftOutOfImage(folder)).map((line) => line.split(':', 1)[0]),
+    ['.aws/credentials', '.env']
+  )
 })

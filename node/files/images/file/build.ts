@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
+import { copyContext, DOCKERFILES, readContext } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
 
 /** A program that builds, and how it writes what it has built. */
@@ -21,7 +22,6 @@ const BUILDERS: readonly Builder[] = [
   { name: 'podman', save: (image, file) => ['save', '--format', 'docker-archive', '-o', file, image] },
   { name: 'buildah', save: (image, file) => ['push', image, `docker-archive:${file}`] }
 ]
-const DOCKERFILES = ['Dockerfile', 'Containerfile']
 /** Lines of a failed build that an error has. */
 const LAST_LINES = 5
 
@@ -39,6 +39,12 @@ export async function isBuilt(path: string): Promise<boolean> {
   return isFolder && !(await isThere(join(path, 'oci-layout'), constants.R_OK))
 }
 
+/** One sentence for each credential file that a build of this path leaves out. */
+export async function leftOutOfImage(path: string): Promise<string[]> {
+  const found = await Promise.all(DOCKERFILES.map(async (name) => await isThere(join(path, name), constants.R_OK)))
+  return found.includes(true) && (await isBuilt(path)) ? (await readContext(path)).leftOut : []
+}
+
 /** @throws ImageError build */
 export async function buildImage(stored: StoredImages, options: BuildOptions): Promise<LocalImage> {
   const { folder, env, signal } = options
@@ -47,7 +53,10 @@ export async function buildImage(stored: StoredImages, options: BuildOptions): P
   const scratch = await mkdtemp(join(tmpdir(), 'swarm-build-'))
   try {
     const idFile = join(scratch, 'id')
-    await run(builder, ['build', '--iidfile', idFile, folder], options)
+    const context = await readContext(folder)
+    const shown = context.leftOut.length === 0 ? folder : join(scratch, 'context')
+    if (shown !== folder) await copyContext(folder, context, shown)
+    await run(builder, ['build', '--iidfile', idFile, shown], options)
     const image = (await readFile(idFile, 'utf8')).trim()
     // Builders keep what they have built, so a second run often gives the same image.
     const origin = `${builder.name} ${image}`

@@ -23,6 +23,7 @@ _ANY = {
     **{"nodes": 1, "cpus": 0, "memoryMib": 0, "maxPriceMicroPerGpuHour": 0, "acceptClaimed": True},
     **{"region": "", "ray": "", "python": "", "termMs": 1, "durationMs": 0},
 }
+_reported: set[str] = set()
 
 
 def working_folder(fields: Mapping[str, Any]) -> str:
@@ -33,7 +34,9 @@ def working_folder(fields: Mapping[str, Any]) -> str:
 def submit(command: list[str], fields: Mapping[str, Any]) -> str:
     """Starts a program, and returns the id of its job."""
     _ensure_node(fields)
-    return str(node.ask("POST", "run/job", _asked(command, fields))["job"])
+    answer = node.ask("POST", "run/job", _asked(command, fields))
+    _report_left_out(answer)
+    return str(answer["job"])
 
 
 def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[str, Any]:
@@ -46,6 +49,7 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
             asked["job"].setdefault("python", "{}.{}".format(*sys.version_info))
         asked |= {"alsoFrom": [folder], "imports": imports(working_folder(fields)), **more}
         answer: dict[str, Any] = node.ask("POST", "run/map" if more else "run/job", asked)
+        _report_left_out(answer)
         return answer
 
 
@@ -56,6 +60,14 @@ def check_names(fields: Mapping[str, Any]) -> None:
             near = difflib.get_close_matches(name, known, 1)
             advice = f"did you mean `{near[0]}`?" if near else f"there are {', '.join(known)}"
             raise TypeError(f"there is no argument `{name}`: {advice}")
+
+
+def _report_left_out(answer: Mapping[str, Any]) -> None:
+    """Prints what was not uploaded, once in a program: calls in a loop upload the same folder."""
+    for reason in answer.get("archive", answer).get("leftOut", []):
+        if reason not in _reported:
+            _reported.add(reason)
+            print(f"swarm: left out {reason}", file=sys.stderr)
 
 
 def _asked(command: list[str], fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,0 +1,70 @@
+/** Finds credential files on the disk, and says which were left out of an upload. */
+import { readFile, realpath, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { decodeText } from '../../core/disk/text-file.ts'
+import { bytesOf, shownName } from './byte-names.ts'
+import { credentialNames, isCredential, isCredentialPath, MAX_SUSPECT_BYTES, NamedCredentials } from './credentials.ts'
+import { pastedPatterns } from '../../core/text/pasted.ts'
+
+/** @param file an absolute path, since the folders above an upload matter too, as for `~/.docker/config.json` */
+export async function isCredentialFile(file: string): Promise<boolean> {
+  return await isCredential(file, async () => {
+    const found = await stat(bytesOf(file)).catch(() => undefined)
+    if (found?.isFile() !== true || found.size > MAX_SUSPECT_BYTES) return ''
+    // What cannot be read cannot be uploaded either.
+    return await readFile(bytesOf(file), 'latin1').catch(() => '')
+  })
+}
+
+/** The same for a file that is read through links: its name counts, and so does that of the file that they lead to. */
+export async function leadsToCredentialFile(file: string): Promise<boolean> {
+  return (await isCredentialFile(file)) || (await isCredentialFile(await realpath(file).catch(() => file)))
+}
+
+/** One sentence for each credential file that was left out. @param paths relative to the folder with the `.swarmignore` */
+export function credentialNotes(paths: readonly string[]): string[] {
+  return credentialNames(paths).map((path) => {
+    const name = shownName(path)
+    const instead = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
+    return `${name}: it may contain secrets; ${instead}pack it with !${name} in .swarmignore`
+  })
+}
+
+/** Keeps credential files out of a folder that is otherwise uploaded whole, such as a data set. */
+export class CredentialFilter {
+  /** Relative to the folder. */
+  readonly leftOut: string[] = []
+  readonly #root: string
+  readonly #named: NamedCredentials | undefined
+
+  private constructor(root: string, named: NamedCredentials | undefined) {
+    this.#root = root
+    this.#named = named
+  }
+
+  /**
+   * A user who names a folder such as `~/.aws` has named its files. Others are named by `!` lines in its `.swarmignore`.
+   * @param more further lines of that kind
+   */
+  static async of(root: string, more = ''): Promise<CredentialFilter> {
+    if (isCredentialPath(`${root}/`)) return new CredentialFilter(root, undefined)
+    const file = join(root, '.swarmignore')
+    const text = decodeText(await readFile(file).catch(() => new Uint8Array()), file)
+    return new CredentialFilter(root, new NamedCredentials(pastedPatterns(`${text}\n${more}`)))
+  }
+
+  /** @param path of a file, relative to the folder @param real its absolute path without links, if those are followed */
+  async leavesOut(path: string, real?: string): Promise<boolean> {
+    if (this.#named === undefined) return false
+    const file = join(this.#root, path)
+    const isSecret =
+      (await isCredentialFile(file)) || (real !== undefined && real !== file && (await isCredentialFile(real)))
+    if (!isSecret || this.#named.has(path)) return false
+    this.leftOut.push(path)
+    return true
+  }
+
+  notes(): string[] {
+    return credentialNotes(this.leftOut.toSorted())
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Recognises the files in which well-known programs keep passwords, tokens and private keys. Every upload leaves them out
+ * unless the user names them. The dashboard uses this in the browser too.
+ */
+import ignore, { type Ignore } from 'ignore'
+
+/** All files in these folders count. Like the lists below, it has the ends of paths, where `*` is any part of a name. */
+const FOLDERS = `
+  .env .env.* .ssh .aws .azure .gnupg .kube .oci .password-store .gsutil .aliyun .runpod .lambda_cloud
+  .config/gcloud .config/doctl .config/op .config/sops .config/github-copilot .local/share/keyrings Library/Keychains`
+
+const FILES = `
+  .env .env.* .envrc .netrc _netrc .git-credentials .npmrc .pypirc .pgpass .my.cnf .mylogin.cnf .s3cfg .boto .passwd-s3fs
+  .dockercfg .vault-token .databrickscfg .terraformrc .htpasswd .modal.toml .vast_api_key .comet.config .Xauthority
+  .bash_history .zsh_history .python_history .psql_history .mysql_history .claude.json
+  id_rsa id_dsa id_ecdsa id_ed25519 id_ecdsa_sk id_ed25519_sk ssh_host_*_key *.ppk *.p12 *.pfx *.jks *.kdbx
+  credentials.json .credentials.json application_default_credentials.json client_secret*.json service[-_]account.json
+  kaggle.json kubeconfig rclone.conf credentials.tfrc.json swarm-keeper.key images/file-logins.json
+  .docker/config.json containers/auth.json .config/gh/hosts.yml .config/hub .config/glab-cli/config.yml .config/git/credentials
+  huggingface/token huggingface/stored_tokens .huggingface/token .kaggle/access_token .config/vastai/vast_api_key
+  .cargo/credentials .cargo/credentials.toml .gem/credentials .m2/settings.xml pypoetry/auth.toml uv/credentials/credentials.toml
+  .streamlit/secrets.toml .dvc/config.local .codex/auth.json .gemini/oauth_creds.json .mc/config.json`
+
+/** Templates of `.env`, which projects commit. */
+const TEMPLATE = /(?:^|\/)\.env\.(?:example|sample|template)$/i
+
+/** Files that are credentials only if they have a secret in them: `ca.pem` is public, and `server.pem` may not be. */
+const SUSPECTS = `
+  *.pem *.key *.p8 *.asc id_* *_rsa *_ed25519 *_ecdsa *[-_]key *key*.json *cred*.json *secret*.json *service*account*.json sa.json
+  token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
+
+const SECRET_TEXT =
+  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/[^\s/:@"]{1,256}:[^\s/@"]{1,4096}@|extraheader\s*=|npmAuthToken:/
+
+/** Keys are much smaller. Larger files are not read. */
+export const MAX_SUSPECT_BYTES = 64 * 1024
+const MAX_NAMED_IN_FOLDER = 3
+
+function anyOf(list: string, end: string): RegExp {
+  const sources = (list.match(/\S+/g) ?? []).map((each) => each.replaceAll('.', '\\.').replaceAll('*', '[^/]*'))
+  return new RegExp(`(?:^|/)(?:${sources.join('|')})${end}`, 'i')
+}
+
+const IN_FOLDER = anyOf(FOLDERS, '(?=/)')
+const IS_FILE = anyOf(FILES, '$')
+const IS_SUSPECT = anyOf(SUSPECTS, '$')
+
+/** Whether the path of a file alone shows that it is a credential file. */
+export function isCredentialPath(path: string): boolean {
+  return IN_FOLDER.test(path) || (IS_FILE.test(path) && !TEMPLATE.test(path))
+}
+
+/**
+ * @param path with as many of its folders as are known
+ * @param read the file's text, or '' if it is larger than `MAX_SUSPECT_BYTES`. Few files are read
+ */
+export async function isCredential(path: string, read: () => Promise<string>): Promise<boolean> {
+  return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read()))
+}
+
+/** The credential files that the `!` lines of ignore files name. A broad line such as `!*.json` or `!data/` names none. */
+export class NamedCredentials {
+  readonly #lines: Array<{ pattern: Ignore; name: string; isSpecific: boolean }>
+
+  constructor(text: string) {
+    const patterns = text.split('\n').flatMap((line) => (line.startsWith('!') ? [line.slice(1).trimEnd()] : []))
+    this.#lines = patterns.map((pattern) => ({
+      pattern: ignore().add(pattern),
+      name: pattern.slice(pattern.lastIndexOf('/') + 1).replaceAll('\\', ''),
+      isSpecific: [pattern.replaceAll('*', ''), pattern.replaceAll('*', 'x')].some(
+        (path) => isCredentialPath(path) || IS_SUSPECT.test(path) || IN_FOLDER.test(`${path}/`)
+      )
+    }))
+  }
+
+  /** @param path relative to the folder of the ignore files */
+  has(path: string): boolean {
+    const own = path.slice(path.lastIndexOf('/') + 1)
+    return this.#lines.some(
+      ({ pattern, name, isSpecific }) =>
+        (isSpecific || name === own) && ignore.isPathValid(path) && pattern.ignores(path)
+    )
+  }
+}
+
+/** The names under which files are reported: a folder such as `.ssh/` stands for its files if they are many. */
+export function credentialNames(paths: readonly string[]): string[] {
+  const names = paths.map((path) => {
+    const folder = IN_FOLDER.exec(path)
+    return folder === null ? path : path.slice(0, folder.index + folder[0].length + 1)
+  })
+  return [...Map.groupBy(paths, (_, at) => names[at] as string)].flatMap(([name, files]) =>
+    files.length > MAX_NAMED_IN_FOLDER ? [name] : files
+  )
+}

@@ -1,0 +1,73 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { selectEntries } from '../archive/select.ts'
+import { scratch, writeSet } from './_sets.ts'
+import { leftOutOfSet, scan } from './scan.ts'
+
+const KEY = '-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n'
+const SECRET = {
+  '.ssh/id_ed25519': KEY,
+  '.aws/credentials': 'x',
+  '.config/gcloud/legacy/adc.json': 'x',
+  '.docker/config.json': 'x',
+  '.cache/huggingface/token': 'x',
+  'sub/.netrc': 'x',
+  'sub/.env.local': 'x',
+  'sub/server.pem': KEY,
+  'sub/credentials.json': 'x',
+  'lab-0123456789ab.json': JSON.stringify({ private_key: KEY })
+}
+const HARMLESS = {
+  'a.py': 'x',
+  '.env.example': 'x',
+  'ca.pem': '-----BEGIN CERTIFICATE-----',
+  'answers.key': 'abc',
+  'id_map.csv': '1,2',
+  'config.json': '{}',
+  'sub/token': 'x',
+  'sub/keypoints.json': '[]'
+}
+
+/** The files that go along, as a working directory and as a data set. */
+async function uploads(dir: string): Promise<Array<{ files: string[]; leftOut: string[] }>> {
+  const { entries, leftOut } = await selectEntries(dir, { maxEntries: 100 })
+  const files = entries.filter(({ type }) => type === 'file').map(({ path }) => path)
+  const inSet = (await scan(dir)).map(({ path }) => path)
+  return [
+    { files: files.sort(), leftOut },
+    { files: inSet.sort(), leftOut: await leftOutOfSet(dir) }
+  ]
+}
+
+test('credential files are left out and reported, whatever broad patterns an ignore file has', async (t) => {
+  const plain = { ...HARMLESS, '.swarmignore': '!*\n!*.json\n!sub/\n' }
+  for (const { files, leftOut } of await uploads(await writeSet(await scratch(t), { ...SECRET, ...plain }))) {
+    t.deepEqual(files, Object.keys(plain).sort())
+    t.deepEqual(leftOut.map((line) => line.split(':', 1)[0]).sort(), Object.keys(SECRET).sort())
+  }
+})
+
+test('the line that the report suggests uploads the file', async (t) => {
+  const dir = await writeSet(await scratch(t), { ...SECRET, ...HARMLESS })
+  const lines = (await leftOutOfSet(dir)).map((line) => /!\S+/.exec(line)?.[0])
+  await writeSet(dir, { '.swarmignore': `\ufeff${lines.join('\u200b\r\n')}` })
+  for (const { files, leftOut } of await uploads(dir)) {
+    t.deepEqual(files, ['.swarmignore', ...Object.keys({ ...SECRET, ...HARMLESS })].sort())
+    t.deepEqual(leftOut, [])
+  }
+})
+
+test('links do not hide credential files in a data set; named ones and results of jobs are whole', async (t) => {
+  const home = await writeSet(await scratch(t), { ...SECRET, 'set/a.csv': '1', 'set/.env': 'x' })
+  symlinkSync(join(home, '.aws'), join(home, 'set/cloud'))
+  symlinkSync(join(home, '.ssh/id_ed25519'), join(home, 'set/b.csv'))
+  const paths = async (path: string, isResult = false): Promise<string[]> =>
+    (await scan(join(home, path), false, isResult)).map((file) => file.path)
+  t.deepEqual(await paths('set'), ['a.csv'])
+  t.is((await leftOutOfSet(join(home, 'set'))).length, 3)
+  t.deepEqual(await paths('.aws'), ['credentials'])
+  t.deepEqual(await paths('sub/.netrc'), ['.netrc'])
+  t.deepEqual(await paths('sub', true), ['.env.local', '.netrc', 'credentials.json', 'server.pem'])
+  t.deepEqual((await selectEntries(join(home, '.aws'), { maxEntries: 9 })).entries, [])
+})

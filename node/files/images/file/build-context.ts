@@ -1,0 +1,78 @@
+/** Keeps credential files out of the context of an image build, since `COPY . .` would take them to the providers. */
+import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } from 'node:fs/promises'
+import { join, posix } from 'node:path'
+import ignore from 'ignore'
+import { linkOrCopy } from '../../../core/disk/hard-link.ts'
+import { CredentialFilter } from '../../archive/credential-files.ts'
+import { isNodeFolder, NODE_STAYS } from '../../archive/node-folder.ts'
+
+export const DOCKERFILES = ['Dockerfile', 'Containerfile']
+/** Builders differ in which of them counts. */
+const IGNORE_FILES = ['.dockerignore', '.containerignore', 'Dockerfile.dockerignore', 'Containerfile.containerignore']
+
+export interface BuildContext {
+  /** Relative to the folder, parents first. */
+  entries: Array<{ path: string; type: 'file' | 'folder' | 'link' }>
+  /** One sentence for each credential file that the builder would have read. */
+  leftOut: string[]
+}
+
+/** Lists what a builder may see of a folder. A file is named by `COPY` or `ADD`, or by a `!` line in an ignore file. */
+export async function readContext(named: string): Promise<BuildContext> {
+  const folder = await realpath(named)
+  const textsOf = async (names: readonly string[]): Promise<string[]> =>
+    (await Promise.all(names.map(async (name) => await readFile(join(folder, name), 'utf8').catch(() => [])))).flat()
+  const ignoreTexts = await textsOf(IGNORE_FILES)
+  const copied = (await textsOf(DOCKERFILES)).flatMap(copiedPaths).map((path) => `!/${path}`)
+  const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copied].join('\n'))
+  const isIgnored = ignoreTexts.length === 1 ? surelyIgnored(ignoreTexts[0] ?? '') : () => false
+  const { entries, leftOut }: BuildContext = { entries: [], leftOut: [] }
+  const walk = async (parent: string): Promise<void> => {
+    // The builder says itself whether it needs a folder that cannot be read.
+    for (const child of await readdir(join(folder, parent), { withFileTypes: true }).catch(() => [])) {
+      const path = posix.join(parent, child.name)
+      if (isIgnored(path) && ![...DOCKERFILES, ...IGNORE_FILES].includes(path)) continue
+      if (!child.isDirectory()) {
+        if ((child.isFile() || child.isSymbolicLink()) && !(await filter.leavesOut(path)))
+          entries.push({ path, type: child.isFile() ? 'file' : 'link' })
+      } else if (await isNodeFolder(join(folder, path))) leftOut.push(`${path}: ${NODE_STAYS}`)
+      else {
+        entries.push({ path, type: 'folder' })
+        await walk(path)
+      }
+    }
+  }
+  await walk('')
+  return { entries, leftOut: [...leftOut, ...filter.notes()] }
+}
+
+/** Makes a folder with these entries alone. That works with every builder, unlike an ignore file outside of the context. */
+export async function copyContext(folder: string, { entries }: BuildContext, into: string): Promise<void> {
+  await mkdir(into)
+  for (const { path, type } of entries) {
+    const [from, to] = [join(folder, path), join(into, path)]
+    if (type === 'file') await linkOrCopy(from, to)
+    else if (type === 'link') await symlink(await readlink(from), to)
+    else await mkdir(to).then(async () => await chmod(to, (await stat(from)).mode | 0o700))
+  }
+}
+
+/** The sources of a Dockerfile's `COPY` and `ADD` lines. */
+function copiedPaths(dockerfile: string): string[] {
+  const lines = dockerfile.replaceAll(/\\[ \t]*\r?\n/g, ' ').matchAll(/^\s*(?:COPY|ADD)\s+(?!.*--from=)(.*)/gim)
+  return [...lines].flatMap(([, words = '']) => (words.match(/[^\s",[\]]+/g) ?? []).slice(0, -1).map(fromTop))
+}
+
+/** Saves copying what the builder ignores anyway. Whatever a `!` line might include again is left to the builder. */
+function surelyIgnored(text: string): (path: string) => boolean {
+  const lines = text.split('\n').map((line) => line.trim())
+  const patterns = lines.filter((line) => line !== '' && !/^[#!]/.test(line)).map((line) => `/${fromTop(line)}`)
+  const rules = ignore({ ignorecase: false, allowRelativePaths: true }).add(patterns)
+  const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
+  const included = lines.filter((line) => line.startsWith('!')).map((line) => topOf(fromTop(line.slice(1).trim())))
+  return (path) => rules.ignores(path) && !included.some((top) => top === topOf(path) || /[*?[\\]|^$/.test(top))
+}
+
+function fromTop(path: string): string {
+  return posix.join('/', path).slice(1).replace(/\/$/, '')
+}
