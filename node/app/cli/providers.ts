@@ -2,7 +2,8 @@
 import type { ProviderListing } from '../../jobs/node.ts'
 import { answer } from '../http/client.ts'
 import type { Invocation } from './command/command.ts'
-import { connect } from './connection/connect.ts'
+import { ensureNode, waitForProviders } from './connection/background.ts'
+import { findNode } from './connection/connect.ts'
 import { coresAndMemory, units } from './format/gpus.ts'
 import { type ColumnOf, printTable } from './format/table.ts'
 import { refusalLines } from './run/progress/refusals.ts'
@@ -31,9 +32,10 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   }
   const asked = flags.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
   const limit = flags.limit === undefined ? undefined : whole('--limit', flags.limit, 1, 1024)
-  const found = await answer(
-    (await connect(invocation)).providers.search.$post({ json: { needs: asked, limit, measure: flags.measure } })
-  )
+  const place = await findNode(invocation.flags, invocation.env)
+  const client = await ensureNode(place, invocation)
+  await waitForProviders(client, place, asked, output.err)
+  const found = await answer(client.providers.search.$post({ json: { needs: asked, limit, measure: flags.measure } }))
   if (output.json) return printJson(output, found)
   const { out, err } = output
   if (found.providers.length > 0) printTable(out, found.providers, columnsOf(out, flags.wide === true))

@@ -70,9 +70,10 @@ test('with --quiet, a run that went well says nothing of its own, and one that f
   const node = await serveDouble(t, place.dataDir)
   const at = { cwd: place.workDir, env: place.env }
   const args = ['run', '--quiet', '--', 'python', 'train.py']
-  node.onSubmit = () => play(node, outcome({}), 'epoch 1\n')
+  const log = `a,b\r\n1\r2\n${JSON.stringify({ text: 'x'.repeat(70_000) })}`
+  node.onSubmit = () => play(node, outcome({}), log)
   const { code, stdout, stderr } = await swarm(args, at)
-  t.deepEqual([code, stdout, stderr], [0, '[bob]   epoch 1\n', ''])
+  t.deepEqual([code, stdout, stderr], [0, log, ''])
   node.onSubmit = () => play(node, outcome({ cause: 'failed', exitCode: 3, lastLines: ['ValueError: bad'] }), '')
   const failed = await swarm(args, at)
   t.is(failed.code, 3)

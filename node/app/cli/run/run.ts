@@ -44,6 +44,8 @@ export interface Given {
   jobFile?: string | undefined
   /** Whether anything in the folder may be imported later, as in a notebook. */
   isOpen?: boolean
+  /** Whether the log is printed as the program wrote it, without the providers' names. */
+  isRawLog?: boolean
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
@@ -56,7 +58,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   if (quiet === true)
     return await quietly(
       invocation.output,
-      async (output) => await submitAndFollow({ ...invocation, flags: loud, output }, given)
+      async (output) => await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true })
     )
   const { flags, args, output, env } = invocation
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
@@ -86,6 +88,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const { job, archive, image, apt } = submitted
   given.onPacked?.(archive)
   if (flags.detach === true) {
+    printLeftOut(err, archive.leftOut)
     if (output.json) printJson(output, { job, output: submission.output })
     else out.line(job)
     printJobGoesOn(err, job)
@@ -109,7 +112,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     interrupt[Symbol.dispose]()
     return await printDryRun({ client, output, steps, job, needs })
   }
-  return await (given.follow ?? watchJob)({ client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs })
+  const watched = { client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs }
+  return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true })
 }
 
 /**

@@ -12,7 +12,7 @@ const RAY_PREFIX = new RegExp(
 )
 
 /** With `--per-node`, the lead writes this prefix before each line (`node/lease/work/parts/ranks.ts`). */
-const RANK_PREFIX = /^\(rank \d{1,3}, ip=100\.64\.(\d{1,3})\.(\d{1,3})\) /
+export const RANK_PREFIX = /^\(rank \d{1,3}, ip=100\.64\.(\d{1,3})\.(\d{1,3})\) /
 
 /** Longer lines are cut, so that a log without line breaks does not fill the memory. */
 const MAX_LINE_CHARS = 64 * 1024
@@ -20,8 +20,8 @@ const MAX_LINE_CHARS = 64 * 1024
 /** A progress bar rewrites its line without ending it. If nothing else is printed, its state is shown at this interval. */
 const BAR_INTERVAL_MS = 10_000
 
-/** Lines with their provider in front, the log's bytes as they are, or each `LabelledLine` as JSON. */
-export type LogForm = 'labelled' | 'raw' | 'json'
+/** Lines with their provider in front or without it, the log's bytes as they are, or each `LabelledLine` as JSON. */
+export type LogForm = 'labelled' | 'unlabelled' | 'raw' | 'json'
 
 /** Takes the bytes of a log as they come, and prints them. */
 export interface LogPrinter {
@@ -67,6 +67,7 @@ export function logPrinter(
     const all = members()
     const { provider, text } = labelLine(line, all)
     if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
+    if (form === 'unlabelled') return sink.line(coloured(text))
     const width = Math.max(0, ...all.map(({ name }) => plain(name).length))
     const at = all.findIndex(({ name }) => name === provider)
     sink.line(`${paint(sink, at)(`[${plain(provider)}]`.padEnd(width + 2))} ${sink.isTerminal ? coloured(text) : text}`)

@@ -12,6 +12,7 @@ import { createConfirmer } from './confirm.ts'
 import { followJob } from './follow.ts'
 import { logPrinter } from './labels.ts'
 import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
+import { programOutput } from './program-output.ts'
 import { createProgress } from './progress.ts'
 import type { Steps } from '../../format/steps.ts'
 import type { Submission } from '../submission/submission.ts'
@@ -40,6 +41,8 @@ export interface WatchOptions {
   needs?: Submission['needs']
   /** Whether the program's log is shown. Default: true. */
   showsLog?: boolean
+  /** Whether the log is printed as the program wrote it. Default: with the provider before each line. */
+  isRawLog?: boolean
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
   /** Called if the user leaves, and resolves with the exit code. Default: says how to return to the job. */
@@ -58,10 +61,14 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const printer = logPrinter(
+  const lines = logPrinter(
     { ...logSink, line: (text) => (steps.clear(), logSink.line(text)), isTerminal: logSink.isTerminal },
-    () => latest?.members ?? []
+    () => latest?.members ?? [],
+    options.isRawLog === true ? 'unlabelled' : 'labelled'
   )
+  // A terminal is not handed a stranger's control sequences.
+  const isPiped = options.isRawLog === true && !logSink.isTerminal
+  const printer = isPiped ? programOutput(logSink, output.err, options.needs?.perNode === true) : lines
   try {
     const view = await followJob({
       client,

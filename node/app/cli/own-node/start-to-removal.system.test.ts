@@ -1,0 +1,45 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { unixFetch } from '../../http/unix-fetch.ts'
+import { socketPath } from '../../http/socket.ts'
+import { makePlace, swarm } from '../_harness.ts'
+
+test('`swarm providers` starts a node, which keeps secrets, refuses wrong values, and can be removed whole', async (t) => {
+  const { dir, dataDir, workDir, env: usual } = makePlace(t)
+  const env = {
+    ...usual,
+    SWARM_MDNS: 'false',
+    SWARM_PUBLIC_DHT: 'false',
+    SWARM_MAP_PORTS: 'false',
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
+  }
+  const run = async (...args: string[]) => await swarm(args, { cwd: workDir, env })
+  t.like(JSON.parse((await run('providers', '--json')).stdout), { providers: [] })
+  const pid = Number(readFileSync(join(dataDir, 'store.pid'), 'utf8'))
+  try {
+    process.kill(pid, 'SIGUSR1')
+    const send = async (method: string, path: string, body?: object): Promise<Response> =>
+      await unixFetch(socketPath(dataDir))(`http://localhost/v1/${path}`, {
+        method,
+        ...(body && { body: JSON.stringify(body) })
+      })
+    const before = await (await send('GET', 'provider')).text()
+    for (const wrong of [{ save: true, name: 'other', maxTermMs: 1 }, { region: '\r\nx: y' }])
+      t.is((await send('PATCH', 'provider', wrong)).status, 400)
+    t.deepEqual(JSON.parse(await (await send('GET', 'provider')).text()).settings, JSON.parse(before).settings)
+
+    for (const name of ['.ssh', 'set']) mkdirSync(join(workDir, name))
+    for (const name of ['.ssh/id_ed25519', 'set/.netrc', 'set/a.csv']) writeFileSync(join(workDir, name), 'x')
+    const { stdout, stderr } = await run('run', '--detach', '--data', 'd=set', '--', 'true')
+    t.regex(stderr, /left out \.ssh\/id_ed25519: [^]*left out of the data set d .*: \.netrc: /)
+    t.is((await run('job', 'show', `\u202a${stdout.trim()}\u202c\r`)).code, 0)
+    t.notRegex(readFileSync(join(dataDir, 'node.log'), 'utf8'), /Debugger listening|Starting inspector/)
+  } finally {
+    await run('stop')
+  }
+  // The copies of Swarm's files that other tests share have to stay.
+  const apart = { ...env, XDG_STATE_HOME: join(dir, 'state') }
+  t.is((await swarm(['setup', '--remove', '--data'], { cwd: workDir, env: apart })).code, 0)
+  t.false(existsSync(dataDir))
+})
