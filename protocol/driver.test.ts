@@ -51,6 +51,21 @@ test('an effect waits for the records of its own turn and of all earlier ones', 
   t.false(driver.isWaiting)
 })
 
+test('a timer is dropped while the effect that replaces or clears it waits for the store', (t) => {
+  const changes: Effect[] = [
+    { type: 'setTimer', key: 'replaced', afterMs: 1 },
+    { type: 'clearTimer', key: 'cleared' }
+  ]
+  const { driver } = drive((key) => ({ records: [{ type: key }], effects: key === 'change' ? changes : [] }))
+  for (const key of ['earlier', 'change', 'replaced', 'cleared', 'other']) driver.input(input(key))
+  driver.written()
+  driver.input(input('replaced'))
+  t.deepEqual(driver.state, ['earlier', 'change', 'other'])
+  driver.written()
+  driver.input(input('replaced'))
+  t.is(driver.state.at(-1), 'replaced', 'the new timer acts')
+})
+
 test('the records of a turn are one entry, and volatile ones only change the state', (t) => {
   const { driver, done, entries } = drive((key) => {
     const seen = { type: 'seen', volatile: true } as const

@@ -5,7 +5,8 @@
  * 2. The durable records go to the store as one entry.
  * 3. The effects wait until the entry is on the disk and the effects of all earlier turns have begun.
  *
- * Later turns are decided meanwhile, so the store can write several entries together.
+ * Later turns are decided meanwhile, so the store can write several entries together. A timer can therefore fire after
+ * the machine has replaced or cleared it. Such a timer is stale, and never reaches the machine.
  */
 import { isDurable } from './journal.ts'
 import type { Decision, Effect, Input, JournalRecord, Machine, Moment } from './machine.ts'
@@ -23,6 +24,8 @@ export interface DriverOptions<S, R extends JournalRecord> {
   world: (effect: Effect) => void
   /** Called after each turn with the new state, before its effects. */
   onState?: ((state: S) => void) | undefined
+  /** Lets stale timers act, as release 0.3 did. Only for simulations, whose released traces contain some. @default false */
+  passesStaleTimers?: boolean | undefined
 }
 
 /** A turn whose effects have not begun. They wait for the entry with this number. */
@@ -95,6 +98,7 @@ export class Driver<S, R extends JournalRecord> {
   }
 
   #turn(input: Input): void {
+    if (input.type === 'timer' && this.#isStale(input.key)) return
     const { clock, store, onState } = this.#options
     const { records, effects } = this.step(input, clock())
     if (this.#isStopped) return
@@ -106,6 +110,16 @@ export class Driver<S, R extends JournalRecord> {
     this.#last = turn
     if (entry.length > 0) store(entry)
     onState?.(this.state)
+  }
+
+  /** Whether an effect that still waits for the store replaces or clears this timer. */
+  #isStale(key: string): boolean {
+    if (this.#options.passesStaleTimers === true) return false
+    for (let turn = this.#first; turn !== undefined; turn = turn.next) {
+      for (const effect of turn.effects)
+        if ((effect.type === 'setTimer' || effect.type === 'clearTimer') && effect.key === key) return true
+    }
+    return false
   }
 
   /** Runs the effects of all turns that no longer have to wait, in order. */

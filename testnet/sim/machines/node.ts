@@ -284,7 +284,9 @@ export class MachineNode {
         this.#lastWriteAt = Math.max(this.#lastWriteAt, this.#host.kernel.now) + JOURNAL_MS
         this.#writing.push({ writtenAt: this.#lastWriteAt, records, message: this.#message })
       },
-      world: (effect) => this.#run(effect)
+      world: (effect) => this.#run(effect),
+      // Every turn takes a random number, so dropping one would change the traces of released scenarios.
+      passesStaleTimers: true
     })
   }
 
