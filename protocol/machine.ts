@@ -196,6 +196,8 @@ export interface WithheldUnit {
 export type Report =
   /** The approximate number of nodes in the network. 0: not known. */
   | { type: 'networkSize'; nodes: number }
+  /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */
+  | { type: 'woke' }
   /** Providers that failed earlier jobs of this peer. It asks them last. */
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */

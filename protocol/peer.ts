@@ -77,6 +77,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
 /** Reports that only the requester's machine needs. */
 const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'networkSize',
+  'woke',
   'pastFailures',
   'pastRuns',
   'candidates',

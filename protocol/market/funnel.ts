@@ -3,6 +3,9 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { UDP_ADVICE } from '../fit/udp.ts'
 import type { RefusalCode } from '../messages/messages.ts'
 
+/** The field in the refusal of a node that is no provider at all. It is not counted as one. */
+export const NO_PROVIDER_FIELD = 'offer'
+
 /**
  * How the search for providers was narrowed down, so that a failed search can say why. All numbers count providers and
  * belong to the latest offer.

@@ -43,7 +43,7 @@ import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './running/running.ts'
-import { onHeard, watchMembers, witnesses } from './running/silence.ts'
+import { onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
 import { onOthers, onQuickerBid } from './running/slow-member.ts'
@@ -168,7 +168,7 @@ function onReport(turn: Turn, report: Report): void {
     return onCandidates(turn, report)
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(turn, report)
-  const change = viewFrom(report)
+  const change = viewFrom(report, turn.at)
   if (change !== undefined) return turn.record({ type: 'requester/viewChanged', volatile: true, change })
   if (report.type !== 'unreachable') return undefined
   const job = turn.state.jobs[report.job]
@@ -179,7 +179,8 @@ function onReport(turn: Turn, report: Report): void {
     return onAwardUnreachable(turn, job, report.peer)
 }
 
-function viewFrom(report: Report): Partial<RequesterState> | undefined {
+function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefined {
+  if (report.type === 'woke') return { wokeMonoMs: at.monoMs }
   if (report.type === 'networkSize') return { networkNodes: report.nodes }
   if (report.type === 'pastFailures') return { pastFailures: report.failures }
   return report.type === 'pastRuns' ? { pastRuns: report.runs } : undefined
@@ -211,9 +212,9 @@ const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
   committing: onCommitTimeout,
   forming: onFormingTimeout,
   withdrawing: (turn, job) => finishing.attemptOver(turn, job, outcomeOf(EndCause.released, '')),
-  running: (turn, { job, stopAsked }) =>
-    finishing.loseLead(turn, job, EndCause.termOver, stopAsked ? 'it did not stop in time' : 'its term is over'),
-  finishing: (turn, { job }) => finishing.loseLead(turn, job, EndCause.driverLost, 'its result did not come in time'),
+  running: (turn, job) =>
+    onLeadOverdue(turn, job, EndCause.termOver, job.stopAsked ? 'it did not stop in time' : 'its term is over'),
+  finishing: (turn, job) => onLeadOverdue(turn, job, EndCause.driverLost, 'its result did not come in time'),
   fetching: finishing.onFetchTimeout,
   salvaging: (turn, { job }) => finishing.salvageWhenDone(turn, job, true),
   ended: (turn, job) => turn.record(forgottenRecord(job))

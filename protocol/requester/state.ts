@@ -1,5 +1,5 @@
 /** The requester's state. `jobs` is the fold of the journal; everything else is volatile. */
-import { emptyFunnel, type Funnel } from '../market/funnel.ts'
+import { emptyFunnel, type Funnel, NO_PROVIDER_FIELD } from '../market/funnel.ts'
 import type { PastFailures } from '../market/past-failures.ts'
 import type { SeenRun } from '../market/speeds.ts'
 import type { MismatchCount } from '../fit/advert.ts'
@@ -61,7 +61,10 @@ export interface JobProgress {
   timed?: { first: { step: number; at: number }; latest: { step: number; at: number } }
 }
 
-export type RequesterState = ReturnType<typeof initialRequester>
+export type RequesterState = ReturnType<typeof initialRequester> & {
+  /** The monotonic time at which this host last woke from a sleep. */
+  wokeMonoMs?: number
+}
 
 /** The volatile state of a job at its beginning. */
 export function emptyLive() {
@@ -137,7 +140,8 @@ export function liveOf(state: RequesterState, job: JobId): JobLive {
 export function funnelOf(live: JobLive, feasible: number, needs: Requirements): Funnel {
   const refused: Funnel['refused'] = {}
   const examples: Funnel['examples'] = {}
-  const refusals = Object.values(live.refused).filter((refusal) => refusal.of === 'jobOffer')
+  const answers = Object.values(live.refused).filter((refusal) => refusal.of === 'jobOffer')
+  const refusals = answers.filter(({ field }) => field !== NO_PROVIDER_FIELD)
   const misfits = Object.values(live.bids).flatMap(({ bid }) => bidMismatch(needs, bid) ?? [])
   for (const refusal of [...refusals, ...misfits]) {
     const { code, field } = refusal
@@ -146,14 +150,18 @@ export function funnelOf(live: JobLive, feasible: number, needs: Requirements): 
   }
   // Gossip can bring bids before the lookup has counted any provider.
   const answered = new Set([...Object.keys(live.bids), ...Object.keys(live.refused)]).size
+  const others = answers.length - refusals.length
+  const seen = Math.max(live.seen, answered - others)
+  // Nodes that are no providers are only worth a mention if there is nobody else.
+  const omitted = seen > 0 ? others : 0
   return {
     ...emptyFunnel(),
-    seen: Math.max(live.seen, answered),
+    seen,
     matched: Math.max(live.matched, feasible),
     unfit: live.unfit,
-    asked: live.asked.length,
+    asked: Math.max(0, live.asked.length - omitted),
     unreachable: live.unreachable.length,
-    answered: Object.keys(live.bids).length + refusals.length,
+    answered: Object.keys(live.bids).length + answers.length - omitted,
     bids: feasible,
     refused,
     examples

@@ -30,6 +30,11 @@ export class NodeClock {
     this.#skewMs += ms
   }
 
+  /** The monotonic clock misses this much time, as in a host that slept. */
+  skip(ms: number): void {
+    this.#startAt += ms
+  }
+
   get monoMs(): number {
     return this.#startMono + Math.floor((this.#kernel.now - this.#startAt) * this.#rate)
   }

@@ -7,12 +7,14 @@ import { MAX_SKEW_MS } from '../limits.ts'
 import type { Message, PeerId } from '../messages/messages.ts'
 import { createPeer, durableState, type PeerMachineOptions, type PeerRecord, type PeerState } from '../peer.ts'
 import type { Rng } from '../rng.ts'
+import { isOfSharedAttempt } from '../shared-attempt.ts'
 import { NodeClock } from './clock.ts'
 import { changedParts, deepFreeze, difference } from './equal.ts'
 import type { Kernel, Scheduled } from './kernel.ts'
 import type { Endpoint, Network, Packet } from './network.ts'
 import { asOneGpu } from './promises.ts'
 import type { FaultPlan } from './scenario.ts'
+import { TimerCheck } from './timer-check.ts'
 import { World, type WorldOptions } from './world.ts'
 
 /** Messages that came with edition 2. */
@@ -33,6 +35,8 @@ export interface NodeOptions {
   freeze: boolean
   /** It keeps two books for one GPU (`promises.ts`). @default false */
   cheats?: boolean
+  /** See `DriverOptions`. @default false */
+  passesStaleTimers?: boolean | undefined
   /** The number of nodes that it believes the network to have. */
   networkNodes: number
   log: (line: LogLine) => void
@@ -65,6 +69,9 @@ export class SimNode implements Endpoint {
   /** Lines of the journal that are not on disk yet, with the events that tell of them. */
   #writing: Array<{ line: string; event: SwarmEvent }> = []
   #lastWriteAt = 0
+  #slowDisk = { untilAt: 0, mostMs: 0 }
+  /** Inputs that wait for the end of a sleep. Undefined while the host is awake. */
+  #asleep: Array<() => void> | undefined
   #inputId: string | undefined
   #timers = new Map<string, Scheduled>()
   #life = 0
@@ -138,10 +145,36 @@ export class SimNode implements Endpoint {
     this.#clock.shift(clockMs)
   }
 
+  slowDisk({ forMs, mostMs }: Extract<FaultPlan, { type: 'slowDisk' }>): void {
+    this.#slowDisk = { untilAt: this.#options.kernel.now + forMs, mostMs }
+  }
+
+  setClock(byMs: number): void {
+    this.#clock.shift(byMs)
+    if (byMs > 0) this.input({ type: 'report', report: { type: 'woke' } })
+  }
+
+  /** Handles nothing for a while. Timers that the sleep has made due then fire in their order. */
+  suspend({ forMs, countsSleep }: Extract<FaultPlan, { type: 'suspend' }>): void {
+    const { kernel } = this.#options
+    const asleep: Array<() => void> = []
+    this.#asleep = asleep
+    const timers = [...this.#timers].toSorted(([, a], [, b]) => a.at - b.at)
+    for (const [key] of timers) this.#clearTimer(key)
+    kernel.after(forMs, () => {
+      this.#asleep = undefined
+      if (!countsSleep) this.#clock.skip(forMs)
+      this.input({ type: 'report', report: { type: 'woke' } })
+      for (const [key, { at }] of timers) this.#setTimer(key, at + (countsSleep ? 0 : forMs) - kernel.now)
+      for (const then of asleep) then()
+    })
+  }
+
   receive(packet: Packet): void {
     const { message, via, id } = packet
     const wallMs = this.#clock.wallMs
-    if (message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS) return
+    const isOffTime = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
+    if (isOffTime && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
     this.#logMessage('message:received', message.body, { from: message.from, via, id })
     if (this.#options.peer.edition === 1 && LATER_TYPES.has(message.body.type))
       this.#options.fail(
@@ -162,15 +195,25 @@ export class SimNode implements Endpoint {
 
   input(input: Input, inputId?: string): void {
     if (!this.up) return
+    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.input(input, inputId))
     this.#inputId = inputId
     this.#driver.input(input)
   }
 
   #drive(state: PeerState): Driver<PeerState, PeerRecord> {
-    const { rng } = this.#options
-    return new Driver({
-      machine: this.#machine,
+    const { rng, fail, passesStaleTimers } = this.#options
+    const timers = new TimerCheck()
+    return new Driver<PeerState, PeerRecord>({
+      machine: {
+        decide: (before, input, at) => {
+          const decision = this.#machine.decide(before, input, at)
+          const fault = timers.see(before, input, at, decision)
+          if (fault !== undefined) fail(`I12 ${this.self}: ${fault}`)
+          return decision
+        }
+      },
       state,
+      passesStaleTimers,
       clock: () => ({ monoMs: this.#clock.monoMs, wallMs: this.#clock.wallMs, rng }),
       store: (entry) => this.#write(entry),
       world: (effect) => this.#run(effect),
@@ -185,7 +228,8 @@ export class SimNode implements Endpoint {
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
     this.#writing.push({ line, event })
     const life = this.#life
-    this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(4))
+    const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : 4
+    this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(mostMs))
     if (this.#lastWriteAt <= kernel.now) return this.#written(life)
     kernel.after(this.#lastWriteAt - kernel.now, () => this.#written(life))
   }
@@ -194,6 +238,7 @@ export class SimNode implements Endpoint {
   #written(life: number): void {
     const next = this.#writing[0]
     if (life !== this.#life || next === undefined) return
+    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.#written(life))
     this.#writing.shift()
     this.disk.push(next.line)
     this.#log(next.event)
@@ -215,7 +260,6 @@ export class SimNode implements Endpoint {
   }
 
   #run(effect: Effect): void {
-    const { kernel } = this.#options
     this.effectsRun += 1
     const downMs = this.crashAtEffects.get(this.effectsRun)
     if (downMs !== undefined) return this.crash(downMs)
@@ -230,12 +274,7 @@ export class SimNode implements Endpoint {
           'gossip'
         )
       case 'setTimer':
-        this.#clearTimer(effect.key)
-        this.#timers.set(
-          effect.key,
-          kernel.after(this.#clock.trueMs(effect.afterMs), () => this.#fire(effect.key))
-        )
-        return undefined
+        return this.#setTimer(effect.key, this.#clock.trueMs(effect.afterMs))
       case 'clearTimer':
         return this.#clearTimer(effect.key)
       case 'emit':
@@ -254,6 +293,14 @@ export class SimNode implements Endpoint {
       this.#options.network.send({ from: this.self, to, message, via })
       if (via === 'direct') this.#logMessage('message:sent', body, { to })
     }
+  }
+
+  #setTimer(key: string, trueMs: number): void {
+    this.#clearTimer(key)
+    this.#timers.set(
+      key,
+      this.#options.kernel.after(trueMs, () => this.#fire(key))
+    )
   }
 
   #fire(key: string): void {

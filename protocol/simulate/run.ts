@@ -29,6 +29,8 @@ export interface RunOptions {
   scenario?: Scenario
   /** Keeps the event log. @default false */
   keepLog?: boolean
+  /** Takes the driver's guard against stale timers out, to show that the checks find them. @default false */
+  passesStaleTimers?: boolean
 }
 
 /** The result of a run. */
@@ -106,6 +108,7 @@ class Run {
           driftPpm: plan.driftPpm,
           freeze: scenario.seed % 5 === 0,
           cheats: plan.cheats === true,
+          passesStaleTimers: options.passesStaleTimers,
           networkNodes: scenario.networkNodes ?? 0,
           log: (line) => this.#see(line),
           fail: (message) => this.#fail(message)
@@ -151,9 +154,11 @@ class Run {
     }
     const { job, trace, spec } = plan
     node.input({ type: 'command', command: { type: 'submitJob', job, trace, spec } })
-    this.#kernel.after(50, () => {
-      if (node.state.requester.jobs[plan.job] === undefined) this.#submit(plan)
-    })
+    const check = (): void => {
+      if (!node.up || node.state.requester.jobs[job] === undefined) this.#submit(plan)
+      else if (!node.settled) this.#kernel.after(500, check)
+    }
+    this.#kernel.after(50, check)
   }
 
   #fault(fault: Scenario['faults'][number]): void {
@@ -169,6 +174,18 @@ class Run {
         return undefined
       case 'cut':
         this.#kernel.after(fault.atMs, () => this.#network.cut(fault.from, fault.to, fault.forMs))
+        return undefined
+      case 'slowDisk':
+        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).slowDisk(fault))
+        return undefined
+      case 'clockJump':
+        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setClock(fault.byMs))
+        return undefined
+      case 'suspend':
+        this.#kernel.after(fault.atMs, () => {
+          this.#isolate(fault.peer, fault.forMs + fault.offlineMs)
+          this.#node(fault.peer).suspend(fault)
+        })
         return undefined
       case 'endLeases': {
         const command = { type: 'endLeases', cause: EndCause.stopped } as const
@@ -247,11 +264,15 @@ class Run {
       this.#kernel.after(fault.afterMs, () => {
         if (this.#kernel.now > this.#scenario.healAtMs) return
         if (fault.how === 'crash') return this.#node(victim).crash(fault.downMs)
-        const rest = this.#nodes.map(({ self }) => self).filter((self) => self !== victim)
-        this.#network.cut([victim], rest, fault.downMs)
-        this.#network.cut(rest, [victim], fault.downMs)
+        this.#isolate(victim, fault.downMs)
       })
     }
+  }
+
+  #isolate(peer: PeerId, forMs: number): void {
+    const rest = this.#nodes.map(({ self }) => self).filter((self) => self !== peer)
+    this.#network.cut([peer], rest, forMs)
+    this.#network.cut(rest, [peer], forMs)
   }
 
   #fail(message: string): void {

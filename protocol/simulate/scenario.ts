@@ -36,6 +36,12 @@ export type FaultPlan =
   /** After a crash the journal is that of an older copy, and the wall clock is off by this much more. */
   | { type: 'restore'; atMs: number; peer: PeerId; downMs: number; lostPerMille: number; clockMs: number }
   | { type: 'cut'; atMs: number; from: PeerId[]; to: PeerId[]; forMs: number }
+  /** Each write to the journal that begins in this time takes up to `mostMs`. */
+  | { type: 'slowDisk'; atMs: number; peer: PeerId; forMs: number; mostMs: number }
+  /** Somebody sets the wall clock. */
+  | { type: 'clockJump'; atMs: number; peer: PeerId; byMs: number }
+  /** The host sleeps, and has no network for `offlineMs` after it. On Linux the monotonic clock does not count the sleep. */
+  | { type: 'suspend'; atMs: number; peer: PeerId; forMs: number; offlineMs: number; countsSleep: boolean }
   | { type: 'endLeases'; atMs: number; peer: PeerId }
   /** A member of a running job crashes or is cut off, `afterMs` after the `start`th start (from 1) of its program. */
   | {
@@ -92,7 +98,17 @@ export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash
   const networkNodes = rng.below(2) === 0 ? 0 : rng.below(MAX_NETWORK_NODES)
   const apart = faulty ? drawApart(rng.fork('apart'), nodes.slice(0, providers)) : []
   drawEditions(rng.fork('editions'), nodes)
+  if (faulty) faults.push(...drawSlowDisks(rng.fork('disks'), nodes, healAtMs))
   return { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs: faulty ? healAtMs : 0, networkNodes, apart }
+}
+
+/** In a third of the runs some journals are slow for a while: by seconds, or by up to three minutes. */
+function drawSlowDisks(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan[] {
+  return Array.from({ length: rng.below(3) === 0 ? 1 + rng.below(3) : 0 }, () => {
+    const atMs = rng.below(healAtMs)
+    const mostMs = pick(rng, [2_000, 20_000, 180_000])
+    return { type: 'slowDisk', atMs, peer: pick(rng, nodes).self, forMs: rng.below(healAtMs - atMs), mostMs }
+  })
 }
 
 /** In a third of the runs all nodes are old, in a third all are new, and in the others there are both. */

@@ -40,3 +40,30 @@ for (const [what, shiftMs] of [
     for (const provider of providers) t.regex(await said(provider, /clock/), new RegExp(requester.peer))
   })
 }
+
+for (const [who, byMs] of [
+  ['asker', 2 * HOUR],
+  ['asker', -2 * HOUR],
+  ['one', 2 * HOUR],
+  ['one', -2 * HOUR]
+] as const) {
+  test(`a running job succeeds if the clock of ${who} jumps by ${byMs / HOUR} h`, async (t) => {
+    let shiftMs = 0
+    const clock = { ...systemClock, wallMs: () => Date.now() + shiftMs }
+    const program = async (): Promise<number> => {
+      shiftMs = byMs
+      return 0
+    }
+    const network = await TestNetwork.create(t, { program })
+    await network.start('one', 'provider', who === 'one' ? { clock } : {})
+    await network.start('two', 'provider')
+    const requester = await network.start('asker', 'requester', who === 'asker' ? { clock } : {})
+    const { job } = await requester.submit(await network.submission())
+    t.like(await requester.wait(job), { outcome: { cause: 'succeeded' } })
+    const result = await requester.result(job)
+    t.deepEqual(
+      result.providers.map(({ missing }) => missing),
+      [false, false]
+    )
+  })
+}

@@ -1,7 +1,7 @@
 /** Checks received envelopes and passes valid messages on: signature, sender, and for offers whether they are new. */
 import { refusal } from '../../../protocol/messages/make.ts'
-import type { Verify } from '../../../protocol/messages/envelope.ts'
-import { openEnvelope } from '../../../protocol/messages/envelope.ts'
+import type { Opened, Verify } from '../../../protocol/messages/envelope.ts'
+import { ANY_TIME, openEnvelope } from '../../../protocol/messages/envelope.ts'
 import { type Message, type PeerId, RefusalCode, type Signed } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { PeerClocks } from '../clocks.ts'
@@ -27,12 +27,12 @@ export interface InboxOptions {
   deliver: (message: Signed<Message>, via: Via) => void
   /** Learns the times of peers. */
   clocks?: PeerClocks | undefined
+  /** Whether a message that its signer has delivered counts whatever its times say. */
+  isTimeless?: (message: Signed<Message>) => boolean
   /** Sends a peer the answer to a message that was dropped for its time. */
   reply: (to: PeerId, body: Message) => void
 }
 
-/** Switches the check of an envelope's lifetime off, because any comparison with NaN is false. */
-const ANY_TIME = Number.NaN
 /** Questions that are answered although their time is off. Their senders would otherwise hear nothing at all. */
 const TOLD: ReadonlySet<string> = new Set(['jobOffer', 'statusAsk', 'refusal'])
 
@@ -47,13 +47,12 @@ export class Inbox {
 
   /** Handler for `P2p.onEnvelope`. Gossip validation and bans depend on the verdict. */
   receive(bytes: Uint8Array, from: PeerId, via: Via): Verdict {
-    const { networkName, verify, clock, network } = this.#options
-    const opened = openEnvelope(bytes, { network: networkName, wallMs: clock.wallMs(), verify })
+    const { network } = this.#options
+    const opened = this.#open(bytes, from, via)
     if (!opened.ok) {
       this.#drop(from, opened.field, opened.reason)
-      const isOffTime = opened.field === 'expiresAt' || opened.field === 'issuedAt'
-      if (isOffTime) this.#tellTime(bytes, from, via)
-      return isOffTime ? 'ignore' : 'reject'
+      if (isOffTime(opened)) this.#tellTime(bytes, from, via)
+      return isOffTime(opened) ? 'ignore' : 'reject'
     }
     const { message } = opened
     const { type } = message.body
@@ -77,6 +76,17 @@ export class Inbox {
     deliver(message, via)
   }
 
+  /** A clock that jumps must not end a running job, so its messages pass although their times are off. */
+  #open(bytes: Uint8Array, from: PeerId, via: Via): Opened {
+    const { networkName: network, verify, clock, isTimeless } = this.#options
+    const opened = openEnvelope(bytes, { network, wallMs: clock.wallMs(), verify })
+    if (via !== 'direct' || !isOffTime(opened)) return opened
+    // Other messages that are off cost no check of their signature.
+    const claimed = openEnvelope(bytes, { network, wallMs: ANY_TIME, verify: () => true })
+    if (!claimed.ok || claimed.message.from !== from || isTimeless?.(claimed.message) !== true) return opened
+    return openEnvelope(bytes, { network, wallMs: ANY_TIME, verify })
+  }
+
   /**
    * A message is too old or from the future: its sender's clock or this one is off. Both learn the other's time, because
    * the answer is signed too. Only what the sender itself delivers counts, since anybody can send old messages of others.
@@ -97,4 +107,8 @@ export class Inbox {
     this.#options.metrics.dropped.inc({ reason: field })
     this.#options.events.emit({ event: 'message:dropped', peer, field, reason })
   }
+}
+
+function isOffTime(opened: Opened): boolean {
+  return !opened.ok && (opened.field === 'expiresAt' || opened.field === 'issuedAt')
 }

@@ -21,6 +21,7 @@ import type { Metrics } from '../../core/events/metrics.ts'
 import { Inbox } from './inbox.ts'
 import { Outbox, type OutboxOptions } from './outbox.ts'
 import { systemRng } from './random.ts'
+import { SleepWatch } from './sleep-watch.ts'
 import { Timers } from './timers.ts'
 import { Traces } from './traces.ts'
 import { assertNever } from './world.ts'
@@ -52,8 +53,12 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   take?: (message: Signed<Message>) => boolean
   /** Learns the times that peers sign. */
   clocks?: PeerClocks
+  /** Whether a message that its signer has delivered counts whatever its times say. Default: none does. */
+  isTimeless?: (state: S, message: Signed<Message>) => boolean
   /** See `OutboxOptions`. Default: none. */
   friends?: OutboxOptions['friends']
+  /** See `OutboxOptions`. Default: none. */
+  connected?: OutboxOptions['connected']
   /** Called when a peer answers a question about the time that this process has not asked. */
   onOthersAnswer?: (from: PeerId) => void
   /** Called after each entry that is on the disk. */
@@ -83,12 +88,17 @@ export class Interpreter<S, R extends JournalRecord> {
   #question = 1 + systemRng.below(2 ** 31 - 1)
   #traces = new Traces()
   #timers: Timers
+  #sleep: SleepWatch
   #inbox: Inbox
   #outbox: Outbox
 
   constructor(options: InterpreterOptions<S, R>) {
     this.#options = options
-    this.#timers = new Timers(options.clock, (key) => this.input({ type: 'timer', key }))
+    this.#sleep = new SleepWatch(options.clock, () => this.report({ type: 'woke' }))
+    this.#timers = new Timers(options.clock, (key) => {
+      this.#sleep.look()
+      this.input({ type: 'timer', key })
+    })
     const { network, networkName, sign, verify, clock, events, metrics } = options
     this.#driver = new Driver({
       machine: { decide: (state, input, at) => this.#decide(state, input, at) },
@@ -112,6 +122,7 @@ export class Interpreter<S, R extends JournalRecord> {
         this.input({ type: 'message', message, via, ...(origin === undefined ? {} : { origin }) })
       },
       clocks: options.clocks,
+      isTimeless: (message) => options.isTimeless?.(this.state, message) === true,
       reply: (to, body) => this.#outbox.send(to, body, MESSAGE_TTL_MS)
     })
     this.#outbox = new Outbox({
@@ -119,6 +130,7 @@ export class Interpreter<S, R extends JournalRecord> {
       sign,
       report: (report) => this.report(report),
       friends: options.friends ?? (() => []),
+      connected: options.connected ?? (() => []),
       deliverToSelf: (message) => this.#inbox.deliver(message, 'direct')
     })
   }
@@ -181,6 +193,7 @@ export class Interpreter<S, R extends JournalRecord> {
   stop(): void {
     this.#stopped = true
     this.#timers.stop()
+    this.#sleep.stop()
     this.#driver.stop()
   }
 

@@ -22,6 +22,9 @@ export interface Acquaintance {
 /** A lookup has to end while the requester still waits for bids (3 s, protocol/README.md, section 5). */
 const LOOKUP_TIMEOUT_MS = 2_500
 
+/** Most connected peers without an advert that are asked for one job. */
+const MAX_UNLISTED = 8
+
 export interface OutboxOptions {
   network: Network
   networkName: string
@@ -33,6 +36,8 @@ export interface OutboxOptions {
   report: ReportTo
   /** Machines that are asked themselves if too few others are found: they say why they take no jobs now. */
   friends: () => Acquaintance[]
+  /** Connected peers. A provider that is paused has no advert, so some of those without one are asked in the same case. */
+  connected: () => PeerId[]
   /** Delivers a message that this node sent to itself. */
   deliverToSelf: (message: Signed<Message>) => void
 }
@@ -96,15 +101,21 @@ export class Outbox {
     // A node that offers something sends each of its jobs to itself, too.
     const asked = [network.self, ...friends.map(({ peer }) => peer)]
     network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), asked).then(
-      ({ candidates, seen, matched, unfit, failed }) => {
+      ({ candidates, seen, matched, unfit, failed, misfits = [] }) => {
         const found = candidates.map(({ peer, advert }) => ({ peer, name: advert.body.name }))
-        const others = found.length < needs.nodes ? friends : []
+        const known = [...asked, ...misfits, ...found.map(({ peer }) => peer)]
+        const others = found.length < needs.nodes ? [...friends, ...this.#unlisted(known)] : []
         const peers = [...found, ...others.filter(({ peer }) => !found.some((each) => each.peer === peer))]
         report({ type: 'candidates', job, attempt, seen, matched, unfit, failed, peers })
       },
       (error: unknown) =>
         report({ type: 'candidates', job, attempt, peers: [], seen: 0, matched: 0, failed: [reasonOf(error)] })
     )
+  }
+
+  #unlisted(known: readonly PeerId[]): Acquaintance[] {
+    const peers = this.#options.connected().filter((peer) => !known.includes(peer))
+    return peers.slice(0, MAX_UNLISTED).map((peer) => ({ peer, name: '' }))
   }
 
   /** Resolves when everything so far was sent or has failed. */

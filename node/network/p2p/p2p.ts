@@ -25,11 +25,13 @@ export interface Candidate {
 /** The result of a lookup, for the plan, and for the explanation if a job finds no provider. */
 export interface LookupResult {
   candidates: Candidate[]
-  /** Number of providers that any holder knew under the keys, and of those that match. */
+  /** Number of providers that any holder knew, and of those that match. If enough match, only under the job's keys. */
   seen: number
   matched: number
   /** Why the others do not match. Empty if enough do. */
   unfit: MismatchCount[]
+  /** The providers whose adverts do not match. Absent if they were not fetched. */
+  misfits?: PeerId[]
   /** One sentence for each holder or key that could not be asked. */
   failed: string[]
 }

@@ -18,7 +18,8 @@ export interface Gang {
   digest: string
   requester: PeerId
   members: ReadonlySet<PeerId>
-  endsAtWall: number
+  /** On the monotonic clock, so that a wall clock that jumps ends no tunnel. */
+  endsAtMonoMs: number
 }
 
 /** Why a member gets no relay. The message is for people at the member. */
@@ -40,7 +41,7 @@ export class Gangs {
   of(envelope: Uint8Array, from: PeerId): Gang {
     const key = createHash('sha256').update(envelope).digest('hex')
     const gang = this.#gangs.get(key) ?? this.#check(envelope, from)
-    if (gang.endsAtWall < Date.now()) throw new Refusal('the job is over')
+    if (gang.endsAtMonoMs < performance.now()) throw new Refusal('the job is over')
     this.#gangs.set(key, gang)
     return gang
   }
@@ -57,7 +58,7 @@ export class Gangs {
       digest: Buffer.from(bodyDigest(commit, sha256, () => new Uint8Array())).toString('hex'),
       requester: commit.from,
       members: new Set(commit.body.members.map(({ peer }) => peer)),
-      endsAtWall: commit.issuedAt + phaseTimeoutMs + termMs + MAX_SKEW_MS
+      endsAtMonoMs: performance.now() + commit.issuedAt - Date.now() + phaseTimeoutMs + termMs + MAX_SKEW_MS
     }
   }
 }

@@ -267,7 +267,7 @@ export class TunnelRelays {
 
   #refresh(): void {
     for (const pair of this.#pairs.values())
-      void (pair.gang.endsAtWall < Date.now() ? this.#end(pair) : this.#tellKernel(pair))
+      void (pair.gang.endsAtMonoMs < performance.now() ? this.#end(pair) : this.#tellKernel(pair))
   }
 
   #allowance(): (bytes: number) => boolean {

@@ -3,6 +3,7 @@ import { BID_VALID_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../li
 import type { ProviderSettings } from '../../machine.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
+import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { mismatch } from '../../fit/mismatch.ts'
 import { minorVersion, satisfiesMinor } from '../../fit/versions.ts'
@@ -129,7 +130,8 @@ export function requestProblem(
     return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: own }
   }
   if (settings === undefined || !settings.offering) {
-    return { code: RefusalCode.draining, field: 'provider', have: closedText(settings), retryAfterMs: 0 }
+    const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
+    return { code: RefusalCode.draining, field, have: closedText(settings), retryAfterMs: 0 }
   }
   if (!isWelcome(settings, from)) {
     return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
@@ -138,6 +140,11 @@ export function requestProblem(
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
   return needsProblem(settings, body.needs) ?? hoursProblem(settings, body.needs, turn.at.wallMs)
+}
+
+/** A node that has never offered anything has not looked for its units. */
+function hasNothingToOffer(settings: ProviderSettings | undefined): boolean {
+  return settings?.units.length === 0 && (settings.withheld ?? []).length === 0
 }
 
 /** Whether this provider runs jobs of a requester. */

@@ -39,8 +39,10 @@ export function waitsForPreparation(turn: Turn, row: LeaseRow): boolean {
 
 /** Whether another member is packing its output, which takes longer than others need to end. */
 export function isSomebodyPacking(turn: Turn, gang: Gang): boolean {
-  const { othersPreparing } = turn.member(gang.lease)
-  const isWithinBounds = turn.at.wallMs - (gang.outcomeAt ?? 0) < PACKING_MS
+  const { othersPreparing, endingMono } = turn.member(gang.lease)
+  // The wall clock counts across a restart, but it may have been set ahead.
+  const countedMs = endingMono === 0 ? Infinity : turn.at.monoMs - endingMono
+  const isWithinBounds = Math.min(countedMs, turn.at.wallMs - (gang.outcomeAt ?? 0)) < PACKING_MS
   return gang.started !== undefined && isWithinBounds && isFresh(turn, othersPreparing)
 }
 

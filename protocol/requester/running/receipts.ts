@@ -5,6 +5,7 @@ import { type EndedLease, endKey, type Gang, type GangMember, type Job } from '.
 import type { Introduced } from '../../standing/ledger.ts'
 import { provenSpeed } from '../../standing/proven-speed.ts'
 import { provedUnitMs } from '../../standing/receipts.ts'
+import { elapsedMs } from '../phases.ts'
 import { seenRun, speedNoteFor } from './seen-run.ts'
 import type { Turn } from '../turn.ts'
 
@@ -153,15 +154,22 @@ function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceip
  * How long a gang may have worked by its members' clocks. The wall clock counts, because monotonic clocks stand still
  * while a host sleeps.
  */
-export function sinceCommitMs({ elapsedMs, committedAt }: Gang, wallMs: number): number {
-  return Math.ceil(Math.max(elapsedMs, wallMs - committedAt) * MAX_DRIFT)
+export function sinceCommitMs(gang: Gang, wallMs: number): number {
+  return Math.ceil(Math.max(gang.elapsedMs, wallMs - gang.committedAt) * MAX_DRIFT)
+}
+
+/** The wall clock, or what it would say if it had not been set back since the attempt started. */
+function steadyWallMs(turn: Turn, job: Job, { attempt, startedAt }: Gang): number {
+  const { monoMs, wallMs } = turn.at
+  const isCounted = attempt === job.attempt && startedAt !== undefined && turn.live(job.job).clockMonoMs > 0
+  return isCounted ? Math.max(wallMs, startedAt + elapsedMs(turn.state, job.job, monoMs)) : wallMs
 }
 
 function assessEnd(turn: Turn, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {
   const { self } = turn.context
   const row = { attempt: end.attempt, peer: member.peer, end, signature: undefined, dispute: '', pending: false }
   if (end.receipt === undefined) return row
-  const dispute = receiptFault(job, gang, member, end.receipt, self, turn.at.wallMs)
+  const dispute = receiptFault(job, gang, member, end.receipt, self, steadyWallMs(turn, job, gang))
   if (dispute !== '') return { ...row, dispute }
   if (gang.startedAt === undefined) return { ...row, pending: true }
   const speed = speedNoteFor(turn, job, member.peer)

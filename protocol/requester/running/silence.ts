@@ -19,8 +19,8 @@ export function watchMembers(turn: Turn, job: Job): void {
     const peers = gang.members.map(({ peer }) => peer)
     turn.hear(job.job, peers)
   }
-  const hasBidders = hasOtherBidders(turn, job, gang)
-  const isCutOff = seemsCutOff(turn, job, gang, hasBidders)
+  const isPatient = hasOtherBidders(turn, job, gang) || hasJustWoken(turn, job)
+  const isCutOff = seemsCutOff(turn, job, gang, isPatient)
   turn.updateLive(job.job, { watchedMonoMs: monoMs, ...(isCutOff ? { cutOffMonoMs: monoMs } : {}) })
   const { heard, cutOffMonoMs, leadSeenMonoMs } = turn.live(job.job)
   const recently = (moment = 0): boolean => monoMs - moment <= HEARD_MS
@@ -33,11 +33,22 @@ export function watchMembers(turn: Turn, job: Job): void {
   // After a cut of this peer's own line the lead gets its full time again.
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
   const isLost =
-    countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (hasBidders ? CUT_OFF_MS : LOST_ALL_MS)
+    countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
   if (isLost) return loseLead(turn, job.job, EndCause.driverLost, `silent for ${Math.round(silentMs / 1000)} s`)
   if (!recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
     askWitnesses(turn, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
   turn.timer(WATCH_EVERY_MS, job.job, 'watch')
+}
+
+/** The time of a state is over, and the lead has not ended it. After a sleep its news may only be on the way. */
+export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
+  if (hasJustWoken(turn, job)) return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
+  loseLead(turn, job.job, cause, detail)
+}
+
+/** A host that has slept may be without a network for minutes. A job that is to stop does not wait for that. */
+function hasJustWoken({ state, at }: Turn, job: Job): boolean {
+  return !job.stopAsked && at.monoMs - (state.wokeMonoMs ?? -Infinity) < CUT_OFF_MS
 }
 
 /** Whether others bid for the job, who can be asked for a sign of life. Who never answered may not even run. */
@@ -46,10 +57,10 @@ function hasOtherBidders(turn: Turn, job: Job, gang: Gang): boolean {
 }
 
 /** Whether nobody at all was heard for as long as a lead may be silent. Then the fault is probably at this peer. */
-function seemsCutOff(turn: Turn, { job }: Job, { driver }: Gang, hasBidders: boolean): boolean {
+function seemsCutOff(turn: Turn, { job }: Job, { driver }: Gang, isPatient: boolean): boolean {
   const recently = (moment = 0): boolean => turn.at.monoMs - moment <= LOST_MS
   // This peer hears its own provider without any line, so that counts only if nobody else can be asked.
-  const except = hasBidders ? [driver, turn.context.self] : [driver]
+  const except = isPatient ? [driver, turn.context.self] : [driver]
   return !recently(turn.live(job).heard[driver]) && !hearsOthers(turn, except, recently)
 }
 

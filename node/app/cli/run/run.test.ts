@@ -203,6 +203,8 @@ test('the funnel shows how many providers were left at each step, or the answers
 test('the advice says where to look if nobody bid, and how many providers there are if too few did', (t) => {
   const none = { seen: 0, matched: 0, asked: 0, answered: 0, bids: 0, refusals: [] }
   t.regex(funnelAdvice(none, 1), /no provider was found. `swarm providers`.*`swarm peers`/)
+  t.regex(funnelAdvice({ ...none, asked: 2, answered: 2 }, 1), /2 connected nodes that answered offered nothing/)
+  t.regex(funnelAdvice({ ...none, asked: 2 }, 1), /^none of the nodes that were asked answered in time/)
   t.regex(funnelAdvice({ ...none, seen: 3 }, 1), /swarm providers/)
   t.regex(funnelAdvice({ ...none, seen: 3, matched: 3, asked: 3 }, 1), /answered in time/)
   t.regex(funnelAdvice({ ...none, seen: 3, matched: 3, asked: 3, answered: 3, bids: 3 }, 5), /3 providers.*5.*--nodes/)

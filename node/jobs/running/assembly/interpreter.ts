@@ -1,5 +1,7 @@
 /** Makes the interpreter, which runs the protocol on all other parts of a node. */
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
+import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
 import { Interpreter } from '../../../network/interpreter/interpreter.ts'
 import type { PeopleNode } from '../../people/people-node.ts'
@@ -61,7 +63,9 @@ export function runProtocol(
       parts.passedBy.see(message, link.stateOf().provider.live.settings)
       return late.take(message)
     },
+    isTimeless: isOfSharedAttempt,
     friends: () => parts.people.connected,
+    connected: () => connectedPeers(parts, link.stateOf()),
     onWritten: (count) => {
       metrics.records.inc(count)
       store.written(count, () => withoutVolatile(interpreter.state), fail)
@@ -74,6 +78,14 @@ export function runProtocol(
 }
 
 export type RunningProtocol = ReturnType<typeof runProtocol>
+
+/** Those with whom this node has worked come first, because they are likeliest to be providers. */
+function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
+  const { banned } = people
+  const isNew = (peer: PeerId): number => Number(state.standing.accounts[peer] === undefined)
+  const peers = p2p.peers().flatMap(({ peer, connected }) => (connected && !banned.includes(peer) ? peer : []))
+  return peers.toSorted((a, b) => isNew(a) - isNew(b))
+}
 
 /** Keeps results for others on a provider, and fetches them to the requester. */
 function transfer(effect: TransferEffect, { keeper, collector }: Exchange): void {

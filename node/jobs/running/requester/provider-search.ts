@@ -21,7 +21,7 @@ export async function findProviders(
   const { p2p, people, interpreter, clock, proofs, measured } = parts
   const timeout = AbortSignal.timeout(LOOKUP_MS)
   const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
-  const { candidates, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
+  const { candidates, misfits: _, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
   if (options.measure === true) {
     const others = candidates.filter(({ peer }) => peer !== p2p.self)
     await measured.meet(

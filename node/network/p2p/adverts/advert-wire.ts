@@ -12,7 +12,7 @@ export const MAX_REQUEST_BYTES = 8192
 /** Room for a page of 32 adverts of 2 KiB. */
 export const MAX_REPLY_BYTES = MAX_PAGE_SIZE * 2560 + 4096
 /** Most keys in one request; a request for 16 GPU models needs as many. */
-const MAX_KEYS = 16
+export const MAX_KEYS = 16
 
 /** Stores an advert (`put`), or finds some (`get`). `advert` is an envelope. There are 1 to 16 capability keys. */
 export type AdvertRequest =

@@ -1,5 +1,6 @@
 /** Looks up providers that fit a job, by asking the holders of their adverts. */
 import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
+import { lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { shuffled } from '../../../core/shuffled.ts'
 import { advertEndsAt } from '../../../../protocol/advert/store.ts'
 import {
@@ -11,6 +12,7 @@ import {
 } from '../../../../protocol/messages/messages.ts'
 import type { AdvertReader } from './advert-holder.ts'
 import type { AskHolder } from './advert-client.ts'
+import { MAX_KEYS } from './advert-wire.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { reasonOf } from '../errors.ts'
 import type { LookupResult } from '../p2p.ts'
@@ -87,8 +89,8 @@ export async function lookup(
 }
 
 /**
- * Like `lookup`. If too few providers match, the holders are asked again for everything that they have, to find out why
- * the others do not fit.
+ * Like `lookup`. If too few providers match, the adverts of all providers are fetched, also those with other GPUs or in
+ * other regions, to find out why they do not fit.
  * @param asked providers that give their own reasons, because they are asked themselves
  */
 export async function lookupWithReasons(
@@ -100,10 +102,13 @@ export async function lookupWithReasons(
   asked?: readonly PeerId[]
 ): Promise<LookupResult> {
   const found = await lookup(options, keys, needs, limit, signal)
-  if (found.matched >= needs.nodes || found.seen <= found.matched || signal.aborted) return found
-  const all = await lookup(options, keys, NO_REQUIREMENTS, MAX_EXPLAINED, signal)
+  if (found.matched >= needs.nodes || signal.aborted) return found
+  const wider = [...new Set([...lookupKeys(NO_REQUIREMENTS), ...keys])].slice(0, MAX_KEYS)
+  if (wider.every((key) => keys.includes(key)) && found.seen <= found.matched) return found
+  const all = await lookup(options, wider, NO_REQUIREMENTS, MAX_EXPLAINED, signal)
   const adverts = all.candidates.flatMap(({ peer, advert }) => (asked?.includes(peer) === true ? [] : [advert.body]))
-  return { ...found, seen: Math.max(found.seen, all.seen), unfit: countMismatches(needs, adverts) }
+  const misfits = all.candidates.flatMap(({ peer, advert }) => (advertMismatch(needs, advert.body) ? peer : []))
+  return { ...found, seen: Math.max(found.seen, all.seen), unfit: countMismatches(needs, adverts), misfits }
 }
 
 /** Targets that are known without a walk: the closest peers in the routing table, and remembered providers. */

@@ -1,5 +1,5 @@
-/** Finds providers with other GPUs or in other regions for a job that found none, since its own search shows no others. */
-import { EndCause } from '../../../../../protocol/messages/messages.ts'
+/** Finds providers with other GPUs or in other regions for a job that found none. */
+import { EndCause, RefusalCode } from '../../../../../protocol/messages/messages.ts'
 import { gpuClass, MARKETED_CARDS } from '../../../../../protocol/fit/gpu-models.ts'
 import { isGpu } from '../../../../../protocol/fit/units.ts'
 import { editDistance } from '../../../../core/config/errors.ts'
@@ -21,7 +21,7 @@ export async function gpuAdvice(
 ): Promise<string> {
   const models = needs?.gpus?.models ?? []
   if (needs?.gpus === undefined || models.length === 0) return ''
-  if (!hasFoundNobody(view)) return ''
+  if (!isOnlyReason(view, RefusalCode.gpuModel)) return ''
   const any = { ...needs, gpus: { ...needs.gpus, models: [], minMemoryGb: 0, maxMemoryGb: 0 } }
   const found = await answer(client.providers.search.$post({ json: { needs: any } })).catch(() => undefined)
   return found === undefined ? '' : otherGpus(models, found)
@@ -61,7 +61,7 @@ export async function regionAdvice(
   needs: Submission['needs'] | undefined
 ): Promise<string> {
   if (needs === undefined || needs.region === '') return ''
-  if (!hasFoundNobody(view)) return ''
+  if (!isOnlyReason(view, RefusalCode.region)) return ''
   const json = { needs: { ...needs, region: '' } }
   const found = await answer(client.providers.search.$post({ json })).catch(() => undefined)
   return found === undefined ? '' : otherRegions(needs.region, found)
@@ -81,6 +81,8 @@ export function otherRegions(
   return `${none}; there are some in ${regions.join(', ')}; name one of these with --region, or leave it out`
 }
 
-function hasFoundNobody({ outcome, funnel }: JobView): boolean {
-  return outcome?.cause === EndCause.noProvider && funnel.seen === 0 && funnel.answered === 0
+/** Whether nobody fits, and all for this reason. A provider that is paused or too dear may well have what was asked for. */
+function isOnlyReason({ outcome, funnel }: JobView, reason: RefusalCode): boolean {
+  const { matched, refusals } = funnel
+  return outcome?.cause === EndCause.noProvider && matched === 0 && refusals.every(({ code }) => code === reason)
 }

@@ -11,7 +11,7 @@ const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
     `does not accept your jobs; its owner can allow them with: swarm provider set --allow ${who}`,
   [RefusalCode.busy]: () => 'has nothing free; wait for it with --wait 10m',
   [RefusalCode.gpuModel]: () =>
-    'has other GPUs; name more models in --gpus, as in A100,H100, or only the memory, as in 24GB..',
+    'has other GPUs or none; name more models in --gpus, as in A100,H100, or only the memory, as in 24GB..',
   [RefusalCode.gpuMemory]: () => 'has GPUs with other memory; widen the range in --gpus, as in 24GB..',
   [RefusalCode.gpuCount]: () => 'has fewer GPUs; lower the count in --gpus and raise --nodes',
   [RefusalCode.gpuCompute]: () =>
@@ -40,7 +40,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
     'has another version of Ray or Python or, with --requirements, another architecture; leave out --ray, --python and the version of ray in the requirements, or ask for fewer --nodes',
   [RefusalCode.udp]: () => `cannot be joined with the others, because its router keeps UDP out; ${UDP_ADVICE}`,
   [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner finds the reason with: swarm doctor',
-  [RefusalCode.draining]: () => 'accepts no new jobs now',
+  [RefusalCode.draining]: () =>
+    'accepts no new jobs now: it is paused, outside its hours, or switched off; its owner sees which with: swarm provider',
   [RefusalCode.preempted]: () => 'gave its units to another job at the same moment; try again',
   [RefusalCode.unknown]: () => 'does not know this job',
   [RefusalCode.holdExpired]: () => 'was answered too late and no longer held its units; try again',
@@ -70,7 +71,7 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
 
 /**
  * What to try if the refusals do not tell, because no provider got that far or too few bid. Empty otherwise.
- * @param elsewhere advice about other regions, used if no provider was seen
+ * @param elsewhere advice about other regions or GPUs, which goes before the general one
  */
 export function funnelAdvice(
   { seen, matched, asked, answered, bids }: JobFunnel,
@@ -79,12 +80,14 @@ export function funnelAdvice(
 ): string {
   if (bids > 0)
     return bids < nodes ? `${count(bids, 'provider')} would take the job, and it needs ${nodes}; lower --nodes` : ''
-  if (seen === 0 && answered === 0 && elsewhere !== '') return elsewhere
-  if (seen === 0 && answered === 0)
+  if (elsewhere !== '') return elsewhere
+  if (seen === 0 && answered > 0)
+    return `no provider was found: the ${count(answered, 'connected node')} that answered offered nothing. Offer a machine with \`swarm start\`; \`swarm peers\` shows the connections of this node`
+  if (seen === 0 && asked === 0)
     return 'no provider was found. `swarm providers` lists those of all regions (with --region only one is searched), `swarm peers` shows the connections of this node. Join a network with SWARM_BOOTSTRAP, or offer a machine with `swarm start`'
-  if (seen > 0 && matched === 0 && answered === 0)
-    return 'ask for less (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what there is'
   if (asked > 0 && answered === 0)
-    return 'none of the providers answered in time; `swarm peers` shows the connections of this node'
+    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm peers\` shows the connections of this node`
+  if (matched === 0 && answered === 0)
+    return 'ask for less (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what there is'
   return ''
 }

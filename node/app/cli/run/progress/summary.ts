@@ -105,11 +105,14 @@ export async function printJobFailure(
   view: JobView,
   needs: Submission['needs'] | undefined
 ): Promise<void> {
-  const { peer, reach, clock, warnings } = await answer(client.status.$get())
-  const elsewhere = (await regionAdvice(client, view, needs)) || (await gpuAdvice(client, view, needs))
+  const { peer, reach, clock, warnings, connectedPeers } = await answer(client.status.$get())
+  const elsewhere =
+    (await regionAdvice(client, view, needs)) ||
+    (await gpuAdvice(client, view, needs)) ||
+    slowSearchAdvice(view, connectedPeers)
   for (const line of failureLines(err, view, peer, elsewhere)) err.line(line)
   const { cause } = view.outcome ?? {}
-  if (clock !== undefined && (cause === EndCause.noProvider || cause === EndCause.notStarted))
+  if (clock !== undefined && cause !== undefined && UNHEARD.includes(cause))
     for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
   if (cause === EndCause.noProvider)
     for (const warning of warnings.filter((text) => text.startsWith(UNWELCOME)))
@@ -119,6 +122,21 @@ export async function printJobFailure(
     err.line(
       `${err.colors.dim('→')} others may not reach this node: ${plain(reach.text)}. \`swarm doctor\` says what helps`
     )
+}
+
+/** How jobs end if messages are dropped for their time. Older versions drop those of a running job too. */
+const UNHEARD: readonly EndCause[] = [
+  EndCause.noProvider,
+  EndCause.notStarted,
+  EndCause.driverLost,
+  EndCause.providerLost,
+  EndCause.lapsed
+]
+
+/** For a search that has neither seen nor asked anybody although this node is in a network. Empty otherwise. */
+function slowSearchAdvice({ funnel }: JobView, connectedPeers: number): string {
+  if (connectedPeers === 0 || funnel.seen > 0 || funnel.asked > 0 || funnel.answered > 0) return ''
+  return `no provider was found in time, and this node is now connected to ${count(connectedPeers, 'peer')} (\`swarm peers\`); try again, or search longer with --timeout bids=10s`
 }
 
 /** How a node is reached if nobody, or only its own network, can answer its offers. */

@@ -1,0 +1,26 @@
+/** What a job that finds no provider learns about the nodes that there are. */
+import test from 'ava'
+import type { JobFunnel, JobSubmission } from '../../job.ts'
+import { needs, TestNetwork } from '../_network.ts'
+
+test('the funnel counts providers with other GPUs, in other regions and paused ones, but no mere requester', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const provider = await network.start('one', 'provider')
+  await network.start('bystander', 'requester')
+  const requester = await network.start('asker', 'requester')
+  await provider.provider.set({ allow: [requester.peer] })
+  const funnelOf = async (more: Partial<JobSubmission['needs']>, waitMs = 0): Promise<JobFunnel> => {
+    const submission = await network.submission(undefined, { needs: { ...needs, nodes: 1, ...more }, waitMs })
+    return (await requester.wait((await requester.submit(submission)).job)).funnel
+  }
+  const reasons = ({ seen, refusals }: JobFunnel) => [seen, ...refusals.map(({ code, count }) => `${count} ${code}`)]
+  t.is((await funnelOf({}, 60_000)).bids, 1)
+  const gpus = { models: ['h100'], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
+  t.deepEqual(reasons(await funnelOf({ gpus })), [1, '1 gpu-model'])
+  t.deepEqual(reasons(await funnelOf({ region: 'mars' })), [1, '1 region'])
+  t.like(await requester.providers({ ...needs, archiveBytes: 0, gpus }), { seen: 1, matched: 0 })
+  provider.provider.pause({ forMs: 3_600_000 })
+  const paused = await funnelOf({})
+  t.deepEqual(reasons(paused), [1, '1 draining'])
+  t.like(paused, { asked: 1, answered: 1 })
+})

@@ -1,0 +1,18 @@
+/** Which messages count whatever the two wall clocks say (README, section 2). */
+import type { Message, Signed } from './messages/messages.ts'
+import type { PeerState } from './peer.ts'
+import { memberOf } from './requester/job.ts'
+
+/**
+ * Whether a message is about an attempt in which both its sender and this peer take part. Such a message opens nothing
+ * new, and epochs and sequence numbers recognise its repeats, so its age does not matter.
+ */
+export function isOfSharedAttempt({ requester, provider }: PeerState, { from, body }: Signed<Message>): boolean {
+  if (!('job' in body) || body.type === 'jobOffer') return false
+  if (memberOf(requester.jobs[body.job]?.gangs[body.attempt], from) !== undefined) return true
+  const lease = `${body.job}/${body.attempt}`
+  const { leases, gangs, copies } = provider.table
+  const known = leases[lease] ?? gangs[lease]
+  if (known?.requester === from || known?.commit?.members.some(({ peer }) => peer === from) === true) return true
+  return copies[lease]?.requester === from || copies[lease]?.driver === from
+}

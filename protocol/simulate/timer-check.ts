@@ -1,0 +1,46 @@
+/** Checks that no stale timer acts (I12), by what a machine has decided and regardless of when its effects ran. */
+import type { Decision, Input, Moment } from '../machine.ts'
+import type { PeerRecord, PeerState } from '../peer.ts'
+import { isRunning } from '../provider/lease-phases.ts'
+import { parseTimerKey } from '../requester/phases.ts'
+
+/** A drifting clock rounds the time of a timer. */
+const ROUNDING_MS = 2
+
+/** The timers that the machine of one process believes to have. */
+export class TimerCheck {
+  #timers = new Map<string, { dueMonoMs: number; phase: string | undefined }>()
+
+  /** Why a turn must not have happened, or undefined. Has to see every turn. */
+  see(before: PeerState, input: Input, at: Moment, turn: Decision<PeerState, PeerRecord>): string | undefined {
+    const fault = input.type === 'timer' ? this.#fire(before, input.key, at.monoMs) : undefined
+    for (const effect of turn.effects) {
+      if (effect.type === 'clearTimer') this.#timers.delete(effect.key)
+      if (effect.type !== 'setTimer') continue
+      this.#timers.set(effect.key, { dueMonoMs: at.monoMs + effect.afterMs, phase: phaseOf(turn.state, effect.key) })
+    }
+    return fault
+  }
+
+  #fire(state: PeerState, key: string, monoMs: number): string | undefined {
+    const timer = this.#timers.get(key)
+    this.#timers.delete(key)
+    if (timer === undefined) return `${key} fired although it was cleared`
+    if (monoMs + ROUNDING_MS < timer.dueMonoMs) return `${key} fired ${timer.dueMonoMs - monoMs} ms early`
+    const phase = phaseOf(state, key)
+    return phase === timer.phase ? undefined : `${key} was set in ${timer.phase} and fired in ${phase}`
+  }
+}
+
+/** The phase that a timer limits. Undefined for timers whose meaning does not depend on a phase. */
+function phaseOf({ requester, provider }: PeerState, key: string): string | undefined {
+  const own = parseTimerKey(key)
+  if (own !== undefined) {
+    const job = requester.jobs[own.job]
+    return `${job?.state} of attempt ${job?.attempt}`
+  }
+  const [, kind, job, attempt] = key.split('/')
+  if (kind === 'gang') return provider.table.gangs[`${job}/${attempt}`]?.phase
+  const row = kind === 'phase' ? provider.table.leases[`${job}/${attempt}`] : undefined
+  return row && `${isRunning(row.phase) ? 'running' : row.phase} of epoch ${row.epoch}`
+}
