@@ -502,6 +502,7 @@ export interface MapState {
     input: string
     reason: string
   }>
+  warnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
 }
 
@@ -533,6 +534,7 @@ export interface StepsState {
   openedAt: number
   endedAt?: number | undefined
   note?: string | undefined
+  warnings?: Array<string> | undefined
   leftOut?: Array<string> | undefined
   version: number
 }
@@ -2124,6 +2126,7 @@ export interface Operations {
     body: {
       name: string
       output: string
+      file?: string | undefined
       steps: Array<{
         name: string
         after?: Array<string> | undefined
@@ -2197,6 +2200,7 @@ export interface Operations {
           | {
               inputs: Array<string>
               chunk?: number | undefined
+              header?: boolean | undefined
               from: string
             }
           | undefined
@@ -2233,6 +2237,7 @@ export interface Operations {
       job: ProgramJob
       inputs: Array<string>
       chunk?: number | undefined
+      header?: boolean | undefined
       dir: string
       from: string
       without?: Array<string> | undefined

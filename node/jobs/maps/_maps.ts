@@ -11,7 +11,7 @@ import type { ExecutionContext } from 'ava'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { JobSubmission } from '../job.ts'
 import { FakeNode } from '../serving/_fake-node.ts'
-import { Maps, type MapSubmission } from './maps.ts'
+import { Maps, type MapsOptions, type MapSubmission } from './maps.ts'
 import { MapState, type MapView } from './setup.ts'
 
 const PACKAGE = new URL('../../files/door/python', import.meta.url).pathname
@@ -58,7 +58,7 @@ export function setUp(t: ExecutionContext, stranger?: RequestListener): Stage {
   })
   const open = (): Maps => {
     const maps = new Maps({
-      node: Object.assign(node, { peers: () => [], foundWrong: () => {} }),
+      node: Object.assign(node, { peers: () => [], foundWrong: () => {} }) as unknown as MapsOptions['node'],
       dataDir,
       maxArchiveBytes: () => 10_000_000
     })

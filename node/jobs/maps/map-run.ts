@@ -106,9 +106,8 @@ export class MapRun implements Run<MapView> {
   static async start(options: MapRunOptions): Promise<MapRun> {
     const { folder, setup, isResumed } = options
     const list = await PieceList.of(setup.sources)
-    const run = new MapRun(options, list, await Collector.open(folder.dir, setup.output, list))
-    // Who enters the command again has perhaps mended what was wrong.
-    if (!isResumed) run.#collector.outcomes.retry()
+    // Who enters the command again has perhaps mended what was wrong, so failed pieces are tried again.
+    const run = new MapRun(options, list, await Collector.open(folder.dir, setup, list, !isResumed))
     if (isResumed) run.#workers.resume()
     run.#onChange()
     return run
@@ -144,7 +143,7 @@ export class MapRun implements Run<MapView> {
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],
       failures: this.#collector.failures,
-      warnings: [...this.#warnings],
+      warnings: [...new Set([...this.#warnings, ...this.#collector.warnings])],
       version: this.#version
     }
   }

@@ -2,15 +2,19 @@
 import { copyFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isStopping } from '../entries/errors.ts'
-import { filesBeside, withPinnedSystem } from '../entries/program-job.ts'
+import { filesBeside } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
-import { filesOf, findSources } from './inputs/sources.ts'
+import { filesOf, findSources, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
+import { digestOfCode, readsPieceNumber } from './reruns/code.ts'
+import { contentsOf, type IdentityNode, identityOf, pinJob } from './reruns/identity.ts'
+import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
+import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
+import { isDefaultFolder, ResultFolder } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
 import { type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
 
@@ -35,10 +39,12 @@ export interface MapSubmission extends MapPlan {
   /** Absolute paths of folders whose files are packed too, as if they lay at the top of `dir`. */
   alsoFrom?: string[]
   env: Record<string, string>
+  /** For the map of a step: the digest of the files that its program can use, and where earlier results go. */
+  step?: { code: string | undefined; earlier: string }
 }
 
 export interface MapsOptions {
-  node: MapNode
+  node: MapNode & IdentityNode
   dataDir: string
   maxArchiveBytes: () => number
 }
@@ -67,13 +73,17 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
    */
   async begin(submission: MapSubmission): Promise<MapView> {
     return await this.take(submission.name, async () => {
-      const { dir, from, without = [], alsoFrom = [], env, ...given } = submission
-      const plan = { ...given, job: await withPinnedSystem(this.#options.node, given.job) }
+      const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
+      const { node } = this.#options
+      const plan = { ...given, earlier: step?.earlier, job: await pinJob(node, given.job) }
       const { name, job, output } = plan
       const folder = this.folder(name)
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
+      await this.#checkFolder(plan)
       const sources = await findSources(plan.inputs, { from, chunk: plan.chunk, header: plan.header })
+      await addDigests(sources, known?.sources)
+      const contents = await contentsOf(node, job)
       const warnings = [...(await inputWarnings(sources, from)), ...commandWarnings(job.command)]
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
@@ -82,11 +92,12 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         without: [...without, ...(await filesBeside(job)), output, ...filesOf(sources)]
       }
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
-        const setup = { ...plan, sources, warnings, openedAt: Date.now() }
-        const isSame =
-          known !== undefined &&
-          (await digestOfFile(folder.archive)) === sha256 &&
-          JSON.stringify([known.job, await folder.env()]) === JSON.stringify([job, env])
+        const program = { dir, command: job.command, given: [...Object.values(env), ...plan.inputs] }
+        const code = step?.code ?? (await digestOfCode(program, sha256, { ...limits, into: dirname(archive) }))
+        const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))
+        const isNumbered = await readsPieceNumber(job.command, [dir, ...alsoFrom], limits.without)
+        const setup = { ...plan, sources, warnings, identity, contents, isNumbered, openedAt: Date.now() }
+        const isSame = known !== undefined && known.identity === identity
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
         if (isRunning && isSame && asText(known) === asText(setup)) return
@@ -95,6 +106,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         if (isRunning) await current.end(MapState.stopped, 'the command was entered again')
         await current?.left
         this.drop(name)
+        const results = new ResultFolder(folder.dir, plan)
+        await results.upgrade()
+        if (known !== undefined && step === undefined && isOtherMap(known, setup)) await results.keepPresent()
         if (!isSame) for (const file of ['journal', 'outputs']) await rm(join(folder.dir, file), { force: true })
         const saved = { ...setup, loopProblem: isSame ? known.loopProblem : undefined }
         await folder.save(saved, { archive, env })
@@ -104,11 +118,13 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     })
   }
 
-  /** Goes on with a map that was stopped. Pieces that have failed are tried again. @throws EntryError UNKNOWN, RUNNING */
+  /** Goes on with a map that was stopped. Pieces that have failed are tried again. @throws EntryError UNKNOWN, RUNNING, INPUT, DIFFERS */
   async resume(name: string): Promise<MapView> {
     return await this.take(name, async () => {
       const { end, ...setup } = await this.read(name)
       if (end === undefined) throw this.error('RUNNING', `the map ${name} is running already`)
+      await checkUnchanged(this.#options.node, setup)
+      await this.#checkFolder(setup)
       await this.get(name)?.left
       this.drop(name)
       const renewed = { ...setup, openedAt: Date.now() }
@@ -118,8 +134,34 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     })
   }
 
+  /** The inputs with which a map ran last. None if there is no such map. */
+  async lastSources(name: string): Promise<Source[]> {
+    return (await this.folder(name).read())?.sources ?? []
+  }
+
+  /** Whether a map has ended, and its results are still as it left them. */
+  async isIntact(name: string): Promise<boolean> {
+    const folder = this.folder(name)
+    const setup = await folder.read()
+    return setup?.end !== undefined && new ResultFolder(folder.dir, setup).isIntact
+  }
+
+  /** @throws EntryError DIFFERS if results would replace those of a running map, or a file of the user */
+  async #checkFolder(plan: Pick<MapSetup, 'name' | 'output' | 'earlier'>): Promise<void> {
+    const { name, output } = plan
+    const other = this.all.find(
+      ({ setup }) => setup.name !== name && setup.output === output && setup.end === undefined
+    )
+    if (other !== undefined)
+      throw this.error(
+        'DIFFERS',
+        `the map ${other.setup.name} is writing to ${output}: name another folder with --output`
+      )
+    await new ResultFolder(this.folder(name).dir, plan).check()
+  }
+
   async #start(setup: MapSetup, isResumed: boolean): Promise<void> {
-    const { node } = this.#options
+    const node = withUnchangedContents(this.#options.node, setup)
     const folder = this.folder(setup.name)
     const { MapRun } = await import('./map-run.ts')
     const run = await MapRun.start({
@@ -160,6 +202,20 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
 const NOTHING = {
   ...{ pieces: 0, done: 0, failed: 0, failures: [], spentMicro: 0 },
   ...{ checked: 0, redone: 0, wrongProviders: [] }
+}
+
+/** A map is named after its program by default, so the same name and folder do not prove that a command is a re-run. */
+function isOtherMap(before: MapSetup, now: MapSetup): boolean {
+  return isOtherWork(before, now) || (isDefaultFolder(now.output) && hasOtherArguments(before.job, now.job))
+}
+
+/** They say which pieces there are, where results go and what they may cost. The job counts by itself. */
+const NOT_OF_RESULTS = ['name', 'job', 'inputs', 'chunk', 'output', 'earlier', 'maxCostMicro', 'doneBy', 'check']
+
+/** The fields of a plan that decide about the result of each piece. A new field counts unless it is named above. */
+function sharedByPieces(plan: MapPlan): unknown {
+  const fields = Object.entries(plan).filter(([name, value]) => !NOT_OF_RESULTS.includes(name) && value !== undefined)
+  return [plan.chunk === undefined, fields]
 }
 
 /** What decides about pieces and results, besides the program. */

@@ -1,6 +1,7 @@
 /** Maps as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
 import type { ProgramJob } from '../entries/program-job.ts'
 import type { Source } from './inputs/sources.ts'
+import type { Contents } from './reruns/identity.ts'
 
 /** How results are compared. Default: by their bytes */
 export interface Comparison {
@@ -58,6 +59,13 @@ export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
+  /** Stands for all that decides about the result of a piece, except for its input. Absent in maps of 0.3.0, like `contents`. */
+  identity?: string | undefined
+  contents?: Contents | undefined
+  /** Whether the program may read the number of its piece. */
+  isNumbered?: boolean | undefined
+  /** With a number behind it, the folder to which earlier results are moved. Default: `earlierResultsOf(output)` */
+  earlier?: string | undefined
   /** As in `MapView`. */
   warnings?: string[] | undefined
   /** What the program did after its loop that makes the results incomplete. It holds as long as they are reused. */

@@ -1,7 +1,7 @@
 /** What becomes of steps when their work has ended. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
-import type { JobView } from '../job.ts'
+import type { JobResult, JobView } from '../job.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import { endDetail, jobEnd } from '../tune/job-end.ts'
 import { readBy } from './order.ts'
@@ -13,11 +13,13 @@ const MAX_LOSSES = 3
 /** For these ends, somebody else can be asked at once. */
 const ANEW = ['lost', 'unplaced']
 
-export function afterJob(step: SavedStep, view: JobView): SavedStep {
+export function afterJob(step: SavedStep, view: JobView, { providers }: JobResult): SavedStep {
   const { outcome } = view
   if (outcome === undefined) return failed(step, 'its job has no outcome')
   const known = { ...step, provider: providerOf(view), endedAt: Date.now() }
   const end = jobEnd(outcome)
+  const lost = providers.find(({ missing, reason }) => missing || reason !== '')
+  if (end === 'succeeded' && lost !== undefined) return failed(known, `its result is incomplete: ${lost.reason}`)
   if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0 }
   if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
   const reason = endDetail(outcome)

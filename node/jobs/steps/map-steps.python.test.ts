@@ -17,7 +17,10 @@ function setUp(t: ExecutionContext) {
     events: async function* () {},
     findNamed: async () => undefined,
     // A job has a folder for each provider.
-    result: async (job: string) => ({ providers: [{ folder: join(node.job(job).output, 'amber') }] })
+    result: async (job: string) => ({
+      log: join(node.job(job).output, 'log.txt'),
+      providers: [{ folder: join(node.job(job).output, 'amber'), reason: '' }]
+    })
   }
   const open = (): Steps => {
     const made = new Steps({

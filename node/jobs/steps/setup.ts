@@ -2,6 +2,7 @@
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobSubmission } from '../job.ts'
+import type { Contents } from '../maps/reruns/identity.ts'
 import { MapState, type PieceCounts } from '../maps/setup.ts'
 
 /** The job of a step, without what each of its runs has of its own. */
@@ -16,6 +17,8 @@ export interface StepMap {
   inputs: string[]
   /** How many lines of a file are a piece. Default: a file is a piece */
   chunk?: number | undefined
+  /** Whether each chunk begins with the first line of its file. Default: false */
+  header?: boolean | undefined
   /** Absolute path of the folder to which names of files are relative. */
   from: string
 }
@@ -40,6 +43,8 @@ export interface StepsSubmission {
   steps: StepSubmission[]
   /** Absolute path of the folder in which each step has one for its results. */
   output: string
+  /** Absolute path of the pipeline file. Editing one step in it repeats no other. */
+  file?: string | undefined
 }
 
 /** What is stored of a step. */
@@ -48,6 +53,13 @@ export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
   archive: Digest
   /** Stands for all that decides about its result. If it is the same, the step is not repeated. */
   key: string
+  /** The digest of the files that its program can use, and what else `key` was made of. Absent in pipelines of 0.3.0. */
+  code?: string | undefined
+  contents?: Contents | undefined
+  /** Its contents had changed when it started, so `key` does not describe its result. */
+  isStale?: true | undefined
+  /** Its result was not downloaded. */
+  isOnlyAtProvider?: boolean | undefined
   phase: StepPhase
   /** Why it has failed or did not run. */
   reason: string
@@ -73,6 +85,7 @@ export interface StepsSetup {
   /** Absent while it runs. */
   end?: { state: Exclude<StepsState, 'running'>; at: number }
   steps: SavedStep[]
+  warnings?: string[]
 }
 
 /** `failed`: a step has failed, and all that could run without it is done. */
@@ -100,6 +113,8 @@ export interface StepsView {
   endedAt?: number
   /** Why no step can begin or end at the moment, such as a full disk. */
   note?: string
+  /** Which files were moved out of the way of results, which data has changed meanwhile, and what maps warn of. */
+  warnings?: string[]
   /** What was not packed of the programs' folders, and why. Only in the answer to a submission. */
   leftOut?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { programJob } from '../job.ts'
+import type { Source } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import { inputOfStep } from './order.ts'
@@ -10,7 +11,7 @@ import type { SavedStep } from './setup.ts'
 /** Longer names would be no names of maps. */
 const MAX_NAME = 32
 
-type NodeMaps = Pick<Maps, 'begin' | 'view' | 'wait' | 'stop' | 'remove'>
+type NodeMaps = Pick<Maps, 'begin' | 'view' | 'wait' | 'stop' | 'remove' | 'lastSources' | 'isIntact'>
 
 /** What is only known when a step begins. */
 interface Beginning {
@@ -19,6 +20,8 @@ interface Beginning {
   data: SavedStep['job']['data']
   /** The folder in which the files of an earlier step lie. Undefined if the inputs are none of these. */
   from: string | undefined
+  /** Where the map moves earlier results. */
+  earlier: string
 }
 
 export class StepMaps {
@@ -46,16 +49,16 @@ export class StepMaps {
   }
 
   /** Starts the map of a step. If it has one, only what is missing or has changed is done. @throws EntryError, ArchiveError */
-  async begin(step: SavedStep, { archive, data, from }: Beginning): Promise<MapView> {
-    const { map, env, output = '', name, job } = step
-    const { inputs = [], chunk } = map ?? {}
+  async begin(step: SavedStep, { archive, data, from, earlier }: Beginning): Promise<MapView> {
+    const { map, env, output = '', name, job, code } = step
+    const { inputs = [], ...plan } = map ?? {}
     const program = `${archive}-${name}`
     const { unpackArchive } = await import('../../files/archive/unpack.ts')
     await rm(program, { recursive: true, force: true })
     try {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
-        ...{ name: this.nameOf(name), env, output, chunk, doneBy: job.doneBy },
+        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy, step: { code, earlier } },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',
@@ -64,6 +67,16 @@ export class StepMaps {
     } finally {
       await rm(program, { recursive: true, force: true })
     }
+  }
+
+  /** The inputs with which the map of a step ran last. */
+  async lastSources(step: string): Promise<Source[]> {
+    return await this.#maps.lastSources(this.nameOf(step))
+  }
+
+  /** Whether the results of a step's map are still as it left them. */
+  async isIntact(step: string): Promise<boolean> {
+    return await this.#maps.isIntact(this.nameOf(step))
   }
 
   /** The map of a step. One of the same name whose results lie elsewhere is another one. */

@@ -1,6 +1,4 @@
 /** Runs steps: starts each once those are done that it needs, and repeats one whose result is lost before it was read. */
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { nextSteps, StepPhase } from '../../../protocol/steps/order.ts'
 import { Queue } from '../../core/turns.ts'
@@ -12,19 +10,22 @@ import { knownJob } from '../entries/program-job.ts'
 import type { Run } from '../entries/runs.ts'
 import { SavedState } from '../entries/saved-state.ts'
 import { JobPhase, type JobSubmission, type JobView } from '../job.ts'
+import { changeSince, type IdentityNode } from '../maps/reruns/identity.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
 import { isNeededHere, isWanted, readBy, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
+import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
 import { viewOf } from './view.ts'
 
 /** How long the job of a step waits for a provider if its user does not say. */
 const WAIT_MS = 86_400_000
 export interface StepRunOptions {
-  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'result'>
+  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events'> & IdentityNode
   maps: StepMaps
+  folders: StepFolders
   folder: EntryFolder<StepsSetup>
   setup: StepsSetup
   /** The packed working directory with this digest. */
@@ -146,9 +147,18 @@ export class StepRun implements Run<StepsView> {
     const begun = { ...rest, phase: StepPhase.running, reason: '', startedAt: Date.now() }
     // A map goes on in its folder, and does only what is missing there.
     if (step.map !== undefined && step.output !== undefined) return begun
-    let output = join(this.setup.output, step.name)
-    for (let number = 2; existsSync(output); number++) output = join(this.setup.output, `${step.name}-${number}`)
-    return { ...begun, output }
+    const output = this.#options.folders.folderOf(step.name)
+    // The start tells the step's next job from its earlier ones, which had the same folder.
+    const earlier = this.#jobsIn(output).map(({ submittedAt }) => submittedAt + 1)
+    return {
+      ...begun,
+      output,
+      startedAt: step.map === undefined ? Math.max(begun.startedAt, ...earlier) : begun.startedAt
+    }
+  }
+
+  #jobsIn(folder: string | undefined): JobView[] {
+    return this.#options.node.jobs().filter(({ output }) => output === folder)
   }
 
   #follow(name: string): void {
@@ -167,7 +177,11 @@ export class StepRun implements Run<StepsView> {
       if (this.#step(name).map !== undefined) return await this.#mapToEnd(name)
       const job = await this.#jobOf(name)
       const view = await this.#options.node.wait(job, { signal })
-      if (view.phase === JobPhase.ended) await this.#change(name, (step) => afterJob(step, view))
+      if (view.phase !== JobPhase.ended) return
+      const result = await this.#options.node.result(job)
+      // Without a record, as on a full disk, the next run moves the result aside and does not delete it.
+      await this.#options.folders.record(name, result).catch(() => {})
+      await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {
       if (signal.aborted || isStopping(error)) return
       if (error instanceof ResultGoneError) return await this.#repeat(name, error.job)
@@ -176,19 +190,22 @@ export class StepRun implements Run<StepsView> {
   }
 
   async #mapToEnd(name: string): Promise<void> {
-    const { maps, archive } = this.#options
+    const { maps, archive, folders } = this.#options
     const { signal } = this.#leaving
     const step = this.#step(name)
     const begin = async (): Promise<MapView> => {
       const place = { archive: archive(step.archive), data: this.#dataOf(step), from: await this.#folderOfInputs(step) }
-      const view = await maps.begin(step, place)
+      const view = await maps.begin(step, { ...place, earlier: folders.earlierOf(name) })
+      await this.#checkContents(step)
       // It was given up in the meantime.
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)
       return view
     }
     const first = (await maps.begun(step)) ?? (await begin())
     const view = await maps.toEnd(name, first, signal, () => this.#tell())
-    if (view.state !== MapState.running) await this.#change(name, (current) => afterMap(current, view))
+    if (view.state === MapState.running) return
+    await this.#warn(view.warnings ?? [])
+    await this.#change(name, (current) => afterMap(current, view))
   }
 
   /** Where the files lie that a map reads of an earlier step. That of a job has a folder for each provider. */
@@ -205,13 +222,46 @@ export class StepRun implements Run<StepsView> {
     const { node } = this.#options
     const step = this.#step(name)
     if (step.jobId !== undefined) return step.jobId
-    const isOwn = ({ output, submittedAt }: JobView): boolean =>
-      output === step.output && submittedAt >= (step.startedAt ?? 0)
-    const jobId = node.jobs().find(isOwn)?.job ?? (await node.submit(this.#submission(step), this.#leaving.signal)).job
-    await this.#change(name, (current) => ({ ...current, jobId }))
+    const submission = this.#submission(step)
+    const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
+    if (own === undefined) await this.#makeRoom(step)
+    const jobId = own?.job ?? (await node.submit(submission, this.#leaving.signal)).job
+    await this.#checkContents(step)
+    await this.#change(name, (current) => ({ ...current, jobId, isOnlyAtProvider: submission.result === 'provider' }))
     // It was given up in the meantime.
     if (this.#step(name).phase !== StepPhase.running) await node.stop(jobId).catch(() => {})
     return jobId
+  }
+
+  /** Empties the folder of a step, once no earlier job can write into it. */
+  async #makeRoom(step: SavedStep): Promise<void> {
+    const { node, folders } = this.#options
+    for (const { job, phase } of this.#jobsIn(step.output)) {
+      if (phase === JobPhase.ended) continue
+      await node.stop(job).catch(() => {})
+      await node.wait(job, { signal: this.#leaving.signal })
+    }
+    await this.#warn(await folders.clear(step))
+  }
+
+  /** A step can start hours after the command. If it has read other data than its key stands for, the next run repeats it. */
+  async #checkContents({ name, job, contents }: SavedStep): Promise<void> {
+    if (contents === undefined) return
+    const names = this.setup.steps.map((step) => step.name)
+    const change = await changeSince(contents, this.#options.node, job, names).catch(() => 'what it reads')
+    if (change === undefined) return
+    await this.#change(name, (step) => ({ ...step, isStale: true }))
+    await this.#warn([
+      `${change} changed before the step ${name} started, so earlier steps may have read another version`
+    ])
+  }
+
+  async #warn(warnings: readonly string[]): Promise<void> {
+    if (warnings.length === 0) return
+    await this.#state.settle((state) => ({
+      ...state,
+      warnings: [...new Set([...(state.warnings ?? []), ...warnings])]
+    }))
   }
 
   #submission(step: SavedStep): JobSubmission {

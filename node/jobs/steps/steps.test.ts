@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -37,6 +37,7 @@ function setUp(t: ExecutionContext) {
     submit,
     events: async function* () {},
     findNamed: async (word: string) => (word === 'earlier' ? 'j-earlier' : undefined),
+    result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] }),
     data: { ...node.data, digest: async () => 'same' }
   }
   const open = (): Steps => {
@@ -179,6 +180,43 @@ test('a changed Python file repeats only steps whose program starts or imports i
   await again('a')
   write('settings.json', '{}')
   await again('a b')
+})
+
+test('a step that changes while it runs gets its own folder again, and what was there is moved aside', async (t) => {
+  const { top, node, begin, until, write } = setUp(t)
+  await begin('train')
+  await until('running')
+  const folder = join(top, 'results', 'train')
+  mkdirSync(join(folder, 'amber'))
+  for (const name of ['log.txt', 'amber/model', 'notes.txt']) writeFileSync(join(folder, name), '')
+  write('train.py', 'changed')
+  await begin('train')
+  const { warnings } = await until('running', 2)
+  t.deepEqual([node.submitted[1]?.output, readdirSync(folder), node.running], [folder, ['notes.txt'], ['j-2']])
+  t.deepEqual(readdirSync(join(top, 'results', 'earlier-1', 'train')).sort(), ['amber', 'log.txt'])
+  t.regex(warnings?.join() ?? '', /were moved to .+earlier-1/)
+})
+
+test('a step that has read a data set which changed after the command is not reused, even if the change is undone', async (t) => {
+  const { node, steps, top, until, end } = setUp(t)
+  let content = 'first'
+  Object.assign(node.data, { digest: async () => content })
+  const [prepare, train] = [stepOf('', 'prepare'), stepOf('', 'train, prepare')]
+  train.job.data = [{ name: 'corpus' }]
+  const submission = { name: 'all', output: join(top, 'results'), steps: [prepare, train] }
+  await steps.begin(submission)
+  await until('running waiting')
+  content = 'second'
+  end('prepare')
+  await until('done running')
+  end('train')
+  t.regex(
+    (await until('done done')).warnings?.join() ?? '',
+    /the data set corpus changed before the step train started/
+  )
+  content = 'first'
+  await steps.begin(submission)
+  await until('done running', 3)
 })
 
 test('steps whose state cannot be saved say why, and go on once it can', async (t) => {

@@ -1,28 +1,24 @@
 /** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
-import { createHash } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
-import { jobAddress, jobInAddress } from '../../files/data/address.ts'
-import { isHubAddress } from '../../files/models/address.ts'
-import { filesBeside, type PinningNode, withPinnedSystem } from '../entries/program-job.ts'
+import { filesBeside } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
-import { filesOf, type Source } from '../maps/inputs/sources.ts'
+import { filesOf } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
-import type { SwarmNode } from '../node.ts'
+import { digestOfCode } from '../maps/reruns/code.ts'
+import { contentsOf, digestOf, identityOf, pinJob } from '../maps/reruns/identity.ts'
+import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
-import type { SavedStep, StepJob, StepsSetup, StepsSubmission, StepSubmission, StepsView } from './setup.ts'
+import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
+import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
-import { unusedPrograms } from './unused-programs.ts'
 import { viewOf } from './view.ts'
 
 export interface StepsOptions {
-  node: StepRunOptions['node'] &
-    PinningNode &
-    Pick<SwarmNode, 'findNamed'> & { data: Pick<SwarmNode['data'], 'pin' | 'digest'> }
+  node: StepRunOptions['node']
   maps: Maps
   dataDir: string
   maxArchiveBytes: () => number
@@ -52,18 +48,19 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
    * Starts steps. If there are some with this name, only those are repeated that have failed or changed, and what comes after
    * them. @throws EntryError ORDER, DIFFERS; ArchiveError
    */
-  async begin({ name, output, steps }: StepsSubmission): Promise<StepsView> {
+  async begin(submission: StepsSubmission): Promise<StepsView> {
+    const { name, output, steps } = submission
     return await this.take(name, async () => {
       await checkOrder(steps, async (job) => (await this.#options.node.findNamed(job)) !== undefined)
       const before = await this.folder(name).read()
       this.checkOutput(name, output, before?.output)
       await makeResultFolder(output)
-      const { packed, leftOut } = await this.#pack(name, output, steps)
+      const { packed, leftOut } = await this.#pack(submission)
       const current = this.get(name)
       await current?.leave()
       this.drop(name)
       const known = current?.setup ?? before
-      const all = packed.map((step) => merged(step, packed, known))
+      const all = await this.#merge(submission, packed, known)
       const setup: StepsSetup = { name, output, openedAt: Date.now(), steps: all }
       await this.folder(name).save(setup)
       // Those of steps that have changed, or are no longer there.
@@ -72,7 +69,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const left = (known?.steps ?? []).filter((step) => !goesOn(step))
       await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
       await this.#prune(setup)
-      this.#start(setup)
+      const warnings = await this.#removeResults(setup, left)
+      this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
       return { ...(await this.view(name)), leftOut }
     })
   }
@@ -86,26 +84,78 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   #start(setup: StepsSetup): void {
     const run = new StepRun({
       ...{ node: this.#options.node, folder: this.folder(setup.name), setup, maps: this.#maps(setup.name) },
+      folders: this.#folders(setup),
       archive: (digest) => this.#archive(setup.name, digest),
       onChange: () => this.changes.tell()
     })
     this.add(setup.name, run)
   }
 
+  /** The steps as they go on: what is done stays done and what runs goes on, unless it or a step before it has changed. */
+  async #merge(submission: StepsSubmission, packed: readonly Packed[], known?: StepsSetup): Promise<SavedStep[]> {
+    const merged = new Map<string, SavedStep>()
+    for (const { step, after } of ordered(packed)) {
+      const before = known?.steps.find(({ name }) => name === step.name)
+      const isSame = before?.key === step.key && before.isStale !== true
+      const isKept =
+        isSame &&
+        after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
+        (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
+      // A map does only the pieces that are missing or have changed, so it stays in its folder.
+      const folder = step.map !== undefined && before?.map !== undefined ? { output: before.output } : {}
+      merged.set(
+        step.name,
+        isKept ? { ...before, ...step } : { ...step, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
+      )
+    }
+    return packed.map(({ name }) => merged.get(name)!)
+  }
+
+  /** Whether a step has its result, or will. @param isNeeded whether that has to be on this machine */
+  async #holds(pipeline: StepsSubmission, step: SavedStep, isNeeded: boolean): Promise<boolean> {
+    if (step.phase === StepPhase.running) return !(isNeeded && step.isOnlyAtProvider === true)
+    if (step.phase !== StepPhase.done) return false
+    if (step.map === undefined) return await this.#folders(pipeline).isIntact(step, isNeeded)
+    return await this.#maps(pipeline.name).isIntact(step.name)
+  }
+
+  /** Removes the results of steps that are repeated or gone, also if a failure keeps new ones from coming. @returns warnings */
+  async #removeResults(setup: StepsSetup, left: readonly SavedStep[]): Promise<string[]> {
+    const folders = this.#folders(setup)
+    const warnings: string[] = []
+    for (const step of left) {
+      const isMap = step.map !== undefined
+      const isGone = !setup.steps.some(({ name, map }) => name === step.name && (map !== undefined) === isMap)
+      try {
+        if (isGone && isMap) await this.#maps(setup.name).remove(step)
+        if (isGone) warnings.push(...(await folders.retire(step)))
+        // The results of a job that was only just stopped may still arrive. They go when the step starts.
+        else if (!isMap && step.phase !== StepPhase.running) warnings.push(...(await folders.clear(step)))
+      } catch (error) {
+        warnings.push(`the earlier results of ${step.name} could not be removed: ${(error as Error).message}`)
+      }
+    }
+    return warnings
+  }
+
   /** Packs all programs, and finds out what decides about their results. */
-  async #pack(
-    name: string,
-    output: string,
-    steps: readonly StepSubmission[]
-  ): Promise<{ packed: Packed[]; leftOut: string[] }> {
+  async #pack({
+    name,
+    output,
+    steps,
+    file: pipelineFile
+  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[] }> {
+    const { node } = this.#options
+    const names = steps.map((step) => step.name)
     const { packDirectory } = await import('../../files/archive/pack.ts')
     const into = join(this.root, name, '.packed')
     const leftOut = new Set<string>()
-    const packed: Array<Packed & { own: string }> = []
+    const packed: Packed[] = []
     try {
       for (const { dir, without = [], ...step } of steps) {
-        const job = await this.#withPinned(step.job, steps)
+        const job = await pinJob(node, step.job, names)
         const sources = await sourcesOf(step)
+        if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {
           maxBytes: this.#options.maxArchiveBytes(),
           // Each provider gets only the files of its own pieces.
@@ -115,61 +165,22 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         await makeFolder(join(this.root, name, 'programs'), 0o700)
         await rename(file, this.#archive(name, archive))
         for (const one of left) leftOut.add(one)
-        const unused = await unusedPrograms(dir, job.command, limits.without)
-        const counted =
-          unused.length === 0
-            ? archive
-            : (await packDirectory(dir, { ...limits, without: [...limits.without, ...unused], into })).sha256
-        packed.push({ ...step, job, archive, own: await this.#ownKey({ ...step, job }, counted, sources), key: '' })
+        const { env, map } = step
+        const given = [...Object.values(env), ...(map?.inputs ?? [])]
+        const otherCommands = steps.map((other) => other.job.command)
+        const program = { dir, command: job.command, given, pipelineFile, otherCommands }
+        const code = await digestOfCode(program, archive, { ...limits, into })
+        const contents = await contentsOf(node, job, names)
+        const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
+        packed.push({ ...step, job, archive, code, contents, key })
       }
     } finally {
       await rm(into, { recursive: true, force: true })
     }
     const keys = new Map<string, string>()
-    for (const { name: step, own, after } of inOrder(
-      packed.map((one) => ({ ...one, after: stepsBefore(one, packed) }))
-    ))
-      keys.set(step, after.length === 0 ? own : digestOf([own, after.map((before) => keys.get(before))]))
-    return {
-      packed: packed.map(({ own: _, ...step }) => ({ ...step, key: keys.get(step.name)! })),
-      leftOut: [...leftOut]
-    }
-  }
-
-  /** Fixes what models, images, packages and earlier jobs are called now, since other things may have these names later. */
-  async #withPinned(job: StepJob, steps: ReadonlyArray<Pick<StepSubmission, 'name'>>): Promise<StepJob> {
-    const { node } = this.#options
-    const data = (job.data ?? []).map(async (set) => {
-      const { path = '', hub } = set
-      const other = jobInAddress(path)
-      if (other !== undefined && !steps.some(({ name }) => name === other))
-        return { ...set, path: jobAddress((await node.findNamed(other)) ?? other) }
-      return isHubAddress(path) ? { ...set, path: await node.data.pin(path, { command: job.command, hub }) } : set
-    })
-    return { ...job, ...(await withPinnedSystem(node, job)), data: await Promise.all(data) }
-  }
-
-  /** Stands for a step without those before it. When it should be done, and who is told, changes no result. */
-  async #ownKey(
-    { job, env, map }: Pick<StepSubmission, 'job' | 'env' | 'map'>,
-    files: string,
-    sources: readonly Source[]
-  ): Promise<string> {
-    const { waitMs: _, notify: __, doneBy: ___, prefer: ____, times: _____, requirements, data = [], ...rest } = job
-    const { node } = this.#options
-    const digests = data.map(async ({ name, path }) => {
-      const isFixed = path !== undefined && (isHubAddress(path) || jobInAddress(path) !== undefined)
-      return [name, isFixed ? path : await node.data.digest(name, path)]
-    })
-    const packages = requirements === undefined ? '' : await readFile(requirements, 'utf8')
-    return digestOf([
-      rest,
-      packages,
-      await Promise.all(digests),
-      Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1)),
-      files,
-      ...(map === undefined ? [] : [map.inputs, map.chunk, sources])
-    ])
+    for (const { step, after } of ordered(packed))
+      keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
+    return { packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })), leftOut: [...leftOut] }
   }
 
   async #prune({ name, steps }: StepsSetup): Promise<void> {
@@ -183,29 +194,19 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return new StepMaps(this.#options.maps, name)
   }
 
+  #folders({ name, output }: Pick<StepsSetup, 'name' | 'output'>): StepFolders {
+    return new StepFolders(join(this.root, name), output)
+  }
+
   #archive(name: string, digest: string): string {
     return join(this.root, name, 'programs', `${digest}.tar.zst`)
   }
 }
 
 /** A step that is packed, with all that decides about its result. */
-type Packed = Pick<SavedStep, 'name' | 'after' | 'job' | 'map' | 'env' | 'archive' | 'key'>
+type Packed = Pick<SavedStep, 'name' | 'after' | 'job' | 'map' | 'env' | 'archive' | 'key' | 'code' | 'contents'>
 
-/** A step as it goes on: if nothing has changed, what is done stays done, and what runs goes on. */
-function merged(step: Packed, all: readonly Packed[], known: StepsSetup | undefined): SavedStep {
-  const before = known?.steps.find(({ name, key }) => name === step.name && key === step.key)
-  const isHere = isWanted(step, all) || isNeededHere(step, all)
-  const isThere = before?.output !== undefined && (!isHere || existsSync(before.output))
-  const isKept = before?.phase === StepPhase.running || (before?.phase === StepPhase.done && isThere)
-  if (isKept) return { ...before, ...step }
-  // A map does only the pieces that are missing or have changed, so it stays in its folder.
-  const earlier = known?.steps.find(
-    ({ name, map }) => name === step.name && map !== undefined && step.map !== undefined
-  )
-  const folder = earlier?.output === undefined ? {} : { output: earlier.output }
-  return { ...step, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
-}
-
-function digestOf(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex')
+/** Each step comes after those that it needs. */
+function ordered(steps: readonly Packed[]): Array<{ step: Packed; after: string[] }> {
+  return inOrder(steps.map((step) => ({ step, name: step.name, after: stepsBefore(step, steps) })))
 }

@@ -14,19 +14,26 @@ export function viewOf(
   maps: Pick<StepMaps, 'nameOf' | 'viewOf'>,
   jobOf: (job: JobId) => JobView | undefined
 ): Omit<StepsView, 'version'> {
-  const { name, output, openedAt, end } = setup
+  const { name, output, openedAt, end, warnings } = setup
   const steps = setup.steps.map((step): StepView => {
-    const { archive: _, key: __, losses: ___, env: ____, job: _____, jobId, map, ...shown } = step
+    const { phase, reason, provider, startedAt, endedAt, pieces, jobId, map } = step
     const view = jobId === undefined || step.phase !== StepPhase.running ? undefined : jobOf(jobId)
     return {
-      ...shown,
+      ...{ name: step.name, phase, reason, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
       ...given({ job: jobId, provider: view && providerOf(view) }),
       after: [...new Set([...step.after, ...readBy(step)])],
       doing: view?.phase ?? '',
       ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })
     }
   })
-  return { name, state: end?.state ?? StepsState.running, steps, output, openedAt, ...given({ endedAt: end?.at }) }
+  return {
+    name,
+    state: end?.state ?? StepsState.running,
+    steps,
+    output,
+    openedAt,
+    ...given({ endedAt: end?.at, warnings })
+  }
 }
 
 /** How far the map of a step is. */

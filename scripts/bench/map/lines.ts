@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import { Maps, type MapSubmission } from '../../../node/jobs/maps/maps.ts'
+import { Maps, type MapsOptions, type MapSubmission } from '../../../node/jobs/maps/maps.ts'
 import { MapState } from '../../../node/jobs/maps/setup.ts'
 import { FakeNode } from '../../../node/jobs/serving/_fake-node.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
@@ -40,7 +40,11 @@ export const bench: Bench = {
       const node = Object.assign(new FakeNode(worker), { peers: () => [], foundWrong: () => {} })
       node.room = PROVIDERS
       cleanup.push(() => node.close())
-      const maps = new Maps({ node, dataDir: join(dir, 'data'), maxArchiveBytes: () => MIB })
+      const maps = new Maps({
+        node: node as unknown as MapsOptions['node'],
+        dataDir: join(dir, 'data'),
+        maxArchiveBytes: () => MIB
+      })
       cleanup.push(async () => await maps.close())
       const needs = { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }
       const job = { needs, command: ['cat'] } as unknown as MapSubmission['job']

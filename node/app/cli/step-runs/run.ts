@@ -91,8 +91,10 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
     },
     async end(last) {
       const lines = summary(err, last).split('\n')
+      // The board has shown the headline and the table.
+      const shown = board === undefined ? 0 : lines.findLastIndex((line) => line === '') + 1
       if (output.json) printJson(output, last)
-      else err.line(`\n${lines.slice(board === undefined ? 0 : -1).join('\n')}`)
+      else err.line(`\n${lines.slice(shown).join('\n')}`)
       return exitCodeOf(last)
     }
   })

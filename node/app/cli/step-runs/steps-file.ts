@@ -54,19 +54,24 @@ export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.Process
     flags.output ?? (output === undefined ? resolve(folder, 'swarm-results', name) : resolve(folder, output))
   return {
     name,
+    file: resolve(file),
     output: outputFolder(results, name, new Date()),
     steps: Object.entries(steps).map(([step, fields]) => {
-      const { map, chunk, ...stepFields } = fields as StepFields
+      const { map, chunk, header, ...stepFields } = fields as StepFields
       const place = (path: FieldPath): string =>
         at(Object.hasOwn(fields, String(path[0])) || path.length === 0 ? ['steps', step, ...path] : path)
-      const all = { ...withShared(shared as JobFile, stepFields), map, chunk }
+      const all = { ...withShared(shared as JobFile, stepFields), map, chunk, header }
       return readStep(step, all, { file: resolve(file), place, own, typed })
     })
   }
 }
 
 /** The fields of a step as the file has them. */
-type StepFields = JobFile & { map?: string | string[] | undefined; chunk?: number | undefined }
+type StepFields = JobFile & {
+  map?: string | string[] | undefined
+  chunk?: number | undefined
+  header?: boolean | undefined
+}
 
 /** The names of the steps, before anything is checked. */
 function namesIn(file: string): string[] {
@@ -100,11 +105,13 @@ interface StepPlace {
 
 function readStep(
   name: string,
-  { map, chunk, ...fields }: StepFields,
+  { map, chunk, header, ...fields }: StepFields,
   { file, place, own, typed }: StepPlace
 ): StepsBody['steps'][number] {
   if (map === undefined && chunk !== undefined)
     throw new UsageError(`${place(['chunk'])}: it cuts the files of a map into pieces`, 'name them: map: lines.jsonl')
+  if (header === true && chunk === undefined)
+    throw new UsageError(`${place(['header'])}: it repeats the first line of a file in each chunk`, 'add chunk: 500')
   const { command, env: variables, secretFiles, ...written } = jobParts(fields, file, place, own)
   const { flags, label } = withFlags(written, typed)
   if (command.length === 0 && flags.image === undefined)
@@ -117,6 +124,6 @@ function readStep(
   return {
     ...{ name, after, job, env },
     ...('dir' in source ? source : { dir: '' }),
-    ...(map === undefined ? {} : { map: { inputs, chunk, from: dirname(file) } })
+    ...(map === undefined ? {} : { map: { inputs, chunk, header, from: dirname(file) } })
   }
 }

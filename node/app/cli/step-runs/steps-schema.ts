@@ -15,6 +15,10 @@ const step = job.omit({ name: true, output: true }).extend({
     .optional(),
   chunk: wholeNumber('a whole number of lines', 1, 1_000_000_000)
     .describe('with map: cut each file into pieces of so many lines (default: a file is a piece)')
+    .optional(),
+  header: z
+    .boolean({ error: 'true or false' })
+    .describe('with chunk: repeat the first line of a file in each piece (default: false)')
     .optional()
 })
 

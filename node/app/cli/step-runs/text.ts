@@ -64,6 +64,7 @@ export function summary(sink: Sink, view: StepsView): string {
   const lines = [headline(sink, view, Date.now()), '', stepTable(sink, view, Date.now())]
   const failed = view.steps.filter(({ phase }) => phase === StepPhase.failed)
   if (view.state !== StepsState.running) lines.push('', `results  ${shortPath(view.output)}`)
+  for (const warning of view.warnings ?? []) lines.push(`warning  ${plain(warning)}`)
   for (const { job, map, name } of failed)
     if (job !== undefined) lines.push(`log      swarm job logs ${job}  (${plain(name)})`)
     else if (map !== undefined) lines.push(`pieces   swarm map show ${map}  (${plain(name)})`)

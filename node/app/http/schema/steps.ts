@@ -8,6 +8,7 @@ import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.t
 export const StepsSubmitSchema = z.object({
   name: ProgramName,
   output: AbsolutePath,
+  file: AbsolutePath.optional(),
   steps: z
     .array(
       z.object({
@@ -18,6 +19,7 @@ export const StepsSubmitSchema = z.object({
           .object({
             inputs: z.array(z.string().min(1)).min(1),
             chunk: z.number().int().positive().optional(),
+            header: z.boolean().optional(),
             from: AbsolutePath
           })
           .optional(),
@@ -48,6 +50,7 @@ export const StepsSchema: z.ZodType<StepsView> = z.object({
   openedAt: Count,
   endedAt: Count.optional(),
   note: z.string().optional(),
+  warnings: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional(),
   version: Count
 }) as unknown as z.ZodType<StepsView>

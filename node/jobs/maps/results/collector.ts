@@ -1,17 +1,20 @@
 /** Stores what workers answer: outputs, files, and why pieces have failed. A full disk delays it, and loses nothing. */
-import { createReadStream, existsSync } from 'node:fs'
-import { chmod, rename, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { chmod, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { PiecePhase } from '../../../../protocol/map/pieces.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { reasonIn } from '../../../core/text/last-words.ts'
 import { Queue } from '../../../core/turns.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
-import type { MapView } from '../setup.ts'
+import type { MapSetup, MapView } from '../setup.ts'
 import type { Arrived } from '../workers/worker-link.ts'
 import { type Outcome, Outcomes } from './outcomes.ts'
-import { Outputs } from './outputs.ts'
-import { writeTable } from './table.ts'
+import { Outputs, RESULTS_FILE } from './outputs.ts'
+import { type Owner, ResultFolder } from './result-folder.ts'
+import { TABLE_FILE, writeTable } from './table.ts'
 
 const RETRY_MS = 2_000
 /** More reasons than this would tell nobody more. */
@@ -41,27 +44,40 @@ export class Collector {
   readonly #storing = new Queue()
   readonly #waiting: Final[] = []
   readonly #closed = new AbortController()
-  /** Which piece has written a file, by its name in the folder. */
-  readonly #owners = new Map<string, number>()
+  readonly #results: ResultFolder
   #trouble = ''
 
-  private constructor(list: PieceList, folder: string, outcomes: Outcomes, outputs: Outputs) {
+  private constructor(list: PieceList, folder: string, results: ResultFolder, outcomes: Outcomes, outputs: Outputs) {
     this.#list = list
     this.#folder = folder
+    this.#results = results
     this.#outputs = outputs
     this.outcomes = outcomes
-    for (let piece = 0; piece < list.count; piece++)
-      for (const name of outcomes.of(piece)?.files ?? []) this.#owners.set(name, piece)
   }
 
-  /** @param dir the folder of the map @param folder that for its results @throws EntryError DAMAGED */
-  static async open(dir: string, folder: string, list: PieceList): Promise<Collector> {
-    const outcomes = new Outcomes(dir, list)
-    // The user has removed them.
-    if (!existsSync(join(folder, 'files'))) outcomes.redoFiles()
+  /**
+   * Leaves only those results in the folder that hold for this list of pieces.
+   * @param dir the folder of the map
+   * @param retries whether pieces that have failed are tried again
+   * @throws EntryError DAMAGED, DIFFERS
+   */
+  static async open(dir: string, setup: MapSetup, list: PieceList, retries: boolean): Promise<Collector> {
+    const { output: folder, isNumbered = false } = setup
+    const results = new ResultFolder(dir, setup)
+    await results.open()
+    const outcomes = new Outcomes(dir, list, { isNumbered, namesOf: (owner) => results.namesOf(owner) })
+    if (retries) outcomes.retry()
+    await results.retain(outcomes.owners)
     await rm(arrivingIn(folder), { recursive: true, force: true })
     await makeFolder(arrivingIn(folder))
-    return new Collector(list, folder, outcomes, await Outputs.open(dir, folder, outcomes))
+    const outputs = await Outputs.open(dir, folder, outcomes)
+    results.written.note(RESULTS_FILE)
+    return new Collector(list, folder, results, outcomes, outputs)
+  }
+
+  /** What the user has to know about files that were in the way. */
+  get warnings(): string[] {
+    return this.#results.warnings
   }
 
   /** Why results cannot be stored at the moment. Empty if they can. */
@@ -82,12 +98,15 @@ export class Collector {
       const all = this.#waiting.splice(0)
       if (all.length === 0) return
       const outcomes: Outcome[] = []
-      for (const final of all) await this.#insist(async () => void outcomes.push(await this.#place(final)))
+      for (const final of all) {
+        const [owner, placed] = [randomUUID(), new Map<string, string>()]
+        await this.#insist(async () => void outcomes.push(await this.#place(final, owner, placed)))
+      }
       await this.#insist(async () => {
         await this.#outputs.sync()
         this.outcomes.save(outcomes)
       })
-      await this.#insist(async () => await this.#outputs.arrange())
+      await this.#insist(async () => await this.#writeResults(async () => await this.#outputs.arrange()))
     })
   }
 
@@ -107,9 +126,10 @@ export class Collector {
       await this.#outputs.copy(outcome, output)
       return new Map([
         ['', output],
-        ...outcome.files.map(
-          (name) => [nameAlone(piece, name.slice('files/'.length)), join(this.#folder, name)] as const
-        )
+        ...outcome.files.map((name) => {
+          const path = this.#results.written.files.get(name)?.path ?? name
+          return [nameAlone(piece, path), join(this.#folder, name)] as const
+        })
       ])
     })
   }
@@ -119,7 +139,8 @@ export class Collector {
     let pieces: number[] = []
     await this.#storing.run(async () => {
       await this.#insist(async () => void (pieces = this.outcomes.redo(provider)))
-      await this.#insist(async () => await this.#outputs.rearrange())
+      await this.#insist(async () => await this.#results.retain(this.outcomes.owners))
+      await this.#insist(async () => await this.#writeResults(async () => await this.#outputs.rearrange()))
     })
     return pieces
   }
@@ -128,9 +149,18 @@ export class Collector {
   async finish(): Promise<void> {
     await this.#storing.run(async () => {
       await this.#insist(async () => {
-        await this.#outputs.arrange()
+        const { owners, pieces } = this.outcomes
+        const { written } = this.#results
+        await this.#writeResults(async () => await this.#outputs.arrange())
+        const done = owners.filter(({ piece }) => pieces.phaseOf(piece) === PiecePhase.done)
+        await this.#results.arrange(done, this.arriving)
+        await written.discard(TABLE_FILE)
         await writeTable(this.#folder, this.#list, this.outcomes)
+        written.adopt(TABLE_FILE)
+        await written.save()
       })
+      // A later step reads the folder as soon as the map has ended, and parts of late answers are no results.
+      if (this.outcomes.isComplete) await rm(this.arriving, { recursive: true, force: true }).catch(() => {})
     })
   }
 
@@ -140,6 +170,12 @@ export class Collector {
     this.#list.close()
     await this.#outputs.close()
     await rm(this.arriving, { recursive: true, force: true })
+  }
+
+  /** Keeps the record of `results.txt` up to date, so that an edit by the user is recognized. */
+  async #writeResults(write: () => Promise<void>): Promise<void> {
+    await write()
+    this.#results.written.note(RESULTS_FILE)
   }
 
   async #insist(work: () => Promise<void>): Promise<void> {
@@ -155,65 +191,35 @@ export class Collector {
     }
   }
 
-  async #place({ provider, tries, answer }: Final): Promise<Outcome> {
+  /** @param placed the names of the files that an earlier try has moved already, by where they arrived */
+  async #place({ provider, tries, answer }: Final, owner: string, placed: Map<string, string>): Promise<Outcome> {
     const { piece, exit, tookMs, log, output, outputFile, arrivedFiles } = answer
     const { offset, bytes } =
       outputFile === undefined
         ? this.#outputs.add(output ?? Buffer.alloc(0))
         : await this.#outputs.addLong(createReadStream(outputFile))
-    const files: string[] = []
     for (const { path, at, isProgram } of arrivedFiles) {
+      if (placed.has(at)) continue
+      if (isProgram) await chmod(at, 0o755)
       // What a failed piece has written may be incomplete, and is no result.
-      const name = await this.#move(piece, exit === 0 ? 'files' : 'failed', path, at)
-      if (isProgram) await chmod(join(this.#folder, name), 0o755)
-      files.push(name)
+      placed.set(at, await this.#results.place({ piece, owner }, exit === 0 ? 'files' : 'failed', path, at))
     }
-    if (exit !== 0) await this.#noteFailure(piece, exit, log)
+    if (exit !== 0) await this.#noteFailure({ piece, owner }, exit, log)
     if (outputFile !== undefined) await rm(outputFile, { force: true })
-    return { piece, exit, tookMs, tries, provider, offset, bytes, files }
+    const outcome = { piece, exit, tookMs, tries, provider, offset, bytes, files: [...placed.values()] }
+    return exit === 0 && placed.size === 0 ? outcome : { ...outcome, owner }
   }
 
-  /** A name that another piece has used already is taken in a folder of the piece's own. */
-  async #move(piece: number, folder: string, path: string, from: string): Promise<string> {
-    // If this fails, so would all names.
-    await makeFolder(join(this.#folder, folder))
-    for (const name of namesFor(piece, folder, path)) {
-      if ((this.#owners.get(name) ?? piece) !== piece) continue
-      const target = join(this.#folder, name)
-      try {
-        await makeFolder(dirname(target))
-        await rename(from, target)
-      } catch (error) {
-        const { code = '' } = error as NodeJS.ErrnoException
-        // This is another try, and the first one got so far.
-        if (code === 'ENOENT' && this.#owners.get(name) === piece) return name
-        // Another piece has a file where this one has a folder, or the other way round.
-        if (!['ENOTDIR', 'EEXIST', 'EISDIR', 'ENOTEMPTY'].includes(code)) throw error
-        continue
-      }
-      this.#owners.set(name, piece)
-      return name
-    }
-    throw new Error(`${path} has no place in ${this.#folder}`)
-  }
-
-  async #noteFailure(piece: number, exit: number, log: string): Promise<void> {
-    const file = join(this.#folder, 'failed', `piece-${piece + 1}.log`)
-    await makeFolder(dirname(file))
+  async #noteFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {
+    const file = join(this.arriving, `log-${owner}`)
+    await makeFolder(this.arriving)
     await writeFile(file, log)
+    await this.#results.placeLog({ piece, owner }, file)
     if (this.failures.length >= MAX_FAILURES) return
     const words = reasonIn(log.trimEnd().split('\n')) ?? (exit === KILLED ? NO_MEMORY : '')
     const reason = `exit code ${exit}${words === '' ? '' : `: ${words}`}`
     this.failures.push({ piece: piece + 1, input: this.#list.nameOf(piece), reason })
   }
-}
-
-/** Other pieces can have written into the folder of this one too, so there is always a next name. */
-function* namesFor(piece: number, folder: string, path: string): Generator<string> {
-  const own = `piece-${piece + 1}`
-  if (folder === 'files') yield join(folder, path)
-  yield join(folder, own, path)
-  for (let next = 2; ; next++) yield join(folder, `${own}-${next}`, path)
 }
 
 /** The name of a piece's file without a folder of the piece's own, so that it is the same for each provider. */

@@ -19,6 +19,8 @@ export interface Outcome {
   bytes: number
   /** What it has written, as names in the folder for results. */
   files: string[]
+  /** Identifies this answer in the record of written files. Absent if it has left none. */
+  owner?: string | undefined
 }
 
 /** A piece has its key, since another list of pieces may have it at another place. */
@@ -30,13 +32,24 @@ type Entry = [
   provider: string,
   offset: number,
   bytes: number,
-  ...files: string[][]
+  files?: string[],
+  owner?: string
 ]
 /**
- * Lines that are no outcomes: pieces that were set aside are tried again, those that had written files are done again, what the
+ * Lines that are no outcomes: pieces that were set aside are tried again, those that had written files are done again (0.3.0), what the
  * map has cost, or whose results were wrong.
  */
 type Note = ['retry'] | ['redo-files'] | ['spent', number] | ['redo', string]
+
+/** Spreads the positions of pieces over all keys. */
+const POSITION_STEP = 0x9e37_79b9_7f4a_7c15n
+
+export interface OutcomesOptions {
+  /** Whether a result holds only for a piece at the same position. */
+  isNumbered: boolean
+  /** The files of an answer that are still in the result folder, under their present names. */
+  namesOf: (owner: string) => string[]
+}
 
 export class Outcomes {
   readonly pieces: Pieces
@@ -56,13 +69,19 @@ export class Outcomes {
   readonly #offsets: Float64Array
   readonly #bytes: Float64Array
   #saved = 0
-  readonly #files = new Map<number, string[]>()
+  readonly #owners = new Map<number, string>()
+  readonly #namesOf: OutcomesOptions['namesOf']
   readonly #providerNames: string[] = []
 
   /** @throws EntryError DAMAGED */
-  constructor(dir: string, { count, keys }: Pick<PieceList, 'count' | 'keys'>) {
+  constructor(
+    dir: string,
+    { count, keys }: Pick<PieceList, 'count' | 'keys'>,
+    { isNumbered, namesOf }: OutcomesOptions
+  ) {
     this.pieces = new Pieces(count, MAX_OPINIONS - 1)
-    this.#keys = keys
+    this.#keys = isNumbered ? keys.map((key, piece) => key + BigInt(piece + 1) * POSITION_STEP) : keys
+    this.#namesOf = namesOf
     this.#exits = new Int16Array(count)
     this.#tookMs = new Uint32Array(count)
     this.#tries = new Uint16Array(count)
@@ -70,8 +89,9 @@ export class Outcomes {
     this.#offsets = new Float64Array(count)
     this.#bytes = new Float64Array(count)
     this.#journal = new Journal(join(dir, 'journal'))
-    const index = new PieceIndex(keys)
-    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | Note, index))
+    const index = new PieceIndex(this.#keys)
+    let at = 0
+    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | Note, at++, index))
   }
 
   /** Whether all pieces and checks are over, and their outcomes are on the disk. */
@@ -90,15 +110,26 @@ export class Outcomes {
       provider: this.#providerNames[this.#providers[piece] ?? 0] ?? '',
       offset: this.#offsets[piece] ?? 0,
       bytes: this.#bytes[piece] ?? 0,
-      files: this.#files.get(piece) ?? []
+      files: this.#filesOf(piece)
     }
+  }
+
+  /** The answers that have left files, in the order of the pieces. */
+  get owners(): Array<{ piece: number; owner: string }> {
+    return [...this.#owners].map(([piece, owner]) => ({ piece, owner })).sort((a, b) => a.piece - b.piece)
+  }
+
+  #filesOf(piece: number): string[] {
+    const owner = this.#owners.get(piece)
+    return owner === undefined ? [] : this.#namesOf(owner)
   }
 
   /** Resolves when they are on the disk. Their phases have changed already. */
   save(outcomes: readonly Outcome[]): void {
-    const entries = outcomes.map(({ piece, exit, tookMs, tries, provider, offset, bytes, files }): Entry => {
+    const entries = outcomes.map(({ piece, exit, tookMs, tries, provider, offset, bytes, files, owner }): Entry => {
       const key = (this.#keys[piece] ?? 0n).toString(36)
-      return [key, exit, tookMs, tries, provider, offset, bytes, ...(files.length === 0 ? [] : [files])]
+      const entry = [key, exit, tookMs, tries, provider, offset, bytes] as const
+      return owner === undefined ? [...entry] : [...entry, files, owner]
     })
     this.#journal.append(JSON.stringify(entries))
     for (const outcome of outcomes) this.#set(outcome)
@@ -109,13 +140,6 @@ export class Outcomes {
     if (this.pieces.total(PiecePhase.aside) === 0) return
     this.#note(['retry'])
     this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
-  }
-
-  /** The files of all results are gone. */
-  redoFiles(): void {
-    if (![...this.#files.keys()].some((piece) => this.#isDoneWithFiles(piece))) return
-    this.#note(['redo-files'])
-    this.#reopen((piece) => this.#isDoneWithFiles(piece))
   }
 
   /** All results of a provider are wrong. @returns the pieces that have to be done anew */
@@ -144,7 +168,7 @@ export class Outcomes {
   }
 
   #isDoneWithFiles(piece: number): boolean {
-    return this.#files.has(piece) && this.pieces.phaseOf(piece) === PiecePhase.done
+    return this.#owners.has(piece) && this.pieces.phaseOf(piece) === PiecePhase.done
   }
 
   /** @returns which pieces have no outcome any more */
@@ -155,28 +179,32 @@ export class Outcomes {
       this.pieces.set(piece, PiecePhase.open)
       this.#tries[piece] = 0
       this.#saved -= 1
-      this.#files.delete(piece)
+      this.#owners.delete(piece)
       reopened.push(piece)
     }
     return reopened
   }
 
-  #replay(entries: Entry[] | Note, index: PieceIndex): void {
+  #replay(entries: Entry[] | Note, line: number, index: PieceIndex): void {
     if (entries[0] === 'retry') return void this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
     if (entries[0] === 'redo-files') return void this.#reopen((piece) => this.#isDoneWithFiles(piece))
     if (entries[0] === 'redo') return void this.#forget(String(entries[1]))
     if (entries[0] === 'spent') return void (this.#spentMicro = Number(entries[1]))
-    for (const [key, exit, tookMs, tries, provider, offset, bytes, ...rest] of entries as Entry[]) {
+    for (const [at, entry] of (entries as Entry[]).entries()) {
+      const [key, exit, tookMs, tries, provider, offset, bytes, files = []] = entry
+      const owner = ownerOf(entry, line, at)
       this.outputBytes = Math.max(this.outputBytes, offset + bytes)
+      // A result whose files were removed, edited or replaced is done again.
+      if (owner !== undefined && this.#namesOf(owner).length !== files.length) continue
       // Two pieces that are the same have a result each.
       const piece = index.find(bigintOf(key), (one) => this.pieces.phaseOf(one) === PiecePhase.open)
       if (piece === undefined) continue
-      this.#set({ piece, exit, tookMs, tries, provider, offset, bytes, files: rest.flat() })
+      this.#set({ piece, exit, tookMs, tries, provider, offset, bytes, files, owner })
       this.pieces.set(piece, exit === 0 ? PiecePhase.done : PiecePhase.aside)
     }
   }
 
-  #set({ piece, exit, tookMs, tries, provider, offset, bytes, files }: Outcome): void {
+  #set({ piece, exit, tookMs, tries, provider, offset, bytes, owner }: Outcome): void {
     let at = this.#providerNames.indexOf(provider)
     if (at < 0) at = this.#providerNames.push(provider) - 1
     this.#exits[piece] = exit
@@ -186,10 +214,29 @@ export class Outcomes {
     this.#providers[piece] = at
     this.#offsets[piece] = offset
     this.#bytes[piece] = bytes
-    if (files.length > 0) this.#files.set(piece, files)
-    else this.#files.delete(piece)
+    if (owner !== undefined) this.#owners.set(piece, owner)
+    else this.#owners.delete(piece)
     this.outputBytes = Math.max(this.outputBytes, offset + bytes)
   }
+}
+
+/** In journals of 0.3.0, the place of an entry identifies its answer. */
+function ownerOf(entry: Entry, line: number, at: number): string | undefined {
+  return entry[8] ?? (entry[7] === undefined ? undefined : `${line}:${at}`)
+}
+
+/** The answer that wrote each file last, by the file's name. @throws EntryError DAMAGED */
+export function filesInJournal(dir: string): Map<string, string> {
+  const owners = new Map<string, string>()
+  let line = -1
+  new Journal(join(dir, 'journal')).replay('map', (text) => {
+    const entries = JSON.parse(text) as Entry[] | Note
+    line += 1
+    if (typeof entries[0] === 'string') return
+    for (const [at, entry] of (entries as Entry[]).entries())
+      for (const name of entry[7] ?? []) owners.set(name, ownerOf(entry, line, at) ?? '')
+  })
+  return owners
 }
 
 /** The reverse of `toString(36)`. */

@@ -2,7 +2,7 @@
  * The standard output of all pieces: in one file as it arrives, and in `results.txt` in the order of the pieces, as far as all
  * before are over.
  */
-import { type FileHandle, open, rm } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import type { Outcome, Outcomes } from './outcomes.ts'
@@ -28,14 +28,13 @@ export class Outputs {
     this.#written = written
   }
 
-  /** @param dir the folder of the map @param results the folder for its results */
+  /** @param dir the folder of the map @param results the folder for its results, without a `results.txt` */
   static async open(dir: string, results: string, outcomes: Outcomes): Promise<Outputs> {
     await makeFolder(results)
-    await rm(join(results, RESULTS_FILE), { force: true })
     const arrived = await open(join(dir, 'outputs'), 'a+', 0o600)
     try {
       const { size } = await arrived.stat()
-      return new Outputs(outcomes, arrived, await open(join(results, RESULTS_FILE), 'a'), size)
+      return new Outputs(outcomes, arrived, await open(join(results, RESULTS_FILE), 'ax'), size)
     } catch (error) {
       await arrived.close()
       throw error

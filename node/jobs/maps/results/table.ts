@@ -7,9 +7,12 @@ import type { Outcomes } from './outcomes.ts'
 
 const HEAD = ['piece', 'input', 'state', 'provider', 'seconds', 'tries', 'exit code', 'output bytes', 'files']
 const ROWS_AT_ONCE = 1000
+export const TABLE_FILE = 'pieces.csv'
+/** Identifies a file as the table of a map. */
+export const TABLE_START = csvLine(HEAD)
 
 export async function writeTable(folder: string, list: PieceList, outcomes: Outcomes): Promise<void> {
-  await replaceFile(join(folder, 'pieces.csv'), rows(list, outcomes), { mode: 0o666 })
+  await replaceFile(join(folder, TABLE_FILE), rows(list, outcomes), { mode: 0o666 })
 }
 
 function* rows(list: PieceList, outcomes: Outcomes): Generator<string> {

@@ -1,0 +1,93 @@
+import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { setUp } from '../_maps.ts'
+import type { MapSubmission } from '../maps.ts'
+
+const COPY = ['sh', '-c', 'echo $1; echo $1 > $1.out', '_', '{}']
+const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
+
+test('the same program for other inputs, and another map in the same folder, move earlier results aside', async (t) => {
+  const { begin, ended, output, maps } = setUp(t)
+  await begin(['january'], COPY)
+  await ended()
+  await begin(['february'], COPY)
+  t.regex((await ended()).warnings?.join() ?? '', /were moved to .+earlier-1/)
+  await maps.remove('test')
+  await begin(['march'], COPY)
+  await ended()
+  for (const [folder, month] of Object.entries({ 'earlier-1': 'january', 'earlier-2': 'february', '': 'march' })) {
+    t.is(read(output, folder, 'results.txt'), `${month}\n`)
+    t.deepEqual(readdirSync(join(output, folder, 'files')), [`${month}.out`])
+  }
+})
+
+test('in the default folder, results for other arguments are kept beside it, and the same pattern in another folder is other work', async (t) => {
+  const { begin, ended, dir, write } = setUp(t)
+  const output = join(dir, 'swarm-results', 'test')
+  write({ '../one/a': '1', '../two/a': '2' })
+  for (const [folder, word] of [
+    ['one', 'x'],
+    ['two', 'x'],
+    ['two', 'y']
+  ] as const) {
+    await begin(['*'], ['sh', '-c', `cat; echo ${word}`], { output, from: join(dir, '..', folder) })
+    await ended()
+  }
+  const results = ['.earlier-1', '.earlier-2', ''].map((end) => read(`${output}${end}`, 'results.txt'))
+  t.deepEqual(results, ['1x\n', '2x\n', '2y\n'])
+})
+
+test('files of the user stay: a results.txt refuses the map, and the file of a piece takes another name', async (t) => {
+  const { begin, ended, output, write, maps } = setUp(t)
+  write({ '../results/results.txt': 'mine', '../results/files/a.out': 'mine too' })
+  await t.throwsAsync(begin(['a'], COPY), {
+    code: 'ERR_MAP_DIFFERS',
+    message: /results\.txt was not written by this map/
+  })
+  t.deepEqual([read(output, 'results.txt'), await maps.list()], ['mine', []])
+  rmSync(join(output, 'results.txt'))
+  await begin(['a'], COPY)
+  t.regex((await ended()).warnings?.join() ?? '', /a\.out was not written by this map and stays/)
+  t.deepEqual([read(output, 'files/a.out'), read(output, 'files/piece-1/a.out')], ['mine too', 'a\n'])
+})
+
+test('a map starts no worker with a data set that has changed since it began, and is not resumed with it', async (t) => {
+  const { begin, ended, node, maps } = setUp(t)
+  let asked = 0
+  Object.assign(node.data, { digest: async () => (asked++ === 0 ? 'old' : 'new') })
+  const job = {
+    needs: { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 },
+    command: COPY,
+    data: [{ name: 'model' }]
+  }
+  await begin(['a'], [], { job: job as unknown as MapSubmission['job'] })
+  const message = /the data set model has changed since the map began: enter the same command again/
+  t.regex((await ended()).reason, message)
+  await t.throwsAsync(maps.resume('test'), { message })
+  t.deepEqual(node.submitted, [])
+})
+
+test('a map of 0.3.0 goes on with its files, and a later run moves them aside, since they may have been edited', async (t) => {
+  const { begin, ended, output, maps, dir } = setUp(t)
+  const runs = join(dir, '..', 'runs')
+  const command = ['sh', '-c', `echo $1; echo $1 > $1.out; echo $1 >> ${runs}`, '_', '{}']
+  await begin(['a', 'b'], command)
+  await ended()
+  await maps.get('test')?.left
+  // 0.3.0 has no record of written files, no owners in its journal, and no identity.
+  const folder = join(dir, '..', 'data', 'maps', 'test')
+  rmSync(join(folder, 'written'))
+  writeFileSync(join(folder, 'journal'), read(folder, 'journal').replaceAll(/,"[0-9a-f-]{36}"/g, ''))
+  const { identity: _, contents: __, ...setup } = JSON.parse(read(folder, 'map.json'))
+  writeFileSync(join(folder, 'map.json'), JSON.stringify(setup))
+  rmSync(runs)
+  appendFileSync(join(output, 'files', 'b.out'), 'edited')
+  await maps.resume('test')
+  t.like(await ended(), { state: 'completed', done: 2 })
+  t.deepEqual([existsSync(runs), read(output, 'results.txt')], [false, 'a\nb\n'])
+  await begin(['a'], command)
+  await ended()
+  t.deepEqual(readdirSync(join(output, 'files')), ['a.out'])
+  t.is(read(output, 'earlier-2', 'files', 'b.out'), 'b\nedited')
+})

@@ -1,0 +1,61 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative } from 'node:path'
+import test from 'ava'
+import { selectEntries } from '../../../files/archive/select.ts'
+import { unusedFiles } from './unused-files.ts'
+
+const PROJECT = {
+  'evaluate.py': 'import metrics',
+  'metrics.py': '',
+  'models/__init__.py': '',
+  'models/net.py': '',
+  'steps.yaml': 'steps:\n  evaluate:\n    command: python evaluate.py',
+  'README.md': 'Edit steps.yaml or evaluate.py.'
+}
+const PYTHON = ['evaluate.py', 'metrics.py', 'models/__init__.py', 'models/net.py']
+const MODELS = ['models/__init__.py', 'models/net.py']
+
+/** Each has the text of `train.py`, the files that count beside it, and what else differs. */
+const CASES: Array<[string, string[], { files?: Record<string, string>; command?: string[]; given?: string[] }?]> = [
+  ['"""Then run evaluate.py."""\ndef evaluate(): model.eval()  # see evaluate.py\nprint("time to evaluate now")', []],
+  [
+    'import glob, platform\nglob.glob("data/*.jpg")\nimp = platform.system()\ndef eval(model): pass',
+    [],
+    { files: { 'params.yaml': 'evaluate:\n  k: 3' } }
+  ],
+  ['from models import (\n  net,\n)', MODELS],
+  ['while True: import evaluate', ['evaluate.py', 'metrics.py']],
+  ['\uFEFFimport os, \\\r\n  metrics\r\n', ['metrics.py']],
+  ['source = open("metrics.py").read()', ['metrics.py']],
+  ['AutoModel.from_pretrained("./models", trust_remote_code=True)', MODELS],
+  ['import hydra', MODELS, { files: { 'conf/model.yaml': '_target_: models.net.Net' } }],
+  ['', ['metrics.py'], { given: ['metrics:accuracy'] }],
+  ['', [], { command: ['python', '-m', 'train'] }],
+  ['model = torch.load(path)', ['metrics.py', ...MODELS]],
+  ['yaml.safe_load(open("steps.yaml"))', ['steps.yaml', 'evaluate.py', 'metrics.py']],
+  ['spec = importlib.util.spec_from_file_location(name, path)', PYTHON],
+  ['exec(text)', PYTHON],
+  ['from os import system\nsystem(line)', PYTHON],
+  ['open(f"{name}.py")', PYTHON],
+  ['for name in os.listdir("."): pass', PYTHON],
+  ['', PYTHON, { command: ['sh', 'run.sh', 'train.py'] }],
+  ['', PYTHON, { command: ['python', '-m', 'tool', 'train.py'] }]
+]
+
+test('a file counts if the program names it in any way, and all count if it can load any', async (t) => {
+  const top = mkdtempSync(join(tmpdir(), 'swarm-unused-'))
+  t.teardown(() => rmSync(top, { recursive: true }))
+  for (const [at, [code, counted, { files, command = ['python', 'train.py'], given = [] } = {}]] of CASES.entries()) {
+    const dir = join(top, String(at))
+    for (const [name, text] of Object.entries({ ...PROJECT, 'train.py': code, ...files })) {
+      mkdirSync(dirname(join(dir, name)), { recursive: true })
+      writeFileSync(join(dir, name), text)
+    }
+    const { entries } = await selectEntries(dir, { maxEntries: 100 })
+    const pipeline = { pipelineFile: join(dir, 'steps.yaml'), otherCommands: [['python', 'evaluate.py']] }
+    const unused = await unusedFiles({ dir, entries, command, given, ...pipeline })
+    const expected = [...PYTHON, 'steps.yaml'].filter((name) => !counted.includes(name))
+    t.deepEqual(unused.map((path) => relative(dir, path)).sort(), expected.sort(), `${command.join(' ')}: ${code}`)
+  }
+})
