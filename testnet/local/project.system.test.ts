@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
+import { clientPath } from '../../node/files/door/_client-path.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { inNamespace, testnetEnvironment } from './process.ts'
 import { makeIndex } from './_wheels.ts'
@@ -97,7 +98,7 @@ ${examples.join('\n').replaceAll(/gpus="24GB\.\."/g, 'cpus=1')}`
   writeFileSync(join(cwd, 'train.py'), "import sys\nprint('rate', sys.argv[2])\nopen('model.txt', 'w').write('done')\n")
   writeFileSync(join(cwd, 'examples.py'), program)
   const { requester } = stage
-  const PYTHONPATH = new URL('../../node/files/door/python', import.meta.url).pathname
+  const PYTHONPATH = await clientPath()
   const [file = '', ...args] = inNamespace(requester.namespace, ['python3', 'examples.py'])
   const env = testnetEnvironment({ ...requester.env, PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' })
   const { stdout, stderr, exitCode } = await execa(file, args, { cwd, env, extendEnv: false, reject: false })

@@ -4,8 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { clientPath } from './_client-path.ts'
 
-const PACKAGE = new URL('./python', import.meta.url).pathname
+const PYTHONPATH = await clientPath()
 
 /** Runs a program of several files in a folder of its own. The other side of `pickled` is `main.py` again, started anew. */
 function python(t: { teardown: (work: () => void) => void }, main: string): string {
@@ -13,7 +14,7 @@ function python(t: { teardown: (work: () => void) => void }, main: string): stri
   t.teardown(() => rmSync(dir, { recursive: true }))
   writeFileSync(join(dir, 'main.py'), main)
   writeFileSync(join(dir, 'other.py'), OTHER_SIDE)
-  const env = { PATH: process.env['PATH'], PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1' }
+  const env = { PATH: process.env['PATH'], PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' }
   return execFileSync('python3', ['main.py'], { cwd: dir, env, encoding: 'utf8' })
 }
 
@@ -68,13 +69,13 @@ def make(factor):
     return both
 
 def all_of_it():
-    return Point(1).moved(), Pair(1).sum(), Pair(3), Color.RED, make(3)(4), HERE, Point
+    return Point(1).moved(), Pair(1).sum(), Pair(3), Color.RED, make(3)(4), (str(HERE), HERE), Point
 
 for version in ([], ["another"]):
     point, total, pair, color, number, here, cls = there(all_of_it, *version)
     assert point == Point(2, 5, ["moved"]) and point < Point(3) and cls is Point, point
     assert (total, pair, color, number) == (3, Pair(3), Color.RED, 21) and type(pair) is Pair
-    assert str(here) == "/work", here
+    assert here == ("/work", HERE), here
     print("fine")
 `
   )

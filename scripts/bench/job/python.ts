@@ -6,6 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { execa } from 'execa'
+import { clientPath } from '../../../node/files/door/_client-path.ts'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
@@ -15,7 +16,6 @@ import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilId
 const TURNS = 8
 const RUN_LIMIT_MS = 120_000
 const IDLE_WAIT_MS = 10_000
-const PACKAGE = new URL('../../../node/files/door/python', import.meta.url).pathname
 
 const PROGRAM = `import time
 began = time.perf_counter()
@@ -71,7 +71,7 @@ async function timed(world: BenchTestnet, cwd: string, argv: string[]): Promise<
   await waitForSpareNetworks(world)
   await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
   const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
-  const env = testnetEnvironment({ ...world.requester.env, PYTHONPATH: PACKAGE })
+  const env = testnetEnvironment({ ...world.requester.env, PYTHONPATH: await clientPath() })
   const began = performance.now()
   const { stdout } = await execa(file, args, { cwd, env, extendEnv: false, timeout: RUN_LIMIT_MS })
   return { seconds: (performance.now() - began) / 1000, stdout }

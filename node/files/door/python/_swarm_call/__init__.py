@@ -1,4 +1,5 @@
-"""What travels with a function that `swarm` runs in a job, so that any version of Swarm will do there.
+"""What is uploaded with a function that `swarm` runs in a job, so that any version of Swarm will do there.
 
-`cloudpickle.py` is version 3.1.3 of https://github.com/cloudpipe/cloudpickle, unchanged. Both sides need the same version.
+In a job, the provider's `swarm` imports this package from the upload, so the two can be of different releases. That of 0.3.0 needs
+`cloudpickle`, `pickling.itself`, `pickling.is_by_value`, and `RAISED` and `RESULT` of `__main__`.
 """

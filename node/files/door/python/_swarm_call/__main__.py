@@ -2,6 +2,8 @@
 
 `python -m _swarm_call` gets the function in the variable SWARM_CALL, or in a file beside this one if it is large. What it returns
 or raises goes to a file in $SWARM_OUTPUT, or into the results of the pieces.
+
+`swarm` imports this module in jobs that have no cloudpickle, so `pickling` is imported where it is used.
 """
 
 from __future__ import annotations
@@ -17,8 +19,6 @@ import traceback
 import zlib
 from typing import Any, Callable
 
-from _swarm_call import pickling
-
 LARGE = "call.pickle"
 RESULT = "result.pickle"
 # Stands in the log before the traceback, which the caller gets with the exception.
@@ -26,17 +26,20 @@ RAISED = "the function raised an exception:\n"
 
 
 def main() -> int:
+    from _swarm_call import pickling
+
     call = _given()
     # Python finds the project's modules where the program found them that has made the call.
-    sys.path[:0] = [os.path.join(pickling.WORK, path) for path in call["paths"]]
+    sys.path[:0] = [os.path.normpath(os.path.join(pickling.WORK, path)) for path in call["paths"]]
     _complete_swarm()
     if call["pieces"]:
-        _do_pieces(call["function"])
+        _do_pieces(call)
         return 0
-    ended = outcome(lambda: _run(*pickling.loads(call["function"])))
+    notes: dict[str, Any] = {}
+    ended = outcome(lambda: _observed(call, notes, *pickling.loads(call["function"])))
     path = os.path.join(os.environ["SWARM_OUTPUT"], RESULT)
     with open(f"{path}.part", "wb") as file:
-        file.write(pickling.result(ended))
+        file.write(pickling.result(ended | notes))
     os.replace(f"{path}.part", path)
     if "value" in ended:
         return 0
@@ -47,6 +50,8 @@ def main() -> int:
 
 def outcome(work: Callable[[], Any]) -> dict[str, Any]:
     """What a function returns as `value`, or what it raises as `error`, pickled by itself, with the text of its `traceback`."""
+    from _swarm_call import pickling
+
     try:
         return {"value": _packed(work())}
     except BaseException as error:
@@ -64,6 +69,8 @@ def outcome(work: Callable[[], Any]) -> dict[str, Any]:
 
 
 def _packed(value: Any) -> bytes:
+    from _swarm_call import pickling
+
     try:
         return pickling.result(value)
     except Exception as error:
@@ -71,6 +78,8 @@ def _packed(value: Any) -> bytes:
 
 
 def _given() -> dict[str, Any]:
+    from _swarm_call import pickling
+
     text = os.environ.pop("SWARM_CALL", None)
     if text is None:
         data = pathlib.Path(__file__).with_name(LARGE).read_bytes()
@@ -89,21 +98,46 @@ def _run(function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     return result
 
 
-def _do_pieces(data: bytes) -> None:
+def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+    """Runs the function, and adds to `notes` how this differs from a local call."""
+    from _swarm_call import effects
+
+    notes["imported"] = effects.imported(call["compared"])
+    before = effects.visible(function, args, kwargs, call["watched"])
+    try:
+        return _run(function, args, kwargs)
+    finally:
+        after = effects.visible(function, args, kwargs, call["watched"])
+        notes["changed"] = [name for name in after if after[name] != before.get(name)]
+
+
+def _do_pieces(call: dict[str, Any]) -> None:
     import swarm
+    from _swarm_call import pickling
 
     # The standard output is that of the pieces.
     os.dup2(2, 1)
     load = functools.lru_cache(maxsize=1)(pickling.loads)
+    is_first = True
 
-    def call(item: Any) -> Any:
+    def run(item: Any, notes: dict[str, Any]) -> Any:
+        nonlocal is_first
         # If the function cannot be loaded, each item says so.
-        function = load(data)
-        return _run(function, (item if isinstance(item, pathlib.Path) else pickling.loads(base64.b64decode(item)),), {})
+        function = load(call["function"])
+        args = (item if isinstance(item, pathlib.Path) else pickling.loads(base64.b64decode(item)),)
+        if not is_first:
+            return _run(function, args, {})
+        # Once for each worker: a function may hold a large model, and take a millisecond.
+        is_first = False
+        return _observed(call, notes, function, args, {})
+
+    def end(item: Any) -> dict[str, Any]:
+        notes: dict[str, Any] = {}
+        return outcome(lambda: run(item, notes)) | notes
 
     for piece in swarm.pieces():
-        items = piece.lines if piece.path is None else [pathlib.Path(piece.path)]
-        ended = [outcome(functools.partial(call, item)) for item in items]
+        items = piece.lines if piece.path is None else [pickling.input_file(piece.path, call["files"][piece.number - 1])]
+        ended = [end(item) for item in items]
         piece.done(f"{piece.number} {base64.b64encode(pickling.result(ended)).decode()}")
 
 

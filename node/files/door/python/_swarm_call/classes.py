@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import enum
 import inspect
 import sys
 import types
+import typing
 import weakref
 from typing import Any
 
-from . import cloudpickle
+from .library import cloudpickle
 
 # Modules whose functions end up in classes that somebody else writes.
 _MAKERS = ("annotationlib", "collections", "dataclasses", "typing")
@@ -31,28 +33,56 @@ def id_of(value: Any) -> str:
 def portable(cls: type, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
     """Changes what cloudpickle has made of a class, which is a call of a function, a state, and a function that sets it."""
     _complete.add(cls)
-    if sys.argv[:1] == ["-c"]:
-        # The author's own functions cannot be told from those that Python has made.
-        return reduced
     make, arguments, (members, more), items, pairs, _ = reduced
-    own = {name: value for name, value in members.items() if not _is_made(value) and name not in _LATE}
+    extras: dict[str, Any] = {"qualname": cls.__qualname__}
+    if isinstance(cls, enum.EnumMeta):
+        # Without these, aliases and what `__init__` has set would be lost.
+        named: dict[str, Any] = dict(cls.__members__)
+        arguments = (*arguments[:3], {name: each.value for name, each in named.items()}, *arguments[4:])
+        members = {name: value for name, value in members.items() if name not in named and not _is_sunder(name)}
+        extras["members"] = {
+            name: {key: value for key, value in vars(each).items() if not key.endswith("_")}
+            for name, each in named.items()
+        }
+    elif "__slots__" in vars(cls) and not issubclass(cls, tuple):
+        # Slots cannot be added later, and instances would return with a `__dict__` that this class lacks.
+        arguments = (*arguments[:3], {**arguments[3], "__slots__": vars(cls)["__slots__"]}, *arguments[4:])
+    # After `python -c`, the author's own functions cannot be told from those that Python has made.
+    if sys.argv[:1] != ["-c"]:
+        members = _without_made(cls, members, extras)
+    return make, arguments, ((members, more), extras), items, pairs, _set_state
+
+
+def _is_sunder(name: str) -> bool:
+    """The bookkeeping of `enum`, which differs between versions of Python."""
+    return name[0] == name[-1] == "_" and name[1] != "_" and name not in ("_missing_", "_boundary_")
+
+
+def _without_made(cls: type, members: dict[str, Any], extras: dict[str, Any]) -> dict[str, Any]:
+    """Leaves out what Python has added to a class, and notes in `extras` how to add it again."""
+    is_dataclass = "__dataclass_params__" in members
+    is_tuple = issubclass(cls, tuple) and "_field_defaults" in members
+    own = {
+        name: value
+        for name, value in members.items()
+        if name not in _LATE and not (name.startswith("_") and _is_made(value, is_dataclass or is_tuple))
+    }
     if sys.version_info >= (3, 14):
         own["__annotations__"] = _annotations_of(cls)
-    extras: dict[str, Any] = {}
-    if "__dataclass_params__" in members:
-        extras["dataclass"] = _parameters_of(members.get("__dataclass_params__"))
+    if is_dataclass:
+        extras["dataclass"] = _parameters_of(members["__dataclass_params__"])
         extras["fields"] = {
-            name: _parameters_of(field)
+            name: (field._field_type.name, field.type, _parameters_of(field))
             for name, field in members["__dataclass_fields__"].items()
-            if name in own.get("__annotations__", {}) and field._field_type is not dataclasses._FIELD_CLASSVAR  # type: ignore[attr-defined]
+            if name in own.get("__annotations__", {})
         }
-        for name in ("__dataclass_params__", "__dataclass_fields__", "__match_args__"):
-            own.pop(name, None)
+        for name in ("__dataclass_params__", "__dataclass_fields__"):
+            del own[name]
         if own.get("__hash__", own) is None:
             del own["__hash__"]
-    elif issubclass(cls, tuple) and "_field_defaults" in members:
-        extras["tuple"] = (members["_fields"], tuple(members["_field_defaults"].values()))
-    return make, arguments, ((own, more), extras), items, pairs, _set_state
+    elif is_tuple:
+        extras["tuple"] = (members["_fields"], cls.__new__.__defaults__)
+    return own
 
 
 def _set_state(cls: Any, state: tuple[Any, dict[str, Any]]) -> Any:
@@ -60,31 +90,46 @@ def _set_state(cls: Any, state: tuple[Any, dict[str, Any]]) -> Any:
     if cls in _complete:
         return cls
     _complete.add(cls)
+    cls.__qualname__ = extras["qualname"]
     cloudpickle._class_setstate(cls, given)
+    for name, attributes in extras.get("members", {}).items():
+        vars(cls[name]).update(attributes)
     if "tuple" in extras:
         names, defaults = extras["tuple"]
-        for name, value in vars(collections.namedtuple(cls.__name__, names, defaults=defaults)).items():
-            if name not in given[0]:
+        for name, value in vars(collections.namedtuple(cls.__name__, names, defaults=defaults, rename=True)).items():
+            if name not in given[0] and name != "__module__":
                 setattr(cls, name, value)
     if "dataclass" in extras:
-        slots = {name: value for name, value in vars(cls).items() if isinstance(value, types.MemberDescriptorType)}
-        for name, parameters in extras["fields"].items():
-            setattr(cls, name, dataclasses.field(**_accepted(dataclasses.field, parameters)))
-        parameters = {name: value for name, value in extras["dataclass"].items() if "slot" not in name}
-        dataclasses.dataclass(**_accepted(dataclasses.dataclass, parameters))(cls)
-        for name, value in slots.items():
-            setattr(cls, name, value)
+        _make_dataclass(cls, extras["dataclass"], extras["fields"])
     return cls
 
 
-def _is_made(value: Any) -> bool:
-    """Whether Python has put this member into the class, and not its author."""
+def _make_dataclass(cls: Any, parameters: dict[str, Any], fields: dict[str, tuple[str, Any, dict[str, Any]]]) -> None:
+    before = dict(vars(cls))
+    annotations = getattr(cls, "__annotations__", {})
+    # Each field knows its kind. The annotations may be strings, which only the author's module could resolve.
+    kinds = {"_FIELD": object, "_FIELD_INITVAR": dataclasses.InitVar, "_FIELD_CLASSVAR": typing.ClassVar}
+    cls.__annotations__ = {name: kinds[kind] for name, (kind, _, _) in fields.items()}
+    for name, (_, _, field) in fields.items():
+        setattr(cls, name, dataclasses.field(**_accepted(dataclasses.field, field)))
+    without_slots = {name: value for name, value in parameters.items() if "slot" not in name}
+    dataclasses.dataclass(**_accepted(dataclasses.dataclass, without_slots))(cls)
+    cls.__annotations__ = annotations
+    for name, (_, annotation, _) in fields.items():
+        cls.__dataclass_fields__[name].type = annotation
+        # A slot, or a value that was set after the class was made.
+        if name in before:
+            setattr(cls, name, before[name])
+
+
+def _is_made(value: Any, is_generated: bool) -> bool:
+    """Whether Python has put this member into the class, and not its author. It generates those of some classes from text."""
     function = (
         inspect.unwrap(getattr(value, "__func__", value)) if callable(value) or hasattr(value, "__func__") else None
     )
-    if not isinstance(function, types.FunctionType):
+    if not isinstance(function, types.FunctionType) or function.__name__.startswith("_dataclass_"):
         return False
-    return function.__code__.co_filename == "<string>" or function.__module__ in _MAKERS
+    return (is_generated and function.__code__.co_filename == "<string>") or function.__module__ in _MAKERS
 
 
 def _annotations_of(cls: type) -> dict[str, Any]:
@@ -99,7 +144,7 @@ def _annotations_of(cls: type) -> dict[str, Any]:
 def _parameters_of(made: Any) -> dict[str, Any]:
     """The arguments of a call of `dataclass` or `field`."""
     values = {name: getattr(made, name, dataclasses.MISSING) for name in type(made).__slots__}
-    return {name: value for name, value in values.items() if value is not dataclasses.MISSING}
+    return {name: value for name, value in values.items() if value is not dataclasses.MISSING and name != "_field_type"}
 
 
 def _accepted(function: Any, parameters: dict[str, Any]) -> dict[str, Any]:

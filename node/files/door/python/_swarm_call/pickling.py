@@ -8,8 +8,10 @@ from __future__ import annotations
 import __future__
 
 import ast
+import contextlib
 import functools
 import importlib.util
+import inspect
 import io
 import linecache
 import marshal
@@ -17,12 +19,14 @@ import os
 import pathlib
 import pickle
 import sys
+import threading
 import types
 from collections import ChainMap
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from . import classes, cloudpickle
+from . import classes, library, reducers, state
+from .library import cloudpickle
 
 # Where the working directory is in a job.
 WORK = "/work"
@@ -32,6 +36,14 @@ _FUTURES = functools.reduce(
 )
 # A cell of a notebook may have `await` outside of functions.
 _AWAIT = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+# Modules that have another name on the other side. Only Python 3.13 has the second.
+_MODULES = {library.NAME: cloudpickle.__name__, "pathlib._local": "pathlib"}
+_OF_IMPORT = ("__builtins__", "__loader__", "__spec__")
+_registering = threading.RLock()
+# The client's paths by those that they have become in this job.
+_moved_from: dict[str, str] = {}
+# Modules that were sent by value, since they are outside the working directory.
+_outside: dict[str, types.ModuleType] = {}
 
 
 class _Place(NamedTuple):
@@ -46,53 +58,121 @@ class _Place(NamedTuple):
     number: int
 
 
-class Pickler(cloudpickle.Pickler):
-    """Packs one object, whose code and paths are made for a job that runs in `folder`. Results have no code."""
+class _Globals:
+    """Stands for the `__dict__` of a module."""
 
-    def __init__(self, file: io.BytesIO, folder: str | None = None, is_result: bool = False) -> None:
+    def __init__(self, name: str) -> None:
+        self._reduced = _globals_of, (name, is_by_value(name))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._reduced
+
+
+class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    """Packs one object, whose code and paths are made for a job that runs in `folder`. Results have no code.
+
+    `modules` are the project's own. Their functions keep sharing the variables of their module.
+    """
+
+    def __init__(
+        self,
+        file: io.BytesIO,
+        folder: str | None = None,
+        is_result: bool = False,
+        modules: Mapping[str, types.ModuleType] | None = None,
+    ) -> None:
         self._is_result = is_result
         self._folder = folder
+        self._modules = modules or {}
         # Whether there is code without a source text, such as that of functions that were typed at a prompt.
         self.needs_same_python = False
+        # The code that was pickled, and the modules from which something was.
+        self.codes: list[types.CodeType] = []
+        self.touched: set[str] = set()
+        # Ids of functions and classes whose names mean something else in a job.
+        self.replacements: set[int] = set()
         own: dict[Any, Any] = {types.CodeType: self._reduce_code, type(pathlib.Path()): self._reduce_path}
         # Python's own class reads this when it is initialized.
         self.dispatch_table = ChainMap(own, cloudpickle.Pickler.dispatch_table)
         super().__init__(file, protocol=5)
 
     def reducer_override(self, value: Any) -> Any:
-        if isinstance(value, BaseException) and type(value).__reduce__ is BaseException.__reduce__:
-            return exception, (type(value), value.args, vars(value))
-        reduced = super().reducer_override(value)
+        if isinstance(value, BaseException):
+            return _reduce_exception(value)
+        if value is types.SimpleNamespace:
+            return NotImplemented
+        if value is type(None):
+            return none_type, ()
+        if isinstance(value, types.ModuleType):
+            self.touched.add(value.__name__)
+            if self._modules.get(value.__name__) is value and is_by_value(value.__name__):
+                variables = {name: each for name, each in vars(value).items() if name not in _OF_IMPORT}
+                return _outside_module, (value.__name__,), variables, None, None, _set_variables
+        elif callable(value) and isinstance(getattr(value, "__module__", None), str):
+            self.touched.add(value.__module__)
+        is_replacement = id(value) in self.replacements
+        if not self._is_result and (special := reducers.of_wrapper(value, is_replacement)) is not None:
+            return special
+        if (masked := reducers.of_masked_array(value)) is not None:
+            return masked
+        if is_replacement and isinstance(value, type):
+            reduced = cloudpickle._dynamic_class_reduce(value)
+        elif is_replacement and isinstance(value, types.FunctionType):
+            reduced = self._dynamic_function_reduce(value)
+        else:
+            reduced = super().reducer_override(value)
         if not isinstance(reduced, tuple):
             return reduced
         if self._is_result:
-            return own_class, (classes.id_of(value),)
+            return own_class, (classes.id_of(value), value.__module__, value.__qualname__)
+        if isinstance(value, types.FunctionType):
+            return self._in_its_module(value, reduced)
         return classes.portable(value, reduced) if isinstance(value, type) and len(reduced) == 6 else reduced
+
+    def _in_its_module(self, function: types.FunctionType, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
+        """cloudpickle gives a function a copy of its globals, which the other functions of its module would not see."""
+        name = function.__globals__.get("__name__", "")
+        if name not in self._modules or vars(self._modules[name]) is not function.__globals__:
+            return reduced
+        self.touched.add(name)
+        make, (code, _, *arguments), (attributes, slots), *rest = reduced
+        if not is_by_value(name):
+            slots = {**slots, "__globals__": {}}
+        return make, (code, _Globals(name), *arguments), (attributes, slots), *rest
 
     def _reduce_code(self, code: types.CodeType) -> tuple[Any, ...]:
         place = _place_of(code)
         self.needs_same_python |= place is None
+        self.codes.append(code)
         return _code, (_MAGIC, sys.version_info[:2], marshal.dumps(code), place)
 
     def _reduce_path(self, value: pathlib.Path) -> tuple[Any, ...]:
-        return path, (moved(str(value), self._folder, WORK),)
+        text = str(value)
+        if self._is_result:
+            return path, (_moved_from.get(text, text),)
+        return _moved_path, (moved(text, self._folder, WORK), text)
 
 
-def dumps(value: Any, folder: str | None = None, by_value: Iterable[types.ModuleType] = ()) -> tuple[bytes, bool]:
-    """The pickled value, and whether only the same version of Python can read it.
+@contextlib.contextmanager
+def by_value(modules: Iterable[types.ModuleType]) -> Iterator[None]:
+    """What comes from these modules is pickled whole, since the other side does not have them."""
+    # cloudpickle has one list for all threads, and calls in async code are packed in threads.
+    with _registering:
+        added = [module for module in modules if not is_by_value(module.__name__)]
+        for module in added:
+            cloudpickle.register_pickle_by_value(module)
+        try:
+            yield
+        finally:
+            for module in added:
+                cloudpickle.unregister_pickle_by_value(module)
 
-    What comes from the modules `by_value` goes along, since the other side does not have them.
-    """
+
+def dumps(value: Any, folder: str | None = None) -> tuple[bytes, bool]:
+    """The pickled value, and whether only the same version of Python can read it."""
     file = io.BytesIO()
     pickler = Pickler(file, folder)
-    modules = list(by_value)
-    for module in modules:
-        cloudpickle.register_pickle_by_value(module)
-    try:
-        pickler.dump(value)
-    finally:
-        for module in modules:
-            cloudpickle.unregister_pickle_by_value(module)
+    pickler.dump(value)
     return file.getvalue(), pickler.needs_same_python
 
 
@@ -104,14 +184,26 @@ def result(value: Any) -> bytes:
 
 
 def loads(data: bytes) -> Any:
-    return _Unpickler(io.BytesIO(data)).load()
+    """The first pickle of `data`. Any others are lists of calls that give the project's modules the client's state."""
+    file = io.BytesIO(data)
+    unpickler = _Unpickler(file)
+    value = unpickler.load()
+    steps = []
+    while file.tell() < len(data):
+        steps += unpickler.load()
+    for function, *arguments in steps:
+        function(*arguments)
+    return value
 
 
 class _Unpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
         if (module, name) == ("torch.storage", "_load_from_bytes"):
             return load_tensor
-        return super().find_class(module, name)
+        return super().find_class(_MODULES.get(module, module), name)
+
+    def persistent_load(self, reference: Any) -> Any:
+        return state.shared(*reference)
 
 
 def load_tensor(data: bytes, is_from_stranger: bool = False) -> Any:
@@ -129,16 +221,75 @@ def moved(path: str, folder: str | None, to: str) -> str:
     return os.path.normpath(os.path.join(to, os.path.relpath(path, folder)))
 
 
+def _reduce_exception(error: BaseException) -> Any:
+    """Python would call the class with `args`, which many classes do not take, or format a second time."""
+    kind = type(error)
+    base = _builtin_base(kind)
+    if kind.__reduce__ is not base.__reduce__ or kind.__reduce_ex__ is not base.__reduce_ex__:
+        return NotImplemented
+    slots = (name for each in kind.__mro__ for name, member in vars(each).items() if inspect.ismemberdescriptor(member))
+    # `obj` is whatever lacked an attribute, and the others cannot be set.
+    names = set(slots) - {"obj", "__suppress_context__", "exceptions", "message"}
+    fields = {name: getattr(error, name) for name in sorted(names) if getattr(error, name, None) is not None}
+    return exception, (kind, error.args, {}), (vars(error), fields), None, None, set_exception
+
+
+def _builtin_base(kind: type) -> Any:
+    return next(each for each in kind.__mro__ if each.__module__ == "builtins")
+
+
 def exception(kind: type[BaseException], args: tuple[Any, ...], members: dict[str, Any]) -> BaseException:
     """Also of a class that takes other arguments than it passes on."""
-    made = kind.__new__(kind, *args)
+    if not issubclass(kind, BaseException):
+        raise pickle.UnpicklingError(f"{kind!r} is no exception")
+    try:
+        made: BaseException = _builtin_base(kind).__new__(kind, *args)
+    except TypeError:
+        made = kind.__new__(kind, *args)
     made.args = args
     made.__dict__.update(members)
     return made
 
 
+def set_exception(error: BaseException, given: tuple[dict[str, Any], dict[str, Any]]) -> None:
+    members, fields = given
+    if not isinstance(error, BaseException):
+        raise pickle.UnpicklingError(f"{error!r} is no exception")
+    error.__dict__.update(members)
+    for name, value in fields.items():
+        if inspect.ismemberdescriptor(getattr(type(error), name, None)):
+            getattr(type(error), name).__set__(error, value)
+
+
+def none_type() -> type:
+    return type(None)
+
+
 def path(text: str) -> pathlib.Path:
     return pathlib.Path(text)
+
+
+def input_file(text: str, original: str) -> pathlib.Path:
+    """The file of a piece, by the path that the client had for it if that leads to it here too."""
+    return pathlib.Path(original) if os.path.abspath(original) == text else _moved_path(text, original)
+
+
+def _moved_path(text: str, original: str) -> pathlib.Path:
+    if text != original:
+        _moved_from[text] = original
+    return pathlib.Path(text)
+
+
+def _outside_module(name: str) -> types.ModuleType:
+    return _outside.setdefault(name, types.ModuleType(name))
+
+
+def _set_variables(module: types.ModuleType, variables: dict[str, Any]) -> None:
+    vars(module).update(variables)
+
+
+def _globals_of(name: str, is_outside: bool) -> dict[str, Any]:
+    return vars(_outside_module(name) if is_outside else importlib.import_module(name))
 
 
 def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | None) -> types.CodeType:
@@ -150,7 +301,7 @@ def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | No
         code: types.CodeType = marshal.loads(data)
         return code
     if place is not None:
-        alike = [code for code in _codes_in(place.text, place.file, place.futures) if _name_of(code) == place.name]
+        alike = [code for code in codes_in(place.text, place.file, place.futures) if _name_of(code) == place.name]
         if len(alike) > place.number:
             return alike[place.number]
     raise RuntimeError(
@@ -162,7 +313,7 @@ def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | No
 def _place_of(code: types.CodeType) -> _Place | None:
     """Where the code stands in its source text. None if there is no text, or it has changed since it was run."""
     text, futures = "".join(linecache.getlines(code.co_filename)), code.co_flags & _FUTURES
-    alike = [found for found in _codes_in(text, code.co_filename, futures) if _name_of(found) == _name_of(code)]
+    alike = [found for found in codes_in(text, code.co_filename, futures) if _name_of(found) == _name_of(code)]
     if code not in alike:
         return None
     return _Place(text, code.co_filename, futures, _name_of(code), alike.index(code))
@@ -173,23 +324,24 @@ def _name_of(code: types.CodeType) -> tuple[str, int]:
 
 
 @functools.lru_cache(maxsize=64)
-def _codes_in(text: str, file: str, futures: int) -> tuple[types.CodeType, ...]:
+def codes_in(text: str, file: str, futures: int) -> tuple[types.CodeType, ...]:
     try:
-        return tuple(_inside(compile(text, file, "exec", futures | _AWAIT, dont_inherit=True)))
+        return tuple(inside(compile(text, file, "exec", futures | _AWAIT, dont_inherit=True)))
     except (SyntaxError, ValueError):
         return ()
 
 
-def _inside(code: types.CodeType) -> Iterator[types.CodeType]:
+def inside(code: types.CodeType) -> Iterator[types.CodeType]:
     for each in code.co_consts:
         if isinstance(each, types.CodeType):
             yield each
-            yield from _inside(each)
+            yield from inside(each)
 
 
-def own_class(id: str) -> type:
+def own_class(id: str, module: str = "", name: str = "") -> type:
     """A class that this program has sent to the job."""
-    return cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID[id]
+    found: type = cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID[id]
+    return found
 
 
 def itself(value: Any) -> Any:

@@ -182,3 +182,10 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return __all__
+
+
+# A remote call brings what the program changes in its modules from here on. Jobs make no such calls.
+if not os.environ.get("SWARM_API"):
+    from swarm._client import snapshots as _snapshots
+
+    _snapshots.watch()

@@ -5,57 +5,99 @@ from __future__ import annotations
 import ast
 import base64
 import functools
+import glob
+import io
 import os
+import pathlib
 import shutil
 import sys
-import sysconfig
 import types
 import zlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import _swarm_call
-from _swarm_call import cloudpickle, pickling
+from _swarm_call import fingerprints, library, pickling
+from _swarm_call.__main__ import LARGE
+from _swarm_call.library import cloudpickle
+from swarm._client import changes, notices, project, sources
 
-COMMAND = ["python", "-m", "_swarm_call"]
 # Linux lets a variable have 128 KiB. What is larger travels as a file.
 _MAX_VARIABLE = 100_000
-_FILES = ("__init__.py", "__main__.py", "classes.py", "cloudpickle.py", "pickling.py")
-_LARGE = "call.pickle"
 _MAX_DEPTH = 10
-_OWN = ("swarm", "_swarm_call")
-# Modules of Python itself, and of the packages that an environment has.
-_LIBRARIES = tuple({os.path.join(path, "") for path in (*sysconfig.get_paths().values(), sys.prefix, sys.base_prefix)})
 
 
 class Packed:
     """A function that can travel."""
 
-    def __init__(self, what: Any, folder: str, is_map: bool = False) -> None:
-        """`what` is the function of a map, or a function with its arguments. `folder` is the working directory."""
-        data, self.needs_same_python = pickled(what, folder)
-        call = {"function": data, "paths": _module_paths(folder), "pieces": is_map}
-        self._data = pickling.dumps(call)[0]
+    def __init__(self, what: Any, folder: str, items: Items | None = None) -> None:
+        """`what` is a function with its arguments, or the function of a map over `items`. `folder` is the working directory."""
+        call = _call(what, folder, () if items is None else items.names)
+        self.needs_same_python = call.needs_same_python or (items is not None and items.needs_same_python)
+        computed = call.computed()
+        # These stay here, since a short secret can be guessed from its fingerprint.
+        self.computed = {".".join(path): fingerprints.portable(value, folder) for path, value in computed.items()}
+        self._names, self._notices = call.names, call.notices
+        paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
+        given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
+        self._data = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0]
+
+    def notices(self, env: Mapping[str, Any]) -> list[str]:
+        """How a job with the variables `env` will differ from a local call."""
+        return [*self._notices, *notices.before(self._names, env)]
 
     def write(self, folder: str) -> dict[str, str]:
         """Writes to an empty folder what has to travel with the project, and returns the variables that the job needs."""
         own = os.path.join(folder, "_swarm_call")
         os.mkdir(own)
-        for name in _FILES:
-            shutil.copyfile(os.path.join(os.path.dirname(_swarm_call.__file__), name), os.path.join(own, name))
+        for path in glob.glob(os.path.join(glob.escape(os.path.dirname(_swarm_call.__file__)), "*.py")):
+            shutil.copyfile(path, os.path.join(own, os.path.basename(path)))
+        # Both sides need the same version. This one file is all of it, and begins with its licence.
+        shutil.copyfile(cloudpickle.__file__, os.path.join(own, library.UPLOADED))
         text = base64.b64encode(zlib.compress(self._data)).decode()
         # As long as only a variable changes, providers have the files already.
         if len(text) <= _MAX_VARIABLE:
             return {"SWARM_CALL": text}
-        with open(os.path.join(own, _LARGE), "wb") as file:
+        with open(os.path.join(own, LARGE), "wb") as file:
             file.write(self._data)
         return {}
 
 
+class Items:
+    """The items of a map, each pickled by itself, unless they are files."""
+
+    def __init__(self, items: Sequence[Any], folder: str) -> None:
+        are_files = all(isinstance(item, pathlib.Path) and item.is_file() for item in items)
+        self.files = [str(item) for item in items] if are_files else []
+        self.pickles: list[bytes] = []
+        self.needs_same_python = False
+        # Of the modules and attributes that they use.
+        self.names: set[str] = set()
+        modules = project.own_modules()
+        with pickling.by_value(_modules_outside(folder)):
+            for number, item in enumerate(() if are_files else items, 1):
+                file = io.BytesIO()
+                pickler = pickling.Pickler(file, folder, modules=modules)
+                try:
+                    pickler.dump(item)
+                except Exception as error:
+                    raise TypeError(_advice(f"item {number}", item, error)) from error
+                self.pickles.append(file.getvalue())
+                self.needs_same_python |= pickler.needs_same_python
+                self.names |= pickler.touched | sources.names_in(pickler.codes)
+
+
 def pickled(value: Any, folder: str) -> tuple[bytes, bool]:
-    """Like `pickling.dumps`, with an error that names what cannot travel."""
+    """Like `pickling.dumps`, with the state of the project's modules."""
+    call = _call(value, folder, ())
+    return call.data, call.needs_same_python
+
+
+def _call(value: Any, folder: str, also: Iterable[str]) -> changes.Call:
+    """Raises an error that names what cannot travel."""
     try:
-        return pickling.dumps(value, folder, _modules_outside(folder))
+        with pickling.by_value(_modules_outside(folder)):
+            return changes.Call(value, folder, also)
     except Exception as error:
         if isinstance(value, tuple) and len(value) == 3 and callable(value[0]):
             function, args, kwargs = value
@@ -116,30 +158,9 @@ def _advice(name: str, value: Any, error: Exception) -> str:
     return f"{name} cannot travel to another machine, because it is a {kind.__module__}.{kind.__qualname__}: {instead} ({error})"
 
 
-def is_own(module: Any) -> bool:
-    """Whether a module belongs to the user, and not to Python or a package."""
-    name, file = getattr(module, "__name__", ""), getattr(module, "__file__", None)
-    if name == "__main__":
-        return True
-    if name.partition(".")[0] in _OWN or not isinstance(file, str) or not file.endswith(".py"):
-        return False
-    path = os.path.abspath(file)
-    return "-packages" not in path and not path.startswith(_LIBRARIES)
-
-
 def _modules_outside(folder: str) -> list[types.ModuleType]:
     """The user's own modules that do not travel with the working directory."""
-    own = [module for name, module in list(sys.modules.items()) if name != "__main__" and is_own(module)]
-    return [module for module in own if not _is_inside(os.path.abspath(str(module.__file__)), folder)]
-
-
-def _module_paths(folder: str) -> list[str]:
-    """Where Python finds modules in the working directory."""
-    found = []
-    for path in map(os.path.abspath, sys.path):
-        if _is_inside(path, folder) and os.path.isdir(path):
-            found.append(os.path.relpath(path, folder))
-    return found
+    return [module for module in project.own_modules().values() if not project.is_inside(str(module.__file__), folder)]
 
 
 def imports(folder: str) -> list[str]:
@@ -151,7 +172,7 @@ def imports(folder: str) -> list[str]:
         if (
             isinstance(file, str)
             and file.endswith(".py")
-            and (module is main or _is_inside(os.path.abspath(file), folder))
+            and (module is main or project.is_inside(file, folder))
         ):
             names |= _imported_by(file)
     # In a notebook and at a prompt there is no file.
@@ -186,10 +207,3 @@ def _names_in(text: str) -> set[str]:
         elif isinstance(node, ast.ImportFrom) and node.level == 0 and node.module:
             names.add(node.module.partition(".")[0])
     return names
-
-
-def _is_inside(path: str, folder: str) -> bool:
-    """Whether a path belongs to the project, and not to an environment that lies in its folder."""
-    if "site-packages" in path or path == sys.prefix or path.startswith(f"{sys.prefix}{os.sep}"):
-        return False
-    return path == folder or path.startswith(f"{folder.rstrip(os.sep)}{os.sep}")

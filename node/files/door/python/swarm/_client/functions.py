@@ -1,21 +1,24 @@
-"""`@swarm.job`: functions that run on other machines."""
+"""`@swarm.job`: functions that run on other machines.
+
+Jobs import this too, and have no cloudpickle. So the modules that need it are imported where they are used.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import functools
 import inspect
+import operator
 import os
 import pickle
 import sys
+import tempfile
 import types
-from collections.abc import Coroutine, Iterable
+from collections.abc import Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, overload
 
-from _swarm_call import pickling
 from _swarm_call.__main__ import RAISED, RESULT
-from swarm._client import node, results, submission
-from swarm._client.calls import Packed
+from swarm._client import node, notices, submission
 from swarm._client.errors import JobError, RemoteTraceback
 from swarm._client.job import Job, in_thread, result_or_stop
 
@@ -59,20 +62,25 @@ class Function(Generic[P, R, C]):
             coroutine: Any = self.call_async(*args, **kwargs)
             return coroutine
         job: Job[Any] = self.start(*args, **kwargs)
+        job._is_awaited = True
         return follow(job, RAISED)
 
     def start(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Runs it elsewhere, and does not wait for it. The job's `result()` does."""
         check_outside()
+        from swarm._client.calls import Packed
+
         # A wrong call should fail here, and not elsewhere.
         inspect.signature(self.__wrapped__).bind(*args, **kwargs)
         fields = {"name": name_of(self.__wrapped__), **self._fields}
         packed = Packed((self.__wrapped__, args, kwargs), submission.working_folder(fields))
-        return Job(submission.submit_call(packed, fields)["job"], result_of)
+        return Job(submission.submit_call(packed, fields)["job"], functools.partial(result_of, computed=packed.computed))
 
     async def call_async(self, *args: P.args, **kwargs: P.kwargs) -> R:
         """Calls it in async code, and prints nothing. If the task is cancelled, the job ends too."""
-        return await result_or_stop(await in_thread(lambda: self.start(*args, **kwargs)))
+        job = await in_thread(lambda: self.start(*args, **kwargs))
+        job._is_awaited = True
+        return await result_or_stop(job)
 
     def map(self, items: Iterable[Any], chunksize: int | None = None) -> Map[R]:
         """Calls it for each item, on as many machines as there are: see `swarm.map`."""
@@ -92,8 +100,9 @@ class Function(Generic[P, R, C]):
         found: Any = sys.modules.get(self.__module__)
         for name in self.__qualname__.split("."):
             found = getattr(found, name, None)
-        is_named = found is self and not pickling.is_by_value(self.__module__)
-        return self.__qualname__ if is_named else (pickling.itself, (self.__wrapped__,))
+        pickling = sys.modules.get("_swarm_call.pickling")
+        is_by_value = self.__module__ == "__main__" or (pickling is not None and pickling.is_by_value(self.__module__))
+        return self.__qualname__ if found is self and not is_by_value else (operator.getitem, ((self.__wrapped__,), 0))
 
     def __repr__(self) -> str:
         return f"<swarm job of {self.__wrapped__!r}>"
@@ -148,17 +157,32 @@ def name_of(function: Callable[..., Any]) -> str:
 
 def value_of(ended: dict[str, Any]) -> Any:
     """Returns or raises what a function has returned or raised in a job."""
+    return returned(ended, read(ended))
+
+
+def read(ended: dict[str, Any], kept_in: str | None = None) -> Any:
+    """The value or the exception of a call. If it is refused, the error names the file `kept_in`."""
+    from swarm._client import results
+
+    kept = "" if kept_in is None else f". The result is kept in {kept_in}"
+    if "value" not in ended:
+        try:
+            return results.loads(ended["error"] or b"N.")
+        except Exception:
+            # Its text tells what it was.
+            return None
     try:
-        value = results.loads(ended["value"] if "value" in ended else ended["error"] or b"N.")
-    except pickle.UnpicklingError:
-        if "value" in ended:
-            raise
-        # Its text tells what it was.
-        value = None
+        return results.loads(ended["value"])
+    except pickle.UnpicklingError as error:
+        raise pickle.UnpicklingError(f"{error}{kept}") from None
     except ImportError as error:
         raise ImportError(
-            f"the result needs a module that is missing here: {error}. Install it, or return plain values"
+            f"the result needs a module that is missing here: {error}. Install it, or return plain values{kept}"
         ) from error
+
+
+def returned(ended: dict[str, Any], value: Any) -> Any:
+    """Returns or raises what `read` has read."""
     if "value" in ended:
         return value
     trace = RemoteTraceback(ended["traceback"])
@@ -167,32 +191,52 @@ def value_of(ended: dict[str, Any]) -> Any:
     raise value from trace
 
 
-def result_of(job: Job[Any]) -> Any:
-    """What the function of a job has returned or raised."""
-    job._outcome = job._outcome or _take(job)
-    if job._outcome is None:
-        job.check()
-        raise JobError(job)
-    return value_of(job._outcome)
-
-
-def _take(job: Job[Any]) -> dict[str, Any] | None:
-    """Reads the result of a function, and leaves only files that the function has written."""
+def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
+    """What the function of a job has returned or raised. `computed` is that of `Packed`."""
+    if job._outcome is not None:
+        return value_of(job._outcome)
     if "startedAt" not in job.view:
-        return None
+        raise JobError(job)
     result = node.ask("POST", f"jobs/{node.part(job.id)}/result", {})
-    folders = [each["folder"] for each in result["providers"]]
-    paths = [path for path in (os.path.join(folder, RESULT) for folder in folders) if os.path.isfile(path)]
+    paths = _result_files(result)
+    ended = _outcome_in(paths) or _unpack_again(job)
+    if ended is None:
+        raise JobError(job)
+    notices.say(notices.after(ended, job.name, computed or {}))
+    value = read(ended, paths[0] if paths else None)
+    job._outcome = ended
+    if job._is_awaited:
+        _tidy(result, paths)
+    return returned(ended, value)
+
+
+def _result_files(result: dict[str, Any]) -> list[str]:
+    paths = (os.path.join(each["folder"], RESULT) for each in result["providers"] if each["folder"])
+    return [path for path in paths if os.path.isfile(path)]
+
+
+def _outcome_in(paths: list[str]) -> dict[str, Any] | None:
+    from swarm._client import results
+
     if not paths:
         return None
     with open(paths[0], "rb") as file:
-        outcome: dict[str, Any] = results.loads(file.read())
-    for path in paths:
-        os.remove(path)
+        return results.loads(file.read())
+
+
+def _unpack_again(job: Job[Any]) -> dict[str, Any] | None:
+    """The call that waited for the result has removed its file, but the node keeps small outputs."""
+    with tempfile.TemporaryDirectory(prefix="swarm-result-") as folder:
+        return _outcome_in(_result_files(node.ask("POST", f"jobs/{node.part(job.id)}/result", {"output": folder})))
+
+
+def _tidy(result: dict[str, Any], paths: list[str]) -> None:
+    """Leaves only files that the function has written."""
     with contextlib.suppress(OSError):
+        for path in paths:
+            os.remove(path)
         # This ends at the first folder with something in it. The node itself keeps the log too.
-        for folder in folders:
-            os.rmdir(folder)
+        for each in result["providers"]:
+            os.rmdir(each["folder"])
         os.remove(result["log"])
         os.rmdir(result["output"])
-    return outcome

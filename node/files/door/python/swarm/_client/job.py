@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 from _swarm_call.__main__ import RESULT
 from swarm._client import node
 from swarm._client.errors import JobError
+from swarm._client.submission import COMMAND
 
 if TYPE_CHECKING:
     from swarm._client.pictures import Files
@@ -32,6 +33,8 @@ class Job(Generic[T]):
         self._result = result
         # What a function has returned or raised, once that was read.
         self._outcome: dict[str, Any] | None = None
+        # Whether a call waits for the result, and nobody else knows the job. Other results stay for `swarm.find`.
+        self._is_awaited = False
         self._ended: dict[str, Any] | None = None
 
     @property
@@ -67,6 +70,10 @@ class Job(Generic[T]):
         """The folder of this machine in which the log and the files are once the job has ended."""
         return pathlib.Path(self.view["output"])
 
+    @property
+    def _is_call(self) -> bool:
+        return bool(self.view["command"][: len(COMMAND)] == COMMAND)
+
     def wait(self, timeout: float | None = None) -> Job[T]:
         """Waits until the job has ended, in whatever way, for at most `timeout` seconds. Raises TimeoutError after that.
 
@@ -97,7 +104,7 @@ class Job(Generic[T]):
         answer = node.ask("GET", f"jobs/{node.part(self.wait().id)}/files")
         folders = [(pathlib.Path(each["folder"]), each["files"]) for each in answer["folders"]]
         paths = (folder / file["path"] for folder, files in folders for file in files)
-        return Files(path for path in paths if path.name != RESULT)
+        return Files(path for path in paths if not (path.name == RESULT and self._is_call))
 
     def stop(self) -> None:
         """Ends the job. What it has saved comes back."""

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
+import contextlib
 import os
-import pathlib
 import re
 import secrets
 import shutil
+import sys
+import weakref
 from collections.abc import AsyncIterator, Generator, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
-from swarm._client import node, results, submission
-from swarm._client.calls import Packed, pickled
-from swarm._client.functions import Function, check_outside, name_of, value_of
+from swarm._client import node, notices, submission
+from swarm._client.functions import Function, check_outside, name_of, read, returned
 from swarm._client.job import each_in_thread, in_thread
 
 if TYPE_CHECKING:
@@ -26,6 +28,7 @@ R = TypeVar("R")
 
 # More pieces than this cost time and show no progress that anybody sees.
 _MAX_PIECES = 1000
+_CLOSE_S = 60
 
 
 def map(
@@ -44,13 +47,17 @@ def map(
 class Map(Generic[R], Iterator[R]):
     """The results of a map as they come. In async code, `async for` yields them, and `await` returns all in a list."""
 
-    def __init__(self, name: str, output: str, count: int, is_own: bool) -> None:
-        """`is_own` says that the folder of the results is there for this map alone."""
+    def __init__(self, name: str, output: str, count: int, is_own: bool, computed: Mapping[str, str] | None = None) -> None:
+        """`is_own` says that the folder of the results is there for this map alone. `computed` is that of `Packed`."""
         self.name = name
-        self._is_own = is_own
-        self._output = output
         self._count = count
-        self._results = self._read()
+        self._left = count
+        self._run = _Run(name, output, is_own, computed or {})
+        self._results = self._run.read()
+        # Also runs when the script ends, whatever still holds the map.
+        self._finalizer = weakref.finalize(self, self._run.abandon)
+        if count == 0:
+            self._finalizer.detach()
 
     def __len__(self) -> int:
         return self._count
@@ -59,7 +66,25 @@ class Map(Generic[R], Iterator[R]):
         return self
 
     def __next__(self) -> R:
-        return value_of(next(self._results))
+        if self._left == 0:
+            raise StopIteration
+        try:
+            ended = None if self._run.is_closed else next(self._results, None)
+            if ended is None:
+                raise RuntimeError(f"{self.name} has ended, and {self._left} of its {self._count} results are missing")
+            value: R = self._run.value_of(ended)
+        except BaseException as error:
+            self._run.close()
+            if isinstance(error, (StopIteration, StopAsyncIteration)):
+                # It would end the loop as if all items were done.
+                raise RuntimeError(f"the function of {self.name} raised {type(error).__name__}") from error
+            raise
+        self._left -= 1
+        if self._left == 0:
+            # Files of the last pieces may still be on their way.
+            next(self._results, None)
+            self._run.close()
+        return value
 
     @property
     def view(self) -> dict[str, Any]:
@@ -71,37 +96,89 @@ class Map(Generic[R], Iterator[R]):
         """Ends the map and its jobs."""
         node.ask("POST", f"maps/{node.part(self.name)}/stop")
 
-    def __aiter__(self) -> AsyncIterator[R]:
-        return each_in_thread(self)
+    async def __aiter__(self) -> AsyncIterator[R]:
+        try:
+            async for value in each_in_thread(self):
+                yield value
+        except asyncio.CancelledError:
+            await in_thread(self._run.close)
+            raise
 
     def __await__(self) -> Generator[Any, None, list[R]]:
-        return in_thread(lambda: list(self)).__await__()
+        async def collect() -> list[R]:
+            return [value async for value in self]
+
+        return collect().__await__()
 
     def __repr__(self) -> str:
         return f"<swarm map {self.name!r} of {self._count} items>"
 
-    def _read(self) -> Iterator[dict[str, Any]]:
-        """What became of each item. Ends the map if nobody wants the rest."""
-        from swarm._client.following import Status, stop_quietly
 
-        if self._count == 0:
-            return
-        is_over = False
+class _Run:
+    """A map on the node. It does not refer to its `Map`, so that a loop that is left ends it at once."""
+
+    def __init__(self, name: str, output: str, is_own: bool, computed: Mapping[str, str]) -> None:
+        self.name = name
+        self.is_closed = False
+        self._output = output
+        self._is_own = is_own
+        self._computed = computed
+        self._is_read = False
+        self._is_over = False
+        self._process = os.getpid()
+
+    @property
+    def view(self) -> dict[str, Any]:
+        found: dict[str, Any] = node.ask("GET", f"maps/{node.part(self.name)}")
+        return found
+
+    def read(self) -> Iterator[dict[str, Any]]:
+        """What became of each item."""
+        from swarm._client.following import Status
+
+        self._is_read = True
+        with Status(lambda: "" if self.is_closed else _status(self.view)) as status:
+            for number, ended in enumerate(self._pieces(), 1):
+                if ended is None:
+                    raise RuntimeError(self._why_failed(number))
+                status.clear()
+                yield from ended
+        self._is_over = True
+
+    def value_of(self, ended: dict[str, Any]) -> Any:
+        notices.say(notices.after(ended, self.name.rpartition("-")[0], self._computed))
         try:
-            with Status(lambda: _status(self.view)) as status:
-                for number, ended in enumerate(self._pieces(), 1):
-                    if ended is None:
-                        raise RuntimeError(self._why_failed(number))
-                    status.clear()
-                    yield from ended
-            is_over = True
-        finally:
-            if not is_over:
-                stop_quietly(self.stop)
-            self._clean()
+            value = read(ended, self._output)
+        except BaseException:
+            self._is_own = False
+            raise
+        return returned(ended, value)
+
+    def abandon(self) -> None:
+        """A map that was never read may be there for its files, and goes on unless the script has failed."""
+        has_failed = hasattr(sys, "last_value") and not hasattr(sys, "ps1")
+        if os.getpid() == self._process and (self._is_read or has_failed):
+            self.close()
+
+    def close(self) -> None:
+        """Ends the map. Only files that the function has written are left, and results that were refused."""
+        from swarm._client.following import stop_quietly
+
+        if self.is_closed:
+            return
+        self.is_closed = True
+        if not self._is_over:
+            stop_quietly(lambda: node.ask("POST", f"maps/{node.part(self.name)}/stop", timeout=_CLOSE_S))
+        stop_quietly(lambda: node.ask("DELETE", f"maps/{node.part(self.name)}", timeout=_CLOSE_S))
+        with contextlib.suppress(OSError):
+            os.remove(_items_file(self._output, self.name))
+        if self._is_own and not os.path.isdir(os.path.join(self._output, "files")):
+            shutil.rmtree(self._output, ignore_errors=True)
 
     def _pieces(self) -> Iterator[list[dict[str, Any]] | None]:
         """The results of each piece in order. None for one that failed."""
+        from swarm._client import results
+
         next_piece, at, since = 1, 0, 0
         path = os.path.join(self._output, "results.txt")
         while True:
@@ -131,35 +208,34 @@ class Map(Generic[R], Iterator[R]):
         why = (reasons or [view["reason"] or f"the map is {view['state']}"])[0]
         return f"piece {piece} of {self.name} was not done: {why.strip()}"
 
-    def _clean(self) -> None:
-        """Only files that the function has written are left."""
-        from swarm._client.following import stop_quietly
-
-        stop_quietly(lambda: node.ask("DELETE", f"maps/{node.part(self.name)}"))
-        if self._is_own and not os.path.isdir(os.path.join(self._output, "files")):
-            shutil.rmtree(self._output, ignore_errors=True)
-
 
 def start_map(
     function: Callable[..., Any], items: Iterable[Any], chunksize: int | None, fields: Mapping[str, Any]
 ) -> Map[Any]:
     check_outside()
+    from swarm._client.calls import Items, Packed
+
     if chunksize is not None and chunksize < 1:
         raise ValueError(f"chunksize is {chunksize}, and must be 1 or more")
     folder = submission.working_folder(fields)
     given = list(items)
     if not given:
         return Map("nothing", "", 0, False)
-    packed = Packed(function, folder, is_map=True)
+    pickled = Items(given, folder)
+    packed = Packed(function, folder, pickled)
     # A map with the same name would go on where an earlier one was.
     name = f"{_plain_name(fields.get('name') or name_of(function))}-{secrets.token_hex(4)}"
     output = os.path.abspath(fields.get("output") or os.path.join(_results(), name))
     os.makedirs(output, exist_ok=True)
-    more: dict[str, Any] = {"inputs": _inputs(given, output, folder)}
-    if not _are_files(given):
-        more["chunk"] = chunksize or max(1, -(-len(given) // _MAX_PIECES))
+    more: dict[str, Any]
+    if pickled.files:
+        more = {"inputs": [os.path.abspath(item) for item in given]}
+    else:
+        with open(_items_file(output, name), "wb") as file:
+            file.writelines(base64.b64encode(each) + b"\n" for each in pickled.pickles)
+        more = {"inputs": [_items_file(output, name)], "chunk": chunksize or max(1, -(-len(given) // _MAX_PIECES))}
     submission.submit_call(packed, {**fields, "name": name, "output": output}, **more)
-    return Map(name, output, len(given), "output" not in fields)
+    return Map(name, output, len(given), not fields.get("output"), packed.computed)
 
 
 def _plain_name(name: str) -> str:
@@ -175,19 +251,9 @@ def _results() -> str:
     return "swarm-results"
 
 
-def _are_files(items: list[Any]) -> bool:
-    return len(items) > 0 and all(isinstance(item, pathlib.Path) and item.is_file() for item in items)
-
-
-def _inputs(items: list[Any], output: str, folder: str) -> list[str]:
-    """The items as a file with a line for each, unless they are files themselves."""
-    if _are_files(items):
-        return [os.path.abspath(item) for item in items]
-    path = os.path.join(output, "items")
-    with open(path, "wb") as file:
-        for item in items:
-            file.write(base64.b64encode(pickled(item, folder)[0]) + b"\n")
-    return [path]
+def _items_file(output: str, name: str) -> str:
+    """It has a line for each item. Its name is the map's, since the folder may have files of the user."""
+    return os.path.join(output, f"{name}.items")
 
 
 def _status(view: dict[str, Any]) -> str:

@@ -7,6 +7,7 @@ import shlex
 from typing import TYPE_CHECKING, Any
 
 from swarm._client import submission
+from swarm._client.functions import result_of
 from swarm._client.job import Job, in_thread, result_or_stop
 
 if TYPE_CHECKING:
@@ -43,22 +44,26 @@ async def run_async(program: str | os.PathLike[str], *args: Any, **fields: Unpac
     return job
 
 
-def find(job: str) -> Job[Files]:
+def find(job: str) -> Job[Any]:
     """A job of this machine's node by its id, whoever has started it."""
     from swarm._client import node
 
     return _job(node.ask("GET", f"jobs/{node.part(job)}")["job"])
 
 
-def jobs(limit: int = 20) -> list[Job[Files]]:
+def jobs(limit: int = 20) -> list[Job[Any]]:
     """The latest jobs of this machine's node, the newest first."""
     from swarm._client import node
 
     return [_job(each["job"]) for each in node.ask("GET", "jobs", limit=limit)["jobs"]]
 
 
-def _job(id: str) -> Job[Files]:
-    return Job(id, lambda job: job.check().files())
+def _job(id: str) -> Job[Any]:
+    return Job(id, _result_of)
+
+
+def _result_of(job: Job[Any]) -> Any:
+    return result_of(job) if job._is_call else job.check().files()
 
 
 def _command(program: str | os.PathLike[str], args: tuple[Any, ...]) -> list[str]:

@@ -6,6 +6,7 @@ or imported, and of numpy, pandas and torch.
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import io
 import pickle
@@ -13,11 +14,12 @@ import sys
 from typing import Any
 
 from _swarm_call import pickling
-from swarm._client.calls import is_own
+from swarm._client.project import is_own
 
 _BUILTINS = "bool bytearray bytes complex dict float frozenset int list object range set slice str tuple Ellipsis NotImplemented"
 _FUNCTIONS = {
-    "_swarm_call.pickling": "exception path own_class",
+    "_swarm_call.pickling": "exception set_exception none_type path",
+    "_swarm_call.reducers": "masked_array",
     "builtins": _BUILTINS,
     "collections": "ChainMap Counter OrderedDict defaultdict deque",
     "copyreg": "_reconstructor __newobj__",
@@ -28,7 +30,12 @@ _FUNCTIONS = {
     "types": "SimpleNamespace",
     "uuid": "UUID SafeUUID",
     "zoneinfo": "ZoneInfo",
-    "numpy": "dtype ndarray",
+    "argparse": "Namespace",
+    "array": "array _array_reconstructor",
+    "pathlib": "PurePosixPath PureWindowsPath",
+    "numpy": "dtype ndarray matrix recarray record",
+    "numpy.rec": "recarray",
+    **dict.fromkeys(("numpy.ma", "numpy.ma.core"), "MaskedArray MaskedConstant _mareconstruct"),
     **dict.fromkeys(("numpy._core.multiarray", "numpy.core.multiarray"), "_reconstruct scalar"),
     **dict.fromkeys(("numpy._core.numeric", "numpy.core.numeric"), "_frombuffer"),
     "pandas._libs.arrays": "__pyx_unpickle_NDArrayBacked",
@@ -60,8 +67,11 @@ def loads(data: bytes) -> Any:
 
 class _Unpickler(pickle.Unpickler):
     def find_class(self, module: str, name: str) -> Any:
+        module = "pathlib" if module == "pathlib._local" else module
         if (module, name) == ("torch.storage", "_load_from_bytes"):
             return _load_tensor
+        if (module, name) == ("_swarm_call.pickling", "own_class"):
+            return _own_class
         if (module, name) in _ACCEPTED:
             return super().find_class(module, name)
         # What is not imported yet stays so, unless it is known: an import runs code too.
@@ -73,6 +83,20 @@ class _Unpickler(pickle.Unpickler):
             f"the result has a {module}.{name}, and results of other machines may only be data: return numbers, texts, "
             "arrays or instances of your own classes, or write a file. A class of yours has to be imported here too"
         )
+
+
+def _own_class(id: str, module: str = "", name: str = "") -> type:
+    """A class that was sent to the job. In another process than the one that sent it, the class of the same name."""
+    with contextlib.suppress(KeyError):
+        return pickling.own_class(id)
+    found: Any = sys.modules.get(module)
+    for part in name.split("."):
+        found = getattr(found, part, None)
+    if not isinstance(found, type) or not _is_data(found):
+        raise pickle.UnpicklingError(
+            f"the result has a {module}.{name}, a class of the program that made the call: define it here too"
+        )
+    return found
 
 
 def _is_data(found: Any) -> bool:

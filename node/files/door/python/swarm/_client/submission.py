@@ -8,12 +8,15 @@ import sys
 import tempfile
 import time
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from swarm._client import node
-from swarm._client.calls import COMMAND, Packed, imports
+from swarm._client import node, notices
 from swarm._client.fields import Fields
 
+if TYPE_CHECKING:
+    from swarm._client.calls import Packed
+
+COMMAND = ["python", "-m", "_swarm_call"]
 # Calls in a loop, or several at once, take turns where there are fewer machines. What nobody has fails at once.
 DEFAULTS: dict[str, Any] = {"wait": "1h"}
 # A node that sees no provider within this time of its start will not see one soon.
@@ -41,7 +44,10 @@ def submit(command: list[str], fields: Mapping[str, Any]) -> str:
 
 def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[str, Any]:
     """Starts a job that calls a function, or a map if `more` has its inputs."""
+    from swarm._client.calls import imports
+
     _ensure_node(fields)
+    notices.say(packed.notices(fields.get("env") or {}))
     with tempfile.TemporaryDirectory(prefix="swarm-call-") as folder:
         asked = _asked([*COMMAND, fields["name"]], fields)
         asked["job"]["env"] = {**asked["job"].get("env", {}), **packed.write(folder)}

@@ -1,0 +1,174 @@
+/** Where a remote call cannot equal the local one, the client names the difference and loses nothing. */
+import { existsSync } from 'node:fs'
+import test from 'ava'
+import { callNode } from './_call-node.ts'
+
+test('a job computes what modules compute at import, and neither secrets nor the state of libraries are sent', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    '../target/service.py': 'api_key = None\n',
+    '../target/service-1.dist-info/RECORD': 'service.py,,\n',
+    'config.py': `import os
+DEVICE = "cuda" if "SWARM_API" in os.environ else "cpu"
+PASSWORD = os.environ.get("PASSWORD")
+TOKEN = None
+RATE = 0.1
+`,
+    'main.py': `import os, random, sys
+sys.path.append(os.path.abspath("../target"))
+import config, service, swarm
+from swarm._client import calls
+service.api_key = os.environ["PASSWORD"] + " key"
+config.TOKEN = os.environ["PASSWORD"] + " token"
+config.RATE = 0.5
+random.seed(1)
+
+@swarm.job
+def settings():
+    random.random()
+    return config.DEVICE, config.RATE, config.PASSWORD, os.environ.get("LEVEL")
+
+print(settings())
+print(os.environ["PASSWORD"].encode() in calls.pickled(lambda: (config.RATE, config.PASSWORD, service.api_key), os.getcwd())[0])
+try:
+    swarm.job(lambda: "{0.TOKEN}".format(config))()
+except RuntimeError as error:
+    print(error)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'], { PASSWORD: 'secret word', LEVEL: '3' })
+  const [values, isSent, unnamed] = stdout.split('\n')
+  t.is(values, "('cuda', 0.5, None, None)", stderr)
+  t.is(isSent, 'False')
+  t.regex(unnamed ?? '', /^`config\.TOKEN` was changed before the call, but not sent/)
+  t.regex(stderr, /`config\.DEVICE` has another value in the job/)
+  t.regex(stderr, /`config\.PASSWORD` has another value in the job/)
+  t.regex(stderr, /environment variable LEVEL is set here, but not passed/)
+  t.regex(stderr, /`random\.seed\(…\)` does not seed the job/)
+  t.notRegex(stderr, /RATE|secret/)
+})
+
+test('changes that stay in the job, values that cannot be sent and edited modules are named', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'store.py': `import sqlite3
+connection = None
+source = "file"
+def query():
+    global connection
+    connection = connection or sqlite3.connect(":memory:")
+    return connection.execute("select 7").fetchone()[0]
+`,
+    'main.py': `import csv, swarm, store
+found = []
+csv.marker = 1
+
+@swarm.job
+def collect(numbers, same):
+    numbers.sort()
+    found.append(store.query())
+    return numbers, found, csv.QUOTE_ALL
+
+store.query()
+store.source = (line for line in "ab")
+print(collect([2, 1], same=[3]))
+open("store.py", "a").write("# edited")
+try:
+    swarm.job(lambda: list(store.source))()
+except RuntimeError as error:
+    print(error)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.regex(stdout, /^\(\[1, 2\], \[7\], 1\)\n`store\.source` was changed here, and cannot be sent/, stderr)
+  t.regex(stderr, /collect has changed argument 1 in the job, but not here/)
+  t.regex(stderr, /collect has changed the variable `found` in the job/)
+  t.regex(stderr, /`store\.connection` was changed here, and cannot be sent/)
+  t.regex(stderr, /`csv\.marker` belongs to a library/)
+  t.regex(stderr, /store\.py was edited after its import/)
+  t.notRegex(stderr, /`same`/)
+})
+
+test('a refused result is kept, and another process gets it once it has its class', async (t) => {
+  const node = await callNode(t)
+  const score = 'import swarm\nclass Score:\n    value = 0\n'
+  node.write({
+    'late.py': 'class Late:\n    pass\n',
+    'main.py': `${score}
+@swarm.job
+def train():
+    import late
+    score = Score()
+    score.value = 9
+    return score, late.Late()
+train()
+`
+  })
+  const refused = await node.python(['main.py'])
+  const [, kept = ''] = /late\.Late, .* The result is kept in (\S+)$/.exec(refused.stderr) ?? []
+  t.true(existsSync(kept), refused.stderr)
+  const find = 'score, _ = swarm.find("0").result(); print(type(score) is Score, score.value)'
+  t.regex((await node.python(['-c', `import swarm, late\n${find}`])).stderr, /__main__\.Score, .* define it here too/)
+  t.is((await node.python(['-c', `${score}import late\n${find}`])).stdout, 'True 9')
+})
+
+test('a module with @swarm.job can be imported and called in a job that has no cloudpickle', async (t) => {
+  const node = await callNode(t)
+  const program = 'import swarm; from swarm import *; print(swarm.job(cpus=1)(lambda: 7)())'
+  const hidden = `import sys; sys.modules["cloudpickle"] = None; ${program}`
+  t.is((await node.python(['-c', hidden], { SWARM_API: 'unused' })).stdout, '7')
+  t.regex((await node.python(['-c', hidden])).stderr, /remote calls need the package cloudpickle: install it with/)
+})
+
+/** The node is a double here, whose map has 3 items, of which the first two are done. */
+const MAP = `import base64, os, swarm
+from _swarm_call import __main__ as worker, pickling
+from swarm._client import node
+
+def ask(method, path, body=None, **_):
+    if path == "run/map":
+        with open(os.path.join(body["job"]["output"], "results.txt"), "wb") as file:
+            for number, work in enumerate((lambda: 1, second), 1):
+                file.write(b"%d %s\\n" % (number, base64.b64encode(pickling.result([worker.outcome(work)]))))
+    elif path.endswith("/stop"):
+        print("stopped", flush=True)
+    return {"version": 1, "state": "running", "pieces": 3}
+node.ask, node.ensure = ask, lambda: False
+`
+
+for (const [how, second, program, said] of [
+  ['the function raises', '1 / 0', 'list(results)', /ZeroDivisionError/],
+  ['the function raises StopIteration', 'next(iter([]))', 'list(results)', /RuntimeError: .* raised StopIteration/],
+  ['the body of the loop raises', '2', 'for each in results: {}[each]', /KeyError/],
+  ['the script fails before the loop', '2', '{}[1]', /KeyError/],
+  ['a result is refused', 'os.stat(".")', 'list(results)', /The result is kept in \S+/]
+] as const) {
+  test(`a map is stopped if ${how}`, async (t) => {
+    const node = await callNode(t)
+    node.write({ 'main.py': `${MAP}second = lambda: ${second}\nresults = swarm.map(abs, [1, 2, 3])\n${program}\n` })
+    const { stdout, stderr, exitCode } = await node.python(['main.py'])
+    t.is(exitCode, 1)
+    t.regex(stderr, said)
+    t.is(stdout, 'stopped')
+    const kept = /kept in (\S+)/.exec(stderr)?.[1]
+    if (kept !== undefined) t.true(existsSync(`${kept}/results.txt`))
+  })
+}
+
+test('a module that only the job imports sees what was changed in others', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'config.py': 'NAME = "old"\n',
+    'kit/trainer.py': 'from config import NAME\n',
+    'main.py': `import config, swarm
+config.NAME = "new"
+@swarm.job
+def train():
+    from kit import trainer
+    return trainer.NAME
+print(train())
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, 'new', stderr)
+})

@@ -1,0 +1,238 @@
+"""Pickles a call together with what the program has changed in its own modules since their import."""
+
+from __future__ import annotations
+
+import io
+import os
+import threading
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from _swarm_call import fingerprints, pickling, state
+from _swarm_call.state import Path
+from swarm._client import project, snapshots, sources
+
+# Code with these names may read any variable of a module, or import any module.
+_READS_ANY = {"getattr", "vars", "globals", "dir", "eval", "exec", "__dict__", "getmembers", "attrgetter", "hasattr"}
+_IMPORTS_ANY = {"import_module", "__import__", "modules"}
+_LOCKS = (type(threading.Lock()), type(threading.RLock()))
+_NONE = id(None)
+
+Step = tuple[Any, ...]
+
+
+class _Pickler(pickling.Pickler):
+    """Pickles the objects of module variables as references, so that a job has each of them once."""
+
+    shared: dict[int, Path]
+    referenced: dict[int, Any]
+
+    def persistent_id(self, value: Any) -> Any:
+        if id(value) not in self.shared:
+            return None
+        self.referenced[id(value)] = value
+        return self.shared[id(value)], type(value)
+
+
+class Call:
+    """A pickled value, followed by the steps that give a job's modules the state that they have here."""
+
+    def __init__(self, value: Any, folder: str, also: Iterable[str] = ()) -> None:
+        """`also` names further modules and attributes that the job will use."""
+        own = project.own_modules()
+        self._folder = folder
+        self._modules = {name: each for name, each in own.items() if not pickling.is_by_value(name)}
+        self._snapshots = {name: snapshots.of(module) for name, module in self._modules.items()}
+        self._values = {name: dict(snapshots.variables(module)) for name, module in self._modules.items()}
+        self._also = {part for name in also for part in name.split(".")}
+        self._reached: list[str] = []
+        self._changed: dict[Path, Any] = {}
+        self._sent: set[Path] = set()
+        # Differences from a local call, as sentences.
+        self.notices: list[str] = []
+        # What the code of the call names.
+        self.names: set[str] = set()
+
+        file = io.BytesIO()
+        self._pickler = _Pickler(file, folder, modules=own)
+        self._pickler.shared, self._pickler.referenced = {}, {}
+        self._note_identities()
+        self._pickler.dump(value)
+        filled: set[int] = set()
+        # What is sent may reach further modules and objects.
+        while steps := [*self._reach(), *self._assignments(), *self._fillings(filled)]:
+            self._pickler.dump(steps)
+        self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
+        self.data = file.getvalue()
+        self.needs_same_python: bool = self._pickler.needs_same_python
+
+    def used(self) -> dict[Path, Any]:
+        """The variables of modules and classes that the call may read, without code."""
+        return {
+            path: value
+            for name in self._reached
+            for path, value in self._values[name].items()
+            if path[-1] in self.names or (path[-1] == "__defaults__" and _is_written(self._values[name][path[:-1]]))
+            if not (callable(value) or isinstance(value, types.ModuleType) or hasattr(type(value), "__get__"))
+        }
+
+    def computed(self) -> dict[Path, Any]:
+        """Those of them that the job gets from its own import."""
+        is_sent = self._pickler.referenced.__contains__
+        used = self.used().items()
+        return {path: value for path, value in used if path not in self._changed and not is_sent(id(value))}
+
+    def _note_identities(self) -> None:
+        for name in snapshots.taken.copy():
+            for path, value in self._values.get(name, {}).items():
+                if self._is_original(path, value):
+                    if _can_be_filled(value):
+                        self._pickler.shared.setdefault(id(value), path)
+                elif callable(inner := state.unwrapped(value)) and _is_named(inner, path):
+                    self._pickler.replacements.add(id(inner))
+
+    def _is_original(self, path: Path, value: Any) -> bool:
+        """Whether a variable and its owners are still the objects that the import has made."""
+        snapshot = self._snapshots[path[0]]
+        if snapshot.variables.get(path, (0,))[0] != id(value):
+            return False
+        if snapshot.is_late and sources.read(snapshot.source).contradicts(path[1:], value):
+            # A container that has only been filled is still the one that others hold.
+            return _can_be_filled(value) and type(value) in state.CONTAINERS
+        return len(path) == 2 or self._is_original(path[:-1], self._values[path[0]][path[:-1]])
+
+    def _reach(self) -> Iterator[Step]:
+        """Finds the modules that the job may import, and what has changed in them."""
+        known = len(self._reached)
+        loaded = {os.path.abspath(str(module.__file__)) for module in self._modules.values()}
+        self.names |= sources.names_in(self._pickler.codes) | self._also
+        names = self.names | {part for name in self._pickler.touched for part in name.split(".")}
+        while True:
+            count = len(names)
+            # A function may import a module that was never imported here, which reads those that were.
+            for file in project.files_named(names, self._folder) - loaded:
+                self.names |= sources.read(snapshots.source_of(file)).names
+            names |= self.names
+            for name in self._reached:
+                source = sources.read(self._snapshots[name].source)
+                names |= source.names
+                self.names |= source.names_in_functions
+            is_any = bool(names & _IMPORTS_ANY)
+            more = [each for each in self._modules if is_any or each.rpartition(".")[2] in names]
+            if set(more) <= set(self._reached) and len(names) == count:
+                break
+            self._reached += [name for name in more if name not in self._reached]
+        new = [name for name in snapshots.taken.copy() if name in self._reached[known:]]
+        if new:
+            yield state.load, new
+        for name in new:
+            yield from self._compare(name)
+
+    def _compare(self, name: str) -> Iterator[Step]:
+        snapshot, values = self._snapshots[name], self._values[name]
+        if snapshots.source_of(str(self._modules[name].__file__)) != snapshot.source:
+            self.notices.append(
+                f"{self._modules[name].__file__} was edited after its import, and the job runs it as it is now"
+            )
+        source = sources.read(snapshot.source)
+        # `config.RATE = 0.5` may have come before the import of a module that reads it.
+        derived = source.derived({path[-1] for path in self._changed})
+
+        def has_its_owner(path: Path) -> bool:
+            return len(path) == 2 or (path[:-1] in values and self._is_original(path[:-1], values[path[:-1]]))
+
+        for path, value in values.items():
+            if has_its_owner(path) and (
+                path[1:] in derived
+                and not isinstance(value, types.ModuleType)
+                or not self._is_original(path, value)
+                or snapshot.variables[path][1] != fingerprints.of(value)
+                or (snapshot.is_late and source.contradicts(path[1:], value))
+            ):
+                self._changed[path] = value
+        for path in snapshot.variables:
+            if path not in values and has_its_owner(path):
+                yield state.remove, path
+
+    def _unsent(self) -> list[Path]:
+        return [path for path in self._changed if path not in self._sent]
+
+    def _assignments(self) -> Iterator[Step]:
+        for path in self._unsent():
+            value = self._changed[path]
+            # A token that the program has set for itself stays here. Libraries read classes without naming anything.
+            is_text = len(path) == 2 and isinstance(value, (str, bytes))
+            if is_text and path[-1] not in self.names and not self.names & _READS_ANY:
+                continue
+            self._sent.add(path)
+            error = None if id(value) in self._pickler.shared else self._error_of(value)
+            if error is None:
+                yield state.assign, path, value
+                continue
+            why = f"`{'.'.join(path)}` was changed here, and cannot be sent to a job ({error})"
+            if self._snapshots[path[0]].variables.get(path, (0,))[0] not in (id(value), _NONE):
+                yield state.withhold, path, f"{why}: set it inside of the function"
+            elif path[-1] in self.names:
+                # Such as a connection that is opened on first use, which the job can open too.
+                self.notices.append(f"{why}: the job has the value that its import gives it")
+
+    def _fillings(self, filled: set[int]) -> Iterator[Step]:
+        for key, value in list(self._pickler.referenced.items()):
+            if key in filled or type(value) is object:
+                continue
+            filled.add(key)
+            content, name = state.content(value), ".".join(self._pickler.shared[key])
+            error = self._error_of(content)
+            if error is None:
+                yield state.fill, value, content, ()
+            elif isinstance(content, dict):
+                kept = {each: item for each, item in content.items() if self._error_of(item) is not None}
+                yield state.fill, value, {**content, **dict.fromkeys(kept)}, set(kept)
+                self.notices += [
+                    f"`{each}` in `{name}` cannot be sent to a job: the job has the value that its import gives it"
+                    for each, item in kept.items()
+                    if not isinstance(item, _LOCKS)
+                ]
+            else:
+                self.notices.append(
+                    f"`{name}` cannot be sent to a job ({error}): the job has the value that its import gives it"
+                )
+
+    def _error_of(self, value: Any) -> Exception | None:
+        """Tried apart, since a pickler that has failed cannot go on."""
+        trial = _Pickler(_Nowhere(), self._folder, modules=self._modules)
+        trial.shared, trial.referenced, trial.replacements = self._pickler.shared, {}, self._pickler.replacements
+        try:
+            trial.dump(value)
+        except Exception as error:
+            return error
+        return None
+
+
+class _Nowhere(io.BytesIO):
+    def write(self, data: Any) -> int:
+        return 0
+
+
+def _unnamed(path: Path) -> str:
+    name = ".".join(path)
+    return f"`{name}` was changed before the call, but not sent, since no code names it: pass it as an argument"
+
+
+def _can_be_filled(value: Any) -> bool:
+    kind = type(value)
+    if kind in state.CONTAINERS or kind is object:
+        return True
+    is_plain = kind.__module__ in snapshots.taken or kind.__module__ in ("types", "argparse")
+    return is_plain and fingerprints.is_record(value)
+
+
+def _is_written(function: Any) -> bool:
+    """Python generates some methods, each version in its own way."""
+    return not state.unwrapped(function).__code__.co_filename.startswith("<")
+
+
+def _is_named(value: Any, path: Path) -> bool:
+    """Whether pickle would refer to a value by this variable."""
+    return (getattr(value, "__module__", None), getattr(value, "__qualname__", None)) == (path[0], ".".join(path[1:]))

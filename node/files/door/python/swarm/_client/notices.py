@@ -1,0 +1,76 @@
+"""Names the differences between a remote call and the local one that Swarm cannot remove."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+import os
+import sys
+import types
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from swarm._client import project
+
+_READS_ENVIRONMENT = {"environ", "getenv"}
+_SEEDS = {"seed", "manual_seed", "set_seed", "seed_everything"}
+_DRAWS = {"random", "rand", "randn", "randint", "randperm", "shuffle", "choice", "sample", "uniform", "normal", "nn"}
+_said: set[str] = set()
+
+
+def say(notices: Iterable[str]) -> None:
+    """Prints each once. They are no `warnings`, which many programs turn off."""
+    for text in notices:
+        if text not in _said:
+            _said.add(text)
+            print(f"swarm: {text}", file=sys.stderr, flush=True)
+
+
+def before(names: set[str], env: Mapping[str, Any]) -> Iterator[str]:
+    """Of state outside the project, which is never sent. `names` are those in the code of the call."""
+    if names & _READS_ENVIRONMENT:
+        for name in sorted(names.intersection(os.environ).difference(env)):
+            yield f'the environment variable {name} is set here, but not passed to the job: env={{"{name}": None}} passes it'
+    script = vars(sys.modules["__main__"])
+    for node in _nodes_of(script):
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
+            root = _root(node)
+            if root in names and _is_library(script.get(root)):
+                yield f"`{ast.unparse(node)}` belongs to a library and is not sent to the job: set it inside of the function"
+        elif isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _SEEDS:
+            is_global = isinstance(node.func, ast.Name) or _is_library(script.get(_root(node.func)))
+            if is_global and names & _DRAWS and not names & _SEEDS:
+                yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside of the function"
+
+
+def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> Iterator[str]:
+    """Of what the job has noted. `computed` has the fingerprints that variables had here."""
+    for variable, there in ended.get("imported", {}).items():
+        if computed.get(variable, there) != there:
+            yield f"`{variable}` has another value in the job, which computes it when it imports the module"
+    for what in ended.get("changed", ()):
+        if isinstance(what, str) and what.isprintable():
+            yield f"{name} has changed {what} in the job, but not here: return what you need of it"
+
+
+def _nodes_of(script: Mapping[str, Any]) -> Iterator[ast.AST]:
+    """The script or the cells of the notebook, without the functions that run in jobs."""
+    for text in ["".join(linecache.getlines(script.get("__file__") or "")), *map(str, script.get("In", ()))]:
+        try:
+            waiting: list[ast.AST] = [ast.parse(text)]
+        except (SyntaxError, ValueError):
+            continue
+        for node in waiting:
+            if not any("job" in ast.unparse(each) for each in getattr(node, "decorator_list", ())):
+                yield node
+                waiting += ast.iter_child_nodes(node)
+
+
+def _root(node: ast.expr) -> str:
+    while isinstance(node, (ast.Attribute, ast.Call)):
+        node = node.value if isinstance(node, ast.Attribute) else node.func
+    return node.id if isinstance(node, ast.Name) else ""
+
+
+def _is_library(value: Any) -> bool:
+    return isinstance(value, types.ModuleType) and hasattr(value, "__file__") and not project.is_own(value)
