@@ -156,7 +156,8 @@ test.after.always(async () => {
 })
 
 it(`${NEEDS} a map equals a plain loop over the same program`, async (t) => {
-  for (const seed of seeds(t, [1, 2, 3])) {
+  // A loop that prints and fails, odd names in a shell line, chunks with a header, and a file that stays open.
+  for (const seed of seeds(t, [8, 16, 4, 7])) {
     const rng = createRng(seed)
     const inputs = pick(rng, [words, files, files, lines, lines])(rng)
     const [command, args] = pick(rng, [

@@ -56,3 +56,8 @@ test('braces of str.format stay, and other braces in Python code get a warning',
   t.regex(commandWarnings(['python3', '-u', '-c', 'seen = {}', '{}']).join(), /empty dict/)
   t.regex(commandWarnings(['bash', '-c', `cat {} | python -c 'seen = {}'`]).join(), /empty dict/)
 })
+
+test('a name that a second shell would read as code gets a warning', (t) => {
+  t.regex(commandWarnings(['bash', '-c', `timeout 9 sh -c 'cat {}'`]).join(), /second shell/)
+  t.deepEqual(commandWarnings(['bash', '-c', `timeout 9 sh -c 'cat "$1"' _ {}`]), [])
+})

@@ -18,6 +18,8 @@ const PLACEHOLDER = /\{(?:|\.|\/|\/\/|\/\.)\}(?![^"'\n]*["']\.format\()/g
 const PLAIN = /^[\w./+-]+$/
 const PYTHON = /(?:^|\/)python[\d.]*$/
 const PYTHON_IN_LINE = /\bpython[\d.]*\s+(?:-\w+\s+)*-\w*c\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
+/** Code that a shell line hands to a second shell. */
+const SHELL_IN_LINE = /\b(?:(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c|eval)\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
 const UNSUPPORTED = /(?<!\$)\{(?:#|%|=.+?=|\d+(?:\.|\/|\/\/|\/\.))\}/
 
 const EXPANSION: Record<Exclude<Quoting, 'escaped' | 'verbatim'>, (variable: string) => string> = {
@@ -74,6 +76,10 @@ export function commandWarnings(command: readonly string[]): string[] {
   if (placeholdersIn(code).length > 0)
     warnings.push(
       '{} in the code of python -c is replaced by the piece, also if it means an empty dict: write dict() for that, and pass the piece as an argument after the code'
+    )
+  if (placeholdersIn(line.match(SHELL_IN_LINE) ?? []).length > 0)
+    warnings.push(
+      `a second shell reads {} as code, which breaks names with spaces or quotes: pass it as an argument, like sh -c 'cat "$1"' _ {}`
     )
   const [unsupported] = command.flatMap((word) => UNSUPPORTED.exec(word) ?? [])
   if (unsupported !== undefined)

@@ -4,6 +4,7 @@ import type { RequestListener } from 'node:http'
 import { basename, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
+import { execa } from 'execa'
 import { setUp } from '../_maps.ts'
 
 const PYTHON = ['python3', 'main.py']
@@ -104,4 +105,24 @@ test('a worker whose results cannot be collected is given up with the reason, an
   t.like(view, { state: 'completed', done: 1 })
   t.regex(String(view.warnings), /given up, because its results cannot be collected: the worker sends more/)
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '7\n')
+})
+
+test('more than 10,000 files are collected, and beyond the limit none, with the reason', async (t) => {
+  const { dir } = setUp(t)
+  const program = `
+import os, _swarm_map_files as files
+for folder in ('work', 'sent', 'output', 'kept'): os.mkdir(folder)
+workspace = files.Workspace(*map(os.path.abspath, ('work', 'sent', 'output')))
+def collect(count):
+    for number in range(count): open(f'output/{number}', 'w').close()
+    print(len(workspace.collect('kept', [], [])))
+collect(10_050)
+files.MAX_FILES = 2
+collect(3)
+`
+  const env = { PYTHONPATH: import.meta.dirname, PYTHONDONTWRITEBYTECODE: '1' }
+  const { stdout, stderr } = await execa('python3', ['-c', program], { cwd: dir, env, reject: false })
+  t.is(stdout, '10050')
+  t.regex(stderr, /it wrote 3 files, and the limit is 2/)
+  t.deepEqual(readdirSync(join(dir, 'output')), [])
 })
