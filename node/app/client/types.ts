@@ -1251,6 +1251,7 @@ export interface Operations {
       imports?: Array<string> | undefined
       inputs: Array<string>
       chunk?: number | undefined
+      header?: boolean | undefined
     }
     answer: MapState
   }

@@ -27,7 +27,7 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
       return c.json({ ...(await submitJob(node, made, c.req.raw.signal)), output: made.output }, 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
-      const { inputs, chunk, ...asked } = c.req.valid('json')
+      const { inputs, chunk, header, ...asked } = c.req.valid('json')
       const made = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } })
       const { doneBy, env, source, ...job } = made
       const name = plainName.read?.(made.name) ?? 'map'
@@ -35,7 +35,7 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
       const output = asked.job.output === undefined ? join(dirname(made.output), name) : made.output
       const { dir, ...more } = 'dir' in source ? source : { dir: '' }
       const places = { ...more, dir: dir || asked.folder, from: asked.folder, output }
-      const map = { name, job, inputs, chunk, env, doneBy, ...places }
+      const map = { name, job, inputs, chunk, header, env, doneBy, ...places }
       return c.json(await beginWorkload(node, maps, check(MapSubmitSchema, map)), 201)
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {

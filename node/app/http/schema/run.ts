@@ -17,10 +17,11 @@ export const RunJobSchema = z.strictObject({
   alsoFrom: FolderSchema.shape.alsoFrom,
   imports: z.array(z.string().regex(/^\w+$/, 'must be the name of a module')).max(10_000).optional()
 })
-/** `inputs` are what stands before the two dashes of `swarm map`, and `chunk` is its flag. */
+/** `inputs` are what stands before the two dashes of `swarm map`, and `chunk` and `header` are its flags. */
 export const RunMapSchema = RunJobSchema.extend({
   inputs: MapSubmitSchema.shape.inputs,
-  chunk: MapSubmitSchema.shape.chunk
+  chunk: MapSubmitSchema.shape.chunk,
+  header: MapSubmitSchema.shape.header
 })
 /** The fields of a study file. */
 export const RunStudySchema = StudyFileSchema.safeExtend({ folder: AbsolutePath })
