@@ -3,12 +3,13 @@ import type { JobSpec } from '../machine.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'
 import { finish, leadOf, leaseEnd, peersOf, refusal } from './_messages.ts'
 import { bidOf, needsOf, Script, specOf } from './_script.ts'
+import { isRuledOut } from './placing/plan.ts'
 
 const requirements = { sha256: 'a'.repeat(64), sizeBytes: 9 }
-/** A job that would like packages, and runs without them if it cannot have them. */
+/** A job that would like the Python of its project, and takes another one if it cannot have it. */
 const wishing = (nodes = 1): JobSpec =>
   specOf(
-    { requirements, otherwise: [{ needs: needsOf({ nodes }) }] },
+    { requirements, otherwise: [{ requirements, needs: needsOf({ nodes, requirements: requirements.sha256 }) }] },
     { nodes, requirements: requirements.sha256, python: '3.11' }
   )
 
@@ -29,46 +30,56 @@ function runAgain(script: Script, peers: string[]): void {
   script.started(peersOf(script), leadOf(script))
 }
 
-test('a job whose wished packages cannot be made runs without them, at the same providers', (t) => {
+test('a job whose packages cannot be installed ends, and does not run without them', (t) => {
   for (const tell of [
     (script: Script) => script.receive(leadOf(script), finish(script, EndCause.environmentFailed, 'p1')),
     (script: Script) => script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.environmentFailed }))
   ]) {
     const script = forming(['p1', 'p2'])
     tell(script)
-    t.is(script.event('job:relaxed')?.['packages'], false)
-    t.is(script.job().spec.requirements, undefined)
-    t.is(script.job().spec.needs.requirements, '')
-    // If a member has told of it, the lead has to say first that it starts nothing.
-    script.receive(leadOf(script), finish(script, EndCause.released, ''))
-    runAgain(script, ['p1', 'p2'])
-    t.is(script.job().state, 'running')
-    t.is(script.job().commit, undefined)
+    t.is(script.job().outcome?.cause, EndCause.environmentFailed)
   }
 })
 
-test('a job for whose wishes there is no provider asks again without them', (t) => {
+test('a job for whose Python there is no provider asks again for any, with its packages', (t) => {
   const script = new Script().offered([], wishing())
   script.candidates(['p1'])
   script.receive('p1', refusal(RefusalCode.environment))
   while (script.event('job:relaxed') === undefined) script.pass(10)
   runAgain(script, ['p1'])
-  t.is(script.job().state, 'running')
+  t.like(script.job(), { state: 'running', spec: { requirements, needs: { python: '' } } })
 })
 
-test('after its last wish is gone, a job ends as any other, and the journal knows what it asks for', (t) => {
+test('a job asks for no less if providers are busy, nor does one of 0.3.0 that could do without its packages', (t) => {
+  const old = { ...wishing(), otherwise: [{ needs: needsOf({}) }] }
+  const busy = { ...refusal(RefusalCode.busy), final: false }
+  for (const [spec, answer] of [
+    [wishing(), busy],
+    [old, busy],
+    [old, refusal(RefusalCode.environment)]
+  ] as const) {
+    const script = new Script().offered([], spec)
+    script.candidates(['p1'])
+    script.receive('p1', answer)
+    script.pass(60_000)
+    t.is(script.event('job:relaxed'), undefined)
+    t.like(script.job(), { outcome: { cause: EndCause.noProvider }, spec: { requirements } })
+  }
+})
+
+test('a provider without its package index is asked once, and the job ends with that reason', (t) => {
   const script = forming(['p1'])
   script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing, detail: 'no index' }))
   script.pass(60_000)
   t.truthy(script.event('job:relaxed'))
   script.restart()
-  t.is(script.job().spec.needs.requirements, '')
   t.is(script.job().spec.otherwise, undefined)
+  t.true(isRuledOut(script.job(), 'p1'))
   for (let round = 0; round < 20 && script.job().state !== 'ended'; round++) {
-    script.candidates([])
+    script.candidates(['p1'])
     script.pass(60_000)
   }
-  t.is(script.job().outcome?.cause, EndCause.noProvider)
+  t.like(script.job().outcome, { cause: EndCause.preparing, detail: 'no index' })
 })
 
 test('a job that has started keeps its packages', (t) => {

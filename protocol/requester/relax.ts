@@ -1,7 +1,8 @@
 /**
- * A job may name what it asks for if it cannot start as it is: without the packages that were found in its folder, for
- * example. Then no file that was only found can end a job that would run without it.
+ * A job may name what it asks for if it cannot start as it is: any Python in place of the one that its project is made for. It
+ * never gives up its packages.
  */
+import type { Demands } from '../machine.ts'
 import type { JobId } from '../messages/messages.ts'
 import type { Job } from './job.ts'
 import { lastStarted } from './losses.ts'
@@ -14,14 +15,20 @@ import type { Turn } from './turn.ts'
  */
 export function relax(turn: Turn, id: JobId, why: string): boolean {
   const job = turn.job(id)
-  if (job.stopAsked || lastStarted(job) > 0 || (job.spec.otherwise ?? []).length === 0) return false
+  const [next] = job.spec.otherwise ?? []
+  if (job.stopAsked || lastStarted(job) > 0 || next === undefined || !keepsPackages(job, next)) return false
   turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
   const { requirements } = turn.job(id).spec
   turn.emit(job, 'job:relaxed', { why, packages: requirements !== undefined })
   return true
 }
 
-/** The job with its next demands. Providers that failed the earlier ones are asked again. */
+/** Jobs that 0.3.0 submitted have last demands without their packages. */
+function keepsPackages(job: Job, next: Demands): boolean {
+  return next.requirements?.sha256 === job.spec.requirements?.sha256
+}
+
+/** The job with its next demands. Providers that failed to install the same packages are not asked again. */
 export function relaxed(job: Job, attempt: number): Job {
   const [next, ...otherwise] = job.spec.otherwise ?? []
   if (next === undefined) return job
@@ -32,7 +39,6 @@ export function relaxed(job: Job, attempt: number): Job {
     spec: { ...spec, ...next, ...(otherwise.length === 0 ? {} : { otherwise }) },
     relaxed: attempt,
     failures: 0,
-    excluded: {},
-    lastFailure: undefined
+    ...(keepsPackages(job, next) ? {} : { excluded: {}, lastFailure: undefined })
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Projects run as they lie in their folder: their packages are found, and none of them can end a job that runs without. So do
- * their functions, from Python.
- */
+/** Projects run as they lie in their folder, with their packages. So do their functions, from Python. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -38,10 +35,6 @@ test.after.always(async () => {
 
 /** Imports a package below `src` in the program and in a worker of Ray. */
 const PROGRAM = `import kit, ray
-try:
-    import tiny_source
-except ImportError:
-    print("no source")
 print("program", kit.value(), flush=True)
 ray.init()
 print("worker", ray.get(ray.remote(num_cpus=0.1)(lambda: __import__("kit").value()).remote()))
@@ -54,8 +47,8 @@ const KIT = `def value():
         return None
 `
 
-async function run(...flags: string[]) {
-  const dir = stage.folder(PROGRAM)
+async function run(flags: string[] = [], program = PROGRAM) {
+  const dir = stage.folder(program)
   mkdirSync(join(dir, 'src', 'kit'), { recursive: true })
   writeFileSync(join(dir, 'src', 'kit', '__init__.py'), KIT)
   writeFileSync(join(dir, 'requirements.txt'), 'tiny_dep==1.1\ntiny_source\n-e .\n')
@@ -71,17 +64,19 @@ it(`${NEEDS} a job gets the packages of its folder as far as they can be had, an
   t.regex(ended.stderr, /takes 2 packages from requirements\.txt; --requirements none leaves them out/)
   const log = ended.log()
   t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source$/m)
-  t.regex(log, /^no source$/m)
+  t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny_dep==1\.1\n +no tiny-source$/m)
   t.regex(log, /^program 7$/m)
   t.regex(log, /^worker 7$/m)
 })
 
-it(`${NEEDS} a job runs without the packages of its folder where providers cannot build them, and says so`, async (t) => {
-  const ended = await run('--nodes', '2')
-  t.is(ended.code, 0, ended.stderr)
-  t.regex(ended.stderr, /the packages of the folder cannot be had, so the job goes on without them: /)
-  t.regex(ended.log(), /^program None$/m)
-  const without = await run('--requirements', 'none')
+it(`${NEEDS} a job does not run without packages that its program needs, unless it is told to`, async (t) => {
+  const source = await run([], 'import tiny_source')
+  t.is(source.code, 122, source.stderr)
+  t.regex(source.stderr, /the program needs tiny-source, which cannot be installed/)
+  const ended = await run(['--nodes', '2'])
+  t.is(ended.code, 121, ended.stderr)
+  t.regex(ended.stderr, /does not install requirements/)
+  const without = await run(['--requirements', 'none'])
   t.is(without.code, 0, without.stderr)
   t.notRegex(without.stderr, /packages/)
   t.regex(without.log(), /^program None$/m)

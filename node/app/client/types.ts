@@ -38,6 +38,10 @@ export interface JobFields {
   apt?: string | undefined
   /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
   requirements?: string | undefined
+  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  extra?: string | Array<string> | undefined
+  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  group?: string | Array<string> | undefined
   /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */
@@ -127,6 +131,10 @@ export interface TrialJob {
   apt?: string | undefined
   /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
   requirements?: string | undefined
+  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  extra?: string | Array<string> | undefined
+  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  group?: string | Array<string> | undefined
   /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */
@@ -206,6 +214,10 @@ export interface ReplicaJob {
   apt?: string | undefined
   /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
   requirements?: string | undefined
+  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  extra?: string | Array<string> | undefined
+  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  group?: string | Array<string> | undefined
   /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */

@@ -258,6 +258,8 @@ export const jobs = other<Several>('the name or id of a job, or a list of them',
   of: TEXT,
   least: 0
 })
+/** Extras or dependency groups of a project. */
+export const packageSets = other<Several>('a name or a list of names', 'NAME', { type: 'list', of: TEXT, least: 0 })
 export const files = other(
   'a path or a list of paths',
   'FILE',

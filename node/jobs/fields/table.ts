@@ -106,6 +106,16 @@ export const PROGRAM_FIELDS = {
     'file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory)',
     { page: 'environments.md' }
   ),
+  extra: field(
+    kinds.packageSets,
+    'extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from)',
+    { page: 'environments.md#extras-and-groups' }
+  ),
+  group: field(
+    kinds.packageSets,
+    'dependency group of the project to install, like dev (default: the smallest one that the program imports from)',
+    { page: 'environments.md#extras-and-groups' }
+  ),
   data: field(
     kinds.dataSets,
     'data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list`',

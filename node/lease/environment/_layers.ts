@@ -73,7 +73,7 @@ export async function testEnvironments(t: ExecutionContext, maxBytes = 100 * MIB
       privileged: { build, destroy: async () => {} },
       environment: { ...environment, python: python ?? (await fakePython(dir)) },
       readOnly: [],
-      settings: async () => ({ env: {}, readOnly: [] }),
+      settings: async () => ({ env: { PIP_NO_INDEX: '1' }, readOnly: [] }),
       wallMs: () => clock.now,
       onChange: () => {
         changes += 1

@@ -7,6 +7,9 @@ import type { PythonEnvironment } from './python.ts'
 /** Where a sandbox has its job's environment. Scripts and compiled files in the environment contain this path. */
 export const LAYER_INSIDE = '/env'
 
+/** Begins the line of a job's log that says how its packages differ from those of its project. */
+export const CHANGES_NOTE = 'swarm: packages of the folder: '
+
 /** The default folder for environments of jobs. It is beside the managed environment. */
 export function layersFolder(environment: PythonEnvironment): string {
   return join(dirname(environment.path), 'layers')

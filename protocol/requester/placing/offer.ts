@@ -179,7 +179,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   const none = outcomeOf(EndCause.noProvider, `${fewestNodes(job)} needed: ${describeFunnel(funnel)}`)
-  if (relax(turn, id, job.lastFailure?.detail ?? none.detail))
+  // A busy provider fits the job as it is.
+  if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
   const isPatient = leftMs > 0 && (silent > 0 || hasFitting(job))

@@ -13,7 +13,6 @@ import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted } from '../o
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
-import { relax } from '../relax.ts'
 import type { Turn } from '../turn.ts'
 
 /** States in which an attempt may end without ending its job. */
@@ -42,7 +41,7 @@ export function onFinish(turn: Turn, message: Signed<Finish>): void {
   const { again, judged } = judgeLoss(turn, turn.job(job.job), finish.outcome)
   if (again) return loseAttempt(turn, turn.job(job.job), finish.outcome, judged)
   if (FORMING.includes(job.state)) {
-    if (isFinal) return endUnrunnable(turn, job, finish.outcome, true)
+    if (isFinal) return endUnrunnable(turn, job, finish.outcome)
     if (endsAttemptOnly(finish.outcome) || finish.outcome.cause === EndCause.dataFailed)
       return attemptOver(turn, job, finish.outcome)
   }
@@ -228,10 +227,8 @@ export function attemptOver(turn: Turn, job: Job, outcome: Outcome): void {
     retryAttempt(turn, job.job, { failure: job.lastFailure, counted: false, funnel: job.funnel })
 }
 
-/** Nobody can use what the job brought. All members are released, and the job ends, or goes on without it if it may. */
-export function endUnrunnable(turn: Turn, job: Job, outcome: Outcome, settled: boolean): void {
-  if (outcome.cause === EndCause.environmentFailed && relax(turn, job.job, outcome.detail))
-    return failAttempt(turn, job.job, { outcome, soft: [], hard: [], counted: false, settled })
+/** Nobody can use what the job brought. All members are released, and the job ends. */
+export function endUnrunnable(turn: Turn, job: Job, outcome: Outcome): void {
   release(turn, job, participants(job), job.stopAsked ? EndCause.stopped : EndCause.released)
   endJob(turn, job.job, job.stopAsked ? outcomeOf(EndCause.stopped, 'stopped before it started') : outcome)
 }

@@ -58,7 +58,7 @@ function applyLeaseEnd(turn: Turn, job: Job, gang: Gang, message: Signed<LeaseEn
       const hard = isHardFailure(end.cause) ? [from] : []
       const soft = pair === undefined ? [from] : []
       turn.emit(job, 'job:member-failed', outcomeFields(outcome))
-      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(turn, job, outcome, isDriver)
+      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(turn, job, outcome)
       return failAttempt(turn, job.job, { outcome, soft, hard, counted: true, settled: isDriver })
     }
     case JobState.withdrawing:

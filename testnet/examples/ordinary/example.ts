@@ -73,7 +73,10 @@ export const example: Example = {
   about: 'Thirty ordinary scripts run unchanged, and what they write comes back under its own name',
   network: { providers: 2, memoryMib: 3000 },
   prepare: async ({ folder, say, signal }) => {
-    await buildFoundEnvironment(join(folder, 'scripts'), ['python', 'trainer.py'], say, signal)
+    // They share one environment, but each is resolved for what it imports.
+    const commands = [...Object.values(ONE_PROVIDER), ...Object.values(TWO_PROVIDERS)].map(({ command }) => command)
+    for (const command of new Set([...commands, 'python long_trainer.py']))
+      await buildFoundEnvironment(join(folder, 'scripts'), command.split(' '), say, signal)
   },
   steps: [
     ...Object.entries(ONE_PROVIDER).map(([name, script]) => step(name, [], script)),

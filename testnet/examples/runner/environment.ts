@@ -11,7 +11,7 @@ import { withFileLock } from '../../../node/core/disk/file-lock.ts'
 import { packagesId } from '../../../node/lease/environment/layer-names.ts'
 import { digestOfText } from '../../../node/lease/environment/layers/layers.ts'
 import { findProject } from '../../../node/lease/environment/project/packages.ts'
-import { withWish } from '../../../node/lease/environment/packages/wished.ts'
+import { withWish } from '../../../node/lease/environment/packages/wish-format.ts'
 import { openEnvironments } from '../../../node/jobs/running/host/environments.ts'
 import { probeHost } from '../../../node/jobs/running/host/host.ts'
 

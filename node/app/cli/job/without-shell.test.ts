@@ -17,7 +17,8 @@ test('paths of a described job are relative to its folder, which also gets the r
   t.is((await jobDescribed({ command: 'true', output: 'out' }, folder)).output, join(folder, 'out'))
   writeFileSync(join(folder, 'requirements.txt'), 'pandas')
   const imports = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['pandas'])
-  t.like(imports, { command: ['python', '-m', 'other'], packages: { text: 'pandas\n' } })
+  t.deepEqual(imports.command, ['python', '-m', 'other'])
+  t.regex(imports.packages?.text ?? '', /^pandas$/m)
   t.is((await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['os'])).packages, undefined)
   await t.throwsAsync(jobDescribed({}, folder), { message: /command: it names the program/ })
   await t.throwsAsync(jobDescribed({ command: 'true', env: { NOT_GIVEN: null } }, folder), {

@@ -77,7 +77,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
         args: [flags.image === undefined ? 'python' : 'python3', '-m', 'swarm._notebook']
       },
       {
-        isOpen: requirements === undefined && packages === undefined,
+        isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined),
         variables: variablesFor(idleMs),
         follow: async (options) => await watchNotebook(options, { browser, leaves: detach === true || output.json })
       }

@@ -20,26 +20,20 @@ async function demands(t: ExecutionContext, asked: Partial<JobSubmission>, image
   return { all: demandsOf(submission, { archive, data: [], image, wishes }, 'me'), texts, into }
 }
 
-test('packages that were found are a wish, first with the Python that they are made for', async (t) => {
+test('packages that were found are always asked for, first with the Python that they are made for', async (t) => {
   const { all, texts } = await demands(t, { packages: { text: 'torch==2.13.0\n', python: '3.12' } })
   t.deepEqual(
     all.map((each) => [each.needs.python, each.requirements !== undefined]),
     [
       ['3.12', true],
-      ['', true],
-      ['', false]
+      ['', true]
     ]
   )
   t.regex(texts[0] ?? '', /^torch==2\.13\.0\n/)
-  t.is(all[2]?.needs.requirements, '')
 })
 
-test('found packages that cannot be read do not keep a job from running', async (t) => {
-  const { all } = await demands(t, { packages: { text: '--find-links here\n' } })
-  t.deepEqual(
-    all.map((each) => each.requirements),
-    [undefined]
-  )
+test('found packages that cannot be read are refused', async (t) => {
+  await t.throwsAsync(demands(t, { packages: { text: '--find-links here\n' } }), { message: /--find-links here/ })
 })
 
 test('the Python and the requirements that the user names stay in every case', async (t) => {
@@ -51,10 +45,9 @@ test('the Python and the requirements that the user names stay in every case', a
   const { all, texts } = await demands(t, { requirements, packages, needs: { ...needs, python: '3.13' } })
   t.deepEqual(
     all.map((each) => each.needs.python),
-    ['3.13', '3.13']
+    ['3.13']
   )
   t.regex(texts[0] ?? '', /^jupyterlab\n\ntqdm\n/)
-  t.is(texts[1], 'jupyterlab')
   t.is((await demands(t, { requirements })).all.length, 1)
   t.is((await demands(t, {})).all[0]?.requirements, undefined)
 })

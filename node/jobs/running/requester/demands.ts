@@ -1,7 +1,4 @@
-/**
- * What a job asks of its providers, with its packages. Packages that were only found in its folder are a wish: without
- * them it asks for less, so that no such file can end a job that runs without it.
- */
+/** What a job asks of its providers, with its packages. It may do without its project's Python, but not without them. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
@@ -16,11 +13,10 @@ import {
 } from '../../../../protocol/messages/messages.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
-import { LayerError } from '../../../lease/environment/errors.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
-import { withWish } from '../../../lease/environment/packages/wished.ts'
+import { withWish } from '../../../lease/environment/packages/wish-format.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
@@ -56,20 +52,11 @@ export async function packWishes(
   into: string
 ): Promise<[Wish, ...Wish[]]> {
   const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
-  const last = { packed: await packRequirements(named, join(into, 'requirements.txt')) }
-  if (packages === undefined || packages.text === '') return [last]
+  if (packages === undefined || packages.text === '')
+    return [{ packed: await packRequirements(named, join(into, 'requirements.txt')) }]
   const { text, python } = packages
-  // A wish that cannot be read is none.
-  const packed = await packRequirements(withWish(named, text), join(into, 'with-packages.txt')).catch(
-    (error: unknown) => {
-      if (error instanceof LayerError) return undefined
-      throw error
-    }
-  )
-  const all = { packed }
-  if (all.packed === undefined) return [last]
-  if (python === undefined || needs.python !== '') return [all, last]
-  return [{ ...all, python }, all, last]
+  const all = { packed: await packRequirements(withWish(named, text), join(into, 'with-packages.txt')) }
+  return python === undefined || needs.python !== '' ? [all] : [{ ...all, python }, all]
 }
 
 /**

@@ -16,6 +16,7 @@ import { LAYER_INSIDE } from '../layer-names.ts'
 import { buildPhase, PIP, type PipHost, quoted, runPip, withFolder } from '../packages/pip.ts'
 import { pipProblem } from '../packages/pip-problem.ts'
 import { formatLock, type LockEntry, type Requirement } from '../packages/requirements.ts'
+import { unlessSilent } from '../packages/silent-index.ts'
 import { UV, type UvEnd, withUv } from '../packages/uv.ts'
 import type { StoredWheel } from './wheel-store.ts'
 import { gatherWheels, type WheelMembers, type WheelWant } from './wheels.ts'
@@ -83,7 +84,8 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<numb
     const tooLargeOrDone = new AbortController()
     const watching = watchSize(folder, maxBytes, tooLargeOrDone)
     try {
-      await install(host, build, missing, AbortSignal.any([signal, tooLargeOrDone.signal]))
+      const work = async (heard: AbortSignal): Promise<void> => await install(host, build, missing, heard)
+      await unlessSilent((await host.settings()).env, AbortSignal.any([signal, tooLargeOrDone.signal]), work)
     } finally {
       tooLargeOrDone.abort()
       await watching

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
-import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
+import { allowedIndex, type IndexNeeds, indexesOf } from '../../../../protocol/fit/indexes.ts'
 import type { Base } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { withIndexes } from '../packages/indexes.ts'
@@ -14,10 +14,10 @@ import { digestOfText, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { formatLock, type LockEntry, parseRequirements, pinnedLock } from '../packages/requirements.ts'
 import { resolve } from '../packages/resolve.ts'
-import { tellSilence } from '../packages/silent-index.ts'
+import { unlessSilent } from '../packages/silent-index.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
-import { wishStart } from '../packages/wished.ts'
+import { wishIn } from '../packages/wish-format.ts'
 
 const FRESH_MS = 24 * 3_600_000
 /** How many requirements files are remembered. */
@@ -110,7 +110,7 @@ export class PackageLocks {
   /** The lock that a file is by itself, which every member can read from it. @throws LayerError requirements */
   pinned(text: string): string | undefined {
     // Not all of a wish may be had.
-    if (wishStart(text) !== undefined) return undefined
+    if (wishIn(text) !== undefined) return undefined
     const lock = pinnedLock(parseRequirements(text))
     return lock === undefined ? undefined : formatLock(lock)
   }
@@ -166,17 +166,19 @@ export class PackageLocks {
     const onChanged = (found: string[]): void => void (changes = found)
     const run = {
       folder,
-      signal,
       onProgress,
       architectures: others,
-      wishStart: wishStart(asked),
+      wish: wishIn(asked),
+      mirrors: new Map(indexesOf(indexes).map((url) => [url, allowedIndex(this.#options.indexes ?? [], url) ?? url])),
       onChanged,
       withoutRay
     }
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {
         const { env } = await host.settings()
-        return await tellSilence(env, onProgress, async () => await resolve(host, requirements, installed, run))
+        const ask = async (heard: AbortSignal): Promise<LockEntry[]> =>
+          await resolve(host, requirements, installed, { ...run, signal: heard })
+        return await unlessSilent(env, signal, ask)
       })
     const reason = 'others are resolved before it'
     const lock = await this.#queue.run(digest, work, signal, () => emit('environment:waiting', { reason }))

@@ -10,22 +10,24 @@ const UV_LOCK = "uv's lock"
 
 const Pylock = z.looseObject({
   'lock-version': z.string().startsWith('1.'),
-  packages: z.array(
-    z.looseObject({
-      name: z.string(),
-      version: z.string(),
-      wheels: z
-        .array(
-          z.looseObject({
-            url: z.string().optional(),
-            path: z.string().optional(),
-            size: z.number().int().positive().optional(),
-            hashes: z.looseObject({ sha256: z.string().regex(/^[0-9a-f]{64}$/) })
-          })
-        )
-        .min(1)
-    })
-  )
+  packages: z
+    .array(
+      z.looseObject({
+        name: z.string(),
+        version: z.string(),
+        wheels: z
+          .array(
+            z.looseObject({
+              url: z.string().optional(),
+              path: z.string().optional(),
+              size: z.number().int().positive().optional(),
+              hashes: z.looseObject({ sha256: z.string().regex(/^[0-9a-f]{64}$/) })
+            })
+          )
+          .min(1)
+      })
+    )
+    .default([])
 })
 
 /**

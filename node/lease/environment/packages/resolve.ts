@@ -8,12 +8,14 @@ import { type Base, constraintsOf } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from './explain.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
+import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
 import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
 import { parseReport } from './pip-report.ts'
 import { parsePylock, preferencesOf, PYLOCK_TO_JSON } from './pylock.ts'
 import { type LockEntry, normalName, placeOf, type Requirement } from './requirements.ts'
 import { checkReached, reasonOf, UV, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
+import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
 const REPORT = 'report.json'
@@ -59,8 +61,10 @@ type Run = Pick<PipRun, 'folder' | 'signal'> & {
   onProgress: (line: string) => void
   /** Architectures besides this host's own for which the lock has to have wheels. */
   architectures?: readonly string[]
-  /** The line from which on the requirements are only a wish. Default: they are firm. */
-  wishStart?: number | undefined
+  /** The part of the requirements that was found in a project. Default: all are firm. */
+  wish?: Wish | undefined
+  /** The addresses that this host uses for the indexes that the job chooses. */
+  mirrors?: ReadonlyMap<string, string>
   /** Whether the job has no Ray, and so may have any versions of its packages. */
   withoutRay?: boolean
   /** Told how the packages differ from the wish. */
@@ -100,44 +104,70 @@ class Resolver {
       (await withUv(this.#host, this.#run.onProgress, askUv, async () => await this.#askPip(requirements)))
     const problem = hashProblem(requirements, own)
     if (problem !== undefined) throw problem
-    return this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
+    const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
+    return all.map((entry) => withListedFiles(entry, requirements))
   }
 
   /** Undefined for firm requirements, and for hosts without uv, where pip takes or refuses them all. */
   async #findWish(requirements: readonly Requirement[]): Promise<FoundWish | undefined> {
-    const { wishStart, onChanged } = this.#run
-    if (wishStart === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
-    const flags = uvFlags((await this.#host.settings()).env)
-    const ask = async (some: readonly Requirement[]): Promise<UvEnd<LockEntry[]>> => {
-      const end = await this.#askUv(some, flags)
+    const { wish, mirrors, onChanged } = this.#run
+    if (wish === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
+    const { env } = await this.#host.settings()
+    const ask = async (some: readonly PinnedRequirement[]): Promise<UvEnd<LockEntry[]>> => {
+      const end = await this.#compile(some, uvFlags(env))
       // Without an answer of the index, every package would seem to be missing.
       if ('output' in end) checkReached(end.output)
       return end
     }
-    const found = await resolveWish(ask, requirements, wishStart, this.#base)
-    if ('output' in found) throw new LayerError(LayerErrorCode.clash, reasonOf(found.output))
+    const host = { ask, findSource: sourceFinder(env, mirrors), installed: this.#base }
+    const found = await resolveWish(host, requirements, wish)
     onChanged?.(found.changes)
-    return found
+    return { ...found, lock: this.#beyondBase(found.lock) }
   }
 
   /** @param pins versions to which uv has to keep */
   async #askUv(requirements: readonly Requirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
-    const { folder: parent, signal, withoutRay = false } = this.#run
-    const { constraints = [] } = await this.#host.settings()
+    const end = await this.#compile(requirements, flags, pins)
+    return 'result' in end ? { result: this.#beyondBase(end.result) } : end
+  }
+
+  #beyondBase(lock: readonly LockEntry[]): LockEntry[] {
+    return lock.filter(({ name, version }) => this.#base.get(name) !== version)
+  }
+
+  async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
+    const { folder: parent, signal, wish, mirrors, withoutRay = false } = this.#run
+    const { env, ...settings } = await this.#host.settings()
+    const { constraints = [] } = settings
+    const own = { ...settings, env: withoutExplicit(env, wish?.explicit, mirrors) }
     const base = this.#base
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))
+    const pinning = pinningProject(requirements)
+    const uploaded = wish?.uploaded ?? []
     const files = {
       ...filesFor(requirements, `${constraintsOf(base)}${pins}`),
       'own-constraints.txt': filesFor(requirements, pins)['constraints.txt'],
       'ray.txt': `ray[default]==${base.get('ray')}\n`,
-      'base.toml': preferencesOf(base)
+      'base.toml': preferencesOf(base),
+      ...(pinning === undefined ? {} : { 'pyproject.toml': pinning }),
+      // An override that holds nowhere takes a package out of all dependencies.
+      'overrides.txt': uploaded.map((name) => `${name} ; sys_platform == "never"\n`).join('')
     }
-    const script = uvResolve([flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''), withoutRay)
-    const { code, output } = await runPip(this.#host, { folder, signal, files, script })
+    const inputs = [
+      pinning === undefined ? '' : ' /build/pyproject.toml',
+      uploaded.length === 0 ? '' : ' --overrides /build/overrides.txt'
+    ]
+    const script = uvResolve(
+      [...inputs, flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''),
+      withoutRay
+    )
+    const { code, output } = await runPip(
+      { ...this.#host, settings: async () => own },
+      { folder, signal, files, script }
+    )
     if (code !== 0) return { output }
-    const lock = parsePylock(await readFile(join(folder, REPORT), 'utf8'))
-    return { result: lock.filter(({ name, version }) => base.get(name) !== version) }
+    return { result: parsePylock(await readFile(join(folder, REPORT), 'utf8')) }
   }
 
   /**
@@ -214,6 +244,12 @@ function hashProblem(requirements: readonly Requirement[], lock: readonly LockEn
     )
   }
   return undefined
+}
+
+/** An index may have more files of a version than a line's hashes allow. */
+function withListedFiles(entry: LockEntry, requirements: readonly Requirement[]): LockEntry {
+  const listed = requirements.flatMap(({ name, hashes }) => (name === entry.name ? hashes : []))
+  return listed.length === 0 ? entry : { ...entry, hashes: entry.hashes.filter((hash) => listed.includes(hash)) }
 }
 
 function pinsOf(lock: readonly LockEntry[]): string {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import test from 'ava'
-import { isSilent } from './silent-index.ts'
+import { isSilent, unlessSilent } from './silent-index.ts'
 
 const { signal } = new AbortController()
 
@@ -21,6 +21,12 @@ test('an index that takes the request and sends nothing is silent, and gets no p
   while (asked.length === 0)
   t.false(await isSilent(index('there'), 60_000, signal))
   t.true(asked.length > 1 && asked.every((password) => password === undefined))
+  const waits = async (heard: AbortSignal): Promise<void> => {
+    await once(heard, 'abort')
+    heard.throwIfAborted()
+  }
+  const error = await t.throwsAsync(unlessSilent(index('silent'), signal, waits, { askAfterMs: 0, silentMs: 100 }))
+  t.like(error, { code: 'ERR_INDEX_UNREACHABLE', isFinal: false })
 })
 
 test('an index that refuses connections or is a folder is not called silent', async (t) => {

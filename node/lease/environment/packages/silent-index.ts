@@ -1,32 +1,37 @@
 /**
  * Finds out early that a package index does not answer. pip and uv wait for it as long as this host's owner allows them,
- * which may be minutes, and say nothing until then. A slow index that answers in the end still works.
+ * which may be minutes, and say nothing until then. An index that answers and then sends slowly still works.
  */
 import http from 'node:http'
 import https from 'node:https'
 import { within } from '../../../core/waiting.ts'
-import { uvEnvironment } from './uv.ts'
+import { explainPip } from './explain.ts'
+import { NO_PROBLEM } from './pip-problem.ts'
+import { PUBLIC_INDEX, uvEnvironment, uvFlags } from './uv.ts'
 
-/** A resolution that is done within this time asks nothing more. */
-const ASK_AFTER_MS = 15_000
+/** Work that is done within this time asks nothing more. */
+const ASK_AFTER_MS = 3_000
 const SILENT_MS = 15_000
-const PUBLIC_INDEX = 'https://pypi.org/simple'
-/** It has no address, because that is nobody else's business. */
-const SILENT = `the provider's package index does not answer, or only after more than ${SILENT_MS / 1000} s; it is still waited for`
 
-/** Does `work`, which needs the index, and calls `tell` once if the index is silent. @param pip pip's variables */
-export async function tellSilence<T>(
+/**
+ * Does `work`, which needs the index, and aborts it if the index is silent.
+ * @param pip pip's variables
+ * @throws LayerError unreachable
+ */
+export async function unlessSilent<T>(
   pip: Readonly<Record<string, string>>,
-  tell: (line: string) => void,
-  work: () => Promise<T>
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+  { askAfterMs = ASK_AFTER_MS, silentMs = SILENT_MS } = {}
 ): Promise<T> {
-  const over = new AbortController()
+  const [over, silence] = [new AbortController(), new AbortController()]
   const ask = async (): Promise<void> => {
-    if ((await isSilent(pip, SILENT_MS, over.signal)) && !over.signal.aborted) tell(SILENT)
+    if (!(await isSilent(pip, silentMs, over.signal))) return
+    silence.abort(explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause: `no answer in ${silentMs / 1000} s` }, []))
   }
-  const timer = setTimeout(() => void ask(), ASK_AFTER_MS)
+  const timer = setTimeout(() => void ask(), askAfterMs)
   try {
-    return await work()
+    return await work(AbortSignal.any([signal, silence.signal]))
   } finally {
     clearTimeout(timer)
     over.abort()
@@ -40,7 +45,7 @@ export async function isSilent(
   signal: AbortSignal
 ): Promise<boolean> {
   const index = pip['PIP_INDEX_URL'] ?? PUBLIC_INDEX
-  if (!URL.canParse(index) || !/^https?:/.test(index)) return false
+  if (uvFlags(pip) !== '' || !URL.canParse(index) || !/^https?:/.test(index)) return false
   const url = new URL(`${index.replace(/\/+$/, '')}/pip/`)
   // Without them, too, an index says something.
   url.username = url.password = ''

@@ -13,6 +13,9 @@ import { NO_PROBLEM } from './pip-problem.ts'
 /** Starts uv in a script whose `$0` is the environment's Python. */
 export const UV = '"$(dirname "$0")/uv"'
 
+/** The index of uv and pip if the owner names none. */
+export const PUBLIC_INDEX = 'https://pypi.org/simple'
+
 /** Threads of uv on hosts with many cores. More do not make it faster, and each counts as a process. */
 const THREADS = '8'
 

@@ -1,44 +1,81 @@
 import test from 'ava'
+import { pinningProject, sourceFinder } from './own-source.ts'
 import { parseRequirements } from './requirements.ts'
-import { resolveWish, wishStart, withWish } from './wished.ts'
+import { indexId, NO_FILE, type Terms, termsLine, wishIn, withWish } from './wish-format.ts'
+import { resolveWish } from './wished.ts'
 
 const NONE = 'we can conclude that your requirements are unsatisfiable.'
+const [A, B] = ['a'.repeat(64), 'b'.repeat(64)]
+const LAB = 'https://lab.example/simple'
 
-/** Answers as uv does: with an error for the first of these lines that is there, or with what is asked for. */
-const index =
-  (problems: Record<string, string>) => async (requirements: ReadonlyArray<{ text: string; name: string }>) => {
-    const [, output] = Object.entries(problems).find(([text]) => requirements.some((each) => each.text === text)) ?? []
+/** Resolves with a double of uv, which fails for the first of `problems` that is asked for, or has version 9.0 of all. */
+async function resolve(text: string, problems: Record<string, string> = {}, pip: Record<string, string> = {}) {
+  const ask: Parameters<typeof resolveWish>[0]['ask'] = async (all) => {
+    const lines = all.filter(({ isConstraint }) => isConstraint !== true)
+    const [, output] = Object.entries(problems).find(([line]) => lines.some((each) => each.text === line)) ?? []
     if (output !== undefined) return { output: `error: No solution found\n  cause: Because ${output}, ${NONE}` }
-    return { result: requirements.map(({ name }) => ({ name, version: '9.0', marker: '', hashes: ['a'.repeat(64)] })) }
+    return { result: lines.map(({ name }) => ({ name, version: '9.0', marker: '', hashes: [A] })) }
   }
+  const host = { ask, findSource: sourceFinder(pip), installed: new Map([['ray', '2.60.0']]) }
+  const found = await resolveWish(host, parseRequirements(text), wishIn(text)!)
+  return { ...found, texts: found.requirements.map((each) => each.text) }
+}
+
+const project = (terms: Terms, ...lines: string[]): string => withWish('', [termsLine(terms), ...lines].join('\n'))
 
 test('what cannot be had gets another version or is left out, and the rest is installed', async (t) => {
   const text = withWish('', 'humanize[x]==4.8 ; python_version > "3.8"\nprivate==1\nsklearn\ntqdm\na<2\nb\n')
-  t.is(wishStart(text), 1)
-  const ask = index({
+  const { texts, changes } = await resolve(text, {
     'humanize[x]==4.8 ; python_version > "3.8"': 'there is no version of humanize==4.8 and you require humanize==4.8',
     'private==1': 'private was not found in the package registry and you require private==1',
     sklearn: 'all versions of sklearn have no usable wheels\n         and you require sklearn',
     'a<2': 'b depends on a>=2 and you require a<2 and b'
   })
-  const found = await resolveWish(ask, parseRequirements(text), 1, new Map([['a', '3']]))
-  if ('output' in found) return t.fail(found.output)
-  t.deepEqual(
-    found.requirements.map((each) => each.text),
-    ['humanize[x] ; python_version > "3.8"', 'tqdm', 'a', 'b']
-  )
-  t.deepEqual(found.changes, [
+  t.deepEqual(texts, ['humanize[x] ; python_version > "3.8"', 'tqdm', 'a', 'b'])
+  t.deepEqual(changes, [
     'humanize 9.0 instead of humanize[x]==4.8 ; python_version > "3.8"',
-    'a 9.0 instead of a<2',
     'no private',
-    'no sklearn'
+    'no sklearn',
+    'a 9.0 instead of a<2'
   ])
+  const other = await resolve(project({ ray: '==2.49.1', absent: ['tool'] }, 'tqdm'))
+  t.deepEqual(other.changes, ['no tool', 'ray 2.60.0 instead of ray==2.49.1'])
 })
 
 test('lines that the user has named stay as they are', async (t) => {
   const text = withWish('jupyterlab==99', 'tqdm\n')
-  t.is(wishStart(text), 3)
-  const ask = index({ 'jupyterlab==99': 'there is no version of jupyterlab==99 and you require jupyterlab==99' })
-  t.like(await resolveWish(ask, parseRequirements(text), 3, new Map()), { requirements: undefined })
-  t.is(wishStart('tqdm\n'), undefined)
+  t.is(wishIn(text)?.start, 3)
+  const problems = { 'jupyterlab==99': 'there is no version of jupyterlab==99 and you require jupyterlab==99' }
+  await t.throwsAsync(resolve(text, problems), { message: /jupyterlab==99/ })
+  t.is(wishIn('tqdm\n'), undefined)
+})
+
+test('a package that the program needs fails the job by name, also through a dependency', async (t) => {
+  const unknown = { 'lab==1': 'lab was not found in the package registry and you require lab==1' }
+  await t.throwsAsync(resolve(project({ needed: ['lab'] }, 'lab==1'), unknown), { message: /needs lab, .*not found/ })
+  const text = project({ needed: ['trainer'], absent: ['scorer'] }, 'trainer==2', '-c scorer<0')
+  const barred = { 'trainer==2': 'trainer==2 depends on scorer<0 and you require trainer==2' }
+  await t.throwsAsync(resolve(text, barred), { message: /needs trainer, .*depends on scorer/ })
+})
+
+test('a package of another index is installed only with its hash, or by a provider that has that index', async (t) => {
+  const lab = (hash: string, needed = ['lab'], source: object = { pinned: indexId(LAB) }): string =>
+    project({ needed, sources: [{ lines: 1, ...source }] }, `lab==1 --hash=sha256:${hash}`, 'tqdm')
+  t.is(wishIn(lab(A))?.start, 3, 'providers of 0.3.0 change no line before this one')
+  t.deepEqual((await resolve(lab(A))).changes, [])
+  const other = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
+  for (const [hash, problems] of [
+    [B, {}],
+    [NO_FILE, {}],
+    [A, other]
+  ] as const) {
+    await t.throwsAsync(resolve(lab(hash), problems), { message: /needs lab, / })
+    t.like(await resolve(lab(hash, []), problems), { texts: ['tqdm', 'lab<0'], changes: ['no lab'] })
+  }
+  const own = { PIP_INDEX_URL: 'https://me:secret@lab.example/simple/' }
+  t.deepEqual((await resolve(lab(NO_FILE), other, own)).changes, ['lab 9.0 instead of lab==1'])
+  const beside = { PIP_EXTRA_INDEX_URL: LAB }
+  t.regex(pinningProject((await resolve(lab(NO_FILE), {}, beside)).requirements) ?? '', /url = "https:..lab\.example/)
+  await t.notThrowsAsync(resolve(lab(NO_FILE, ['lab'], { extra: [indexId(LAB)] }), {}, beside))
+  await t.throwsAsync(resolve(lab(NO_FILE, ['lab'], { main: [indexId(LAB)] }), {}, beside), { message: /needs lab/ })
 })

@@ -1,90 +1,175 @@
 /**
- * Packages that were only found in the folder of a job are a wish. One that cannot be had gets another version, or is left
- * out, and the others are still installed. uv says in its errors which requirements exclude each other.
+ * Resolves the packages that were found in a job's folder. One that cannot be had may come in another version from the same
+ * source, or be left out if the program does not need it. It never comes from another source. uv says in its errors which
+ * requirements exclude each other.
  */
-import { type LockEntry, normalName, type Requirement } from './requirements.ts'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-source.ts'
 import { nameIn } from './pip-problem.ts'
-import type { UvEnd } from './uv.ts'
-
-/** Older versions of Swarm read this line as a comment, and install all or nothing. */
-const MARK = /^# swarm: from line (\d+) on, what cannot be had may be missing$/m
+import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
+import { reasonOf, type UvEnd } from './uv.ts'
+import { satisfies } from './version-ranges.ts'
+import { NO_FILE, type Wish } from './wish-format.ts'
 
 /** Each round takes uv a second or two. */
 const MAX_ROUNDS = 20
 
-/** Adds a wish to a requirements file, which can be empty. */
-export function withWish(firm: string, wish: string): string {
-  // The empty line ends a last line that a backslash continues.
-  const before = firm === '' ? '' : `${firm}\n\n`
-  return `${before}${wish}\n\n# swarm: from line ${before.split('\n').length} on, what cannot be had may be missing\n`
+const NO_SOURCE =
+  'the project takes it from a package index or link that this provider does not use, and a package of the same name from elsewhere is no substitute'
+const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)`, 'g')
+
+/** A requirement, and what may be done with it. */
+interface Line extends PinnedRequirement {
+  /** `named`: by the user. `exact`: only this file or build. `open`: any version of its source. */
+  kind: 'named' | 'exact' | 'open'
+  /** Whether the project names a source or a file for it. */
+  isBound?: true
 }
 
-/** The line on which the wish of a file begins. Undefined if it has none. */
-export function wishStart(text: string): number | undefined {
-  const line = MARK.exec(text)?.[1]
-  return line === undefined ? undefined : Number(line)
-}
-
-/** What was found, and what differs from the wish, for people. */
+/** What was found, and what differs from the project, for people. */
 export interface FoundWish {
   lock: LockEntry[]
   /** Without what cannot be had. */
-  requirements: Requirement[]
+  requirements: PinnedRequirement[]
   changes: string[]
 }
 
-/**
- * Asks uv until it finds something. Undefined if a firm requirement cannot be had, or nobody knows which one it is.
- * @param start the line on which the wish begins
- * @param installed the versions that are there already, and so not in a lock
- */
-export async function resolveWish(
-  ask: (requirements: readonly Requirement[]) => Promise<UvEnd<LockEntry[]>>,
-  all: readonly Requirement[],
-  start: number,
+/** What a provider has. */
+export interface WishHost {
+  ask: (requirements: readonly PinnedRequirement[]) => Promise<UvEnd<LockEntry[]>>
+  findSource: FindSource
+  /** The versions of the managed environment. */
   installed: ReadonlyMap<string, string>
-): Promise<FoundWish | { output: string }> {
-  let requirements = [...all]
-  const changed = new Map<string, Requirement>()
-  const missing = new Set<string>()
+}
+
+/**
+ * Asks uv until it finds something.
+ * @throws LayerError that names the package, if the program needs one that cannot be had
+ */
+export async function resolveWish(host: WishHost, all: readonly Requirement[], wish: Wish): Promise<FoundWish> {
+  const search = new WishSearch(linesOf(all, wish, host.findSource), wish, host.installed)
+  for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.giveUp(line, NO_SOURCE)
   for (let round = 0; ; round++) {
-    const end = await ask(requirements)
-    if ('result' in end) {
-      const versions = new Map([...installed, ...end.result.map(({ name, version }) => [name, version] as const)])
-      const others = [...changed.values()].filter(({ name }) => !missing.has(name))
-      const changes = [
-        ...others.map(({ name, text }) => `${name} ${versions.get(name) ?? ''} instead of ${text}`),
-        ...[...missing].map((name) => `no ${name}`)
-      ]
-      return { lock: end.result, requirements, changes }
-    }
-    const blamed = blame(end.output, requirements, start)
-    if (blamed === undefined || round === MAX_ROUNDS) return end
-    const { name, text } = blamed
-    const isOpen = text === name || changed.has(name) || isUnknown(end.output, name)
-    if (isOpen) missing.add(name)
-    else changed.set(name, blamed)
-    requirements = requirements.flatMap((each) =>
-      each.name !== name ? [each] : isOpen ? [] : [{ ...each, text: loose(text), version: '', hashes: [] }]
-    )
+    const { lines } = search
+    const end = lines.every(({ isConstraint }) => isConstraint) ? { result: [] } : await host.ask(lines)
+    if ('output' in end) {
+      if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
+        throw new LayerError(LayerErrorCode.clash, reasonOf(end.output))
+    } else if (!search.dropOtherFiles(end.result))
+      return { lock: end.result, requirements: lines, changes: search.changes(end.result) }
   }
 }
 
-/** The wished requirement that uv gives as a reason. One that allows few versions is the likelier one. */
-function blame(output: string, requirements: readonly Requirement[], start: number): Requirement | undefined {
-  const reasons = output.replaceAll(/\s+/g, ' ')
-  const named = [...reasons.matchAll(/you require ([^,;]+)/g)].flatMap(([, list = '']) => list.split(' and '))
+function linesOf(all: readonly Requirement[], wish: Wish, findSource: FindSource): Line[] {
+  let end = wish.first
+  const sources = (wish.sources ?? []).map((source) => ({ end: (end += source.lines), found: findSource(source) }))
+  return all.map((each) => {
+    if (each.file !== undefined || each.line >= wish.start) return { ...each, kind: 'open' }
+    if (each.line < wish.first) return { ...each, kind: 'named' }
+    const found = sources.find((source) => each.line < source.end)?.found
+    if (found === undefined) return { ...each, kind: 'exact', isBound: true }
+    return { ...each, ...found, kind: 'open', isBound: true, hashes: each.hashes.filter((hash) => hash !== NO_FILE) }
+  })
+}
+
+class WishSearch {
+  lines: Line[]
+  readonly #wish: Wish
+  readonly #installed: ReadonlyMap<string, string>
+  /** The lines as they were written, of packages that may have another version or be missing. */
+  readonly #changed = new Map<string, string>()
+  /** Packages that nothing may bring in as a dependency. */
+  readonly #barred: Set<string>
+
+  constructor(lines: Line[], wish: Wish, installed: ReadonlyMap<string, string>) {
+    this.lines = lines
+    this.#wish = wish
+    this.#installed = installed
+    this.#barred = new Set(wish.absent)
+  }
+
+  /** Leaves a package out. @throws LayerError if the program needs it */
+  giveUp({ name, text, isBound }: Line, why: string): void {
+    if (this.#isNeeded(name))
+      throw new LayerError(
+        LayerErrorCode.missing,
+        `the program needs ${name}, which cannot be installed: ${why}. Name the packages to install with --requirements FILE`
+      )
+    if (!this.#changed.has(name)) this.#changed.set(name, text)
+    this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')
+    if (isBound !== true) return
+    this.#barred.add(name)
+    this.lines.push(...parseRequirements(`-c ${name}<0`).map((each) => ({ ...each, kind: 'named' as const })))
+  }
+
+  /** Loosens or gives up the line that uv gives as a reason. False if it names none of the project. */
+  yieldTo(output: string): boolean {
+    const reasons = output.replaceAll(/\s+/g, ' ')
+    const dependencies = [...reasons.matchAll(/(?:depends? on|and) ([\w.-]+)/g)].map(([, name = '']) => name)
+    const barred = dependencies.find((name) => this.#barred.has(name))
+    const mayLoosen = ({ kind, name, text }: Line): boolean =>
+      kind === 'open' && barred === undefined && text !== loose(text) && !isUnknown(reasons, name)
+    const blamed = blame(reasons, this.lines)
+    const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
+    if (line === undefined) return false
+    if (mayLoosen(line)) this.#loosen(line)
+    else if (barred !== undefined) this.giveUp(line, `it depends on ${barred}, which cannot be had from its own source`)
+    else this.giveUp(line, reasonOf(output).replace(/\.$/, ''))
+    return true
+  }
+
+  /** Gives up packages of which the index has none of the files that their hashes name. Returns whether there were any. */
+  dropOtherFiles(lock: readonly LockEntry[]): boolean {
+    const wrong = lock.flatMap(({ name, version, hashes }) => {
+      const lines = this.lines.filter((each) => each.name === name && each.kind !== 'named')
+      const listed = lines.flatMap((each) => each.hashes)
+      const isThere = this.#installed.get(name) === version && !lines.some(({ isBound }) => isBound)
+      return isThere || listed.length === 0 || hashes.some((hash) => listed.includes(hash)) ? [] : lines.slice(0, 1)
+    })
+    const why = 'this provider’s index has another file than the hash says'
+    for (const line of wrong) this.giveUp({ ...line, isBound: true }, why)
+    return wrong.length > 0
+  }
+
+  changes(lock: readonly LockEntry[]): string[] {
+    const versions = new Map([...this.#installed, ...lock.map(({ name, version }) => [name, version] as const)])
+    const { absent = [], ray = '' } = this.#wish
+    const asked = new Map([...absent.map((name) => [name, name] as const), ...this.#changed])
+    if (!satisfies(versions.get('ray') ?? '', ray)) asked.set('ray', `ray${ray}`)
+    return [...asked].map(([name, text]) => {
+      const version = versions.get(name)
+      if (version === undefined) return `no ${name}`
+      return `${name} ${version} instead of ${this.#barred.has(name) ? 'the project’s own' : text}`
+    })
+  }
+
+  #loosen({ name, text }: Line): void {
+    if (!this.#changed.has(name)) this.#changed.set(name, text)
+    this.lines = this.lines.map((each) =>
+      each.name === name && each.kind === 'open' ? { ...each, text: loose(each.text), version: '', hashes: [] } : each
+    )
+  }
+
+  #isNeeded(name: string): boolean {
+    return this.#wish.needed?.includes(name) === true
+  }
+}
+
+/** The project's lines that uv gives as reasons. Pinned ones are the likelier cause, and come first. */
+function blame(reasons: string, lines: readonly Line[]): Line[] {
+  const named = [...reasons.matchAll(ASKED)].flatMap(([, list = '']) => list.split(' and '))
   const names = new Set(named.map((each) => normalName(nameIn(each.replace(/^(you require|either) /, '').trim()))))
-  const wished = requirements.filter(({ name, line, file }) => names.has(name) && (file !== undefined || line >= start))
-  return wished.find(({ version }) => version !== '') ?? wished.find(({ text, name }) => text !== name) ?? wished[0]
+  return lines
+    .filter(({ name, kind }) => names.has(name) && kind !== 'named')
+    .toSorted((a, b) => Number(a.version === '') - Number(b.version === ''))
 }
 
 /** Whether no other version would help. */
-function isUnknown(output: string, name: string): boolean {
-  return output.includes(`${name} was not found in`) || output.includes(`all versions of ${name} have no`)
+function isUnknown(reasons: string, name: string): boolean {
+  return reasons.includes(` ${name} was not found in`) || reasons.includes(`all versions of ${name} have no`)
 }
 
-/** The requirement for any version: `torch[x]==2.1; marker` becomes `torch[x]; marker`. */
+/** The requirement for any version: `torch[x]==2.1; marker` becomes `torch[x] ; marker`. */
 function loose(text: string): string {
   const [bare = '', marker] = text.split(';', 2)
   const any = bare.replace(/^([\w.-]+\s*(?:\[[^\]]*\])?).*$/, '$1').trim()

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { ExecutionContext } from 'ava'
+import type { FoundProject } from './packages.ts'
 
 /** A folder with these files, which the end of the test removes. */
 export function projectFolder(t: ExecutionContext, files: Record<string, string | Buffer>): string {
@@ -13,4 +14,9 @@ export function projectFolder(t: ExecutionContext, files: Record<string, string 
     writeFileSync(join(dir, name), content)
   }
   return dir
+}
+
+/** The requirements that providers get, without comments and without the constraints that keep packages out. */
+export function linesIn({ packages }: FoundProject): string[] {
+  return (packages?.text ?? '').split('\n').filter((line) => !/^(#|$)|<0$/.test(line))
 }

@@ -2,13 +2,18 @@
  * Reads `environment.yml` of conda. Providers install wheels, so its packages get their names on PyPI, and what is no
  * Python package is left out.
  */
+import { dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
+import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import type { ProjectFile } from './packages.ts'
+import type { Declared, ProjectFile } from './declared.ts'
+import type { Wanted } from './extras.ts'
+import { declaredBy, readPipLines } from './pip-lines.ts'
 
 const Environment = z.looseObject({
+  channels: z.array(z.string()).nullish(),
   dependencies: z.array(z.union([z.string(), z.looseObject({ pip: z.array(z.string()).nullish() })])).nullish()
 })
 
@@ -36,23 +41,35 @@ const PYPI_NAMES: Readonly<Record<string, string>> = Object.freeze({
 const NO_PACKAGES =
   /^(_.*|lib.*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|pip|setuptools|wheel|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
 
-export async function readEnvironmentYml(path: string): Promise<ProjectFile> {
-  const { dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
-  const lines: string[] = []
-  const leftOut: string[] = []
+/** Channels whose packages are those of PyPI. In any other, a name can mean a package of the channel's owner. */
+const PUBLIC_CHANNEL =
+  /^(https:\/\/[^@]*\/(?=conda-forge|pkgs\/|pytorch|bioconda))?(conda-forge|(no)?defaults|anaconda|main|pkgs|r|pytorch(3d|-nightly)?|nvidia|bioconda|huggingface|pyg|rapidsai|intel|fastai|fastchan|xformers|dglteam|plotly|fvcore|iopath)(\/.*)?$/
+
+export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<ProjectFile> {
+  const { channels, dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
+  const dir = dirname(path)
+  const [packages, pip, programs]: [Declared[], string[], string[]] = [[], [], []]
   let python: string | undefined
   for (const each of dependencies ?? []) {
     if (typeof each !== 'string') {
-      lines.push(...(each.pip ?? []))
+      for (const line of each.pip ?? []) {
+        const included = /^(?:-r|--requirement)[\s=]*(?:file:)?(\S+)/.exec(line)?.[1]
+        pip.push(included === undefined ? line : await readRequirementsFile(resolve(dir, included)))
+      }
       continue
     }
     const found = fromConda(each)
     if (found === undefined) continue
+    const name = PYPI_NAMES[found.name] ?? normalName(found.name)
+    const from = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
     if (found.name === 'python') python = /^[=<>~]*(3\.\d+)(?![\d])/.exec(found.version)?.[1]
-    else if (NO_PACKAGES.test(found.name)) leftOut.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
-    else lines.push(`${PYPI_NAMES[found.name] ?? normalName(found.name)}${found.version}`)
+    else if (NO_PACKAGES.test(found.name)) programs.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
+    else if (from.every((channel) => PUBLIC_CHANNEL.test(channel)))
+      packages.push(...declaredBy(`${name}${found.version}`, dir))
+    else packages.push({ name, line: '', problem: 'it may come from a conda channel of its own' })
   }
-  return { text: lines.join('\n'), leftOut, python }
+  const file = await readPipLines(pip.join('\n'), dir, wanted)
+  return { ...file, packages: [...packages, ...file.packages], programs, python }
 }
 
 /** What a program may call, and so miss. */

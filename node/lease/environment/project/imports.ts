@@ -3,13 +3,23 @@
  * for packages that only lie beside it. In doubt it needs them.
  */
 import { readFileSync, statSync } from 'node:fs'
-import { basename, dirname, extname, join } from 'node:path'
-import { KNOWN_MODULES, RAY_WITH_EXTRAS } from './python-modules.ts'
+import { basename, dirname, extname, join, resolve } from 'node:path'
+import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS } from './python-modules.ts'
 
 /** What a program needs. */
 export interface ProgramNeeds {
   /** Modules that are neither in its folder nor on all providers. */
   modules: ReadonlySet<string>
+  /** Modules of packages that the command's own code imports, with those that providers have. */
+  imports: ReadonlySet<string>
+  /** The same without those that its modules import only if they are installed. */
+  firmImports: ReadonlySet<string>
+  /** The file that it starts computes the names of modules, so it may import any package. */
+  importsByName: boolean
+  /** It changes `sys.path`. */
+  changesPath: boolean
+  /** The folders of its PYTHONPATH. */
+  roots: readonly string[]
   /** Words that may be commands of a package, such as `torchrun`. */
   commands: ReadonlySet<string>
   /** Files of the folder that it starts or imports, as far as the text says. */
@@ -31,45 +41,66 @@ const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run
 const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
 const IMPORT =
   /^[ \t]*(?:(?:try|else|finally|if [^:\n]*)[ \t]*:[ \t]*)?(?:from[ \t]+([.\w]+)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)|import[ \t]+([^\n#;]+))/gm
+const NAMED_IMPORT = /\b(?:import_module|__import__)\(\s*(?:["']([\w.]+)["']\s*[,)])?/g
+/** A block whose imports are optional, or only for type checkers. */
+const GUARD = /^\s*(try\s*:|(el)?if\b.*(TYPE_CHECKING|available|installed|find_spec))/i
 const TEXTS = /("""|''')[\s\S]*?\1/g
 
 /**
  * Reads the program of a command, and what it imports.
  * @param dir the working directory
  * @param listFiles the files that are sent with the program, asked for only if any of them may be started
+ * @param pythonPath the program's PYTHONPATH
  */
 export async function programNeeds(
   dir: string,
   command: readonly string[],
-  listFiles: () => Promise<string[]>
+  listFiles: () => Promise<string[]>,
+  pythonPath = ''
 ): Promise<ProgramNeeds> {
-  const search = new Search(dir)
+  const folders = pythonPath.split(':').filter((each) => each !== '')
+  const roots = folders.map((each) => resolve(dir, each.replace(/^\/work(\/|$)/, '')))
+  const search = new Search(dir, roots)
   search.command(command)
   if (search.loadsMore) {
+    search.reach = 'beside'
     const files = (await listFiles()).filter((file) => extname(file) === '.py')
     for (const file of files.slice(0, MAX_FILES)) search.file(join(dir, file))
   }
   return search
 }
 
+/** How surely code runs: the command starts it, imports it, imports it if it can, or only has it in its folder. */
+const REACHES = ['started', 'imported', 'optional', 'beside'] as const
+type Reach = (typeof REACHES)[number]
+
 class Search implements ProgramNeeds {
   readonly modules = new Set<string>()
   readonly commands = new Set<string>()
   readonly files = new Set<string>()
+  readonly imports = new Set<string>()
+  readonly firmImports = new Set<string>()
+  readonly roots: readonly string[]
+  importsByName = false
+  changesPath = false
   installs = false
   usesSrc = false
   /** Any Python file of the folder may be started. */
   loadsMore = false
+  /** That of the code which is being read. */
+  reach: Reach = 'started'
+  readonly #reaches = new Map<string, Reach>()
   readonly #dir: string
 
-  constructor(dir: string) {
+  constructor(dir: string, roots: readonly string[]) {
     this.#dir = dir
+    this.roots = roots
   }
 
   /** Looks at all words, since the program may stand behind others: `torchrun --standalone train.py`. */
   command(words: readonly string[]): void {
     const [first = ''] = words
-    this.commands.add(first)
+    if (this.reach !== 'beside') this.commands.add(first)
     if (INSTALLS.test(words.slice(0, 2).join(' '))) this.installs = true
     let program = basename(first)
     for (const [at, word] of words.entries()) {
@@ -84,13 +115,15 @@ class Search implements ProgramNeeds {
 
   /** Reads a file, if it is a program. */
   file(path: string, isScript = false): void {
-    if (this.files.has(path)) return
+    const before = this.#reaches.get(path)
+    if (before !== undefined && REACHES.indexOf(before) <= REACHES.indexOf(this.reach)) return
+    this.#reaches.set(path, this.reach)
     this.files.add(path)
     const found = statSync(path, { throwIfNoEntry: false })
     if (found?.isFile() !== true || found.size > MAX_FILE_BYTES) return
     const ending = extname(path)
     if (ending !== '.py' && ending !== '.sh' && ending !== '' && !isScript) return
-    const text = readFileSync(path, 'utf8')
+    const text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
     if (ending === '.py' || /^#!.*python/.test(text)) this.#code(text, dirname(path))
     else if (isScript || text.startsWith('#!')) this.#script(text)
   }
@@ -106,21 +139,47 @@ class Search implements ProgramNeeds {
 
   #code(text: string, folder: string): void {
     const bare = text.replaceAll(TEXTS, '""').replaceAll(';', '\n')
-    if (LOADS_MORE.test(bare)) this.loadsMore = true
-    for (const [, from, members = '', plain] of bare.matchAll(IMPORT)) {
-      if (from === undefined) for (const name of namesIn(plain ?? '')) this.#module(name, folder)
-      else if (from.startsWith('.')) this.#relative(from, members, folder)
-      else this.#module(from, folder, namesIn(members))
+    const isStarted = this.reach === 'started'
+    if (/\bsys\.path\b/.test(bare) && this.reach !== 'beside') this.changesPath = true
+    for (const { 1: from, 2: members = '', 3: plain, index } of bare.matchAll(IMPORT))
+      this.#within(!isStarted && isGuarded(bare, index) ? 'optional' : 'imported', () => {
+        if (from === undefined) for (const name of namesIn(plain ?? '')) this.#module(name, folder)
+        else if (from.startsWith('.')) this.#relative(from, members, folder)
+        else this.#module(from, folder, namesIn(members))
+      })
+    if (!LOADS_MORE.test(bare)) return
+    this.loadsMore = true
+    for (const [, name] of bare.matchAll(NAMED_IMPORT)) {
+      if (name === undefined) this.importsByName ||= isStarted
+      else if (!name.startsWith('.'))
+        this.#within(isStarted ? 'imported' : 'optional', () => this.#module(name, folder))
     }
+    // Programs that it starts by their names are its own code too.
+    if (isStarted)
+      for (const [, file = ''] of bare.matchAll(/["' ]([\w./-]{1,200}\.py)["' ]/g)) this.file(join(this.#dir, file))
+  }
+
+  /** Reads code that runs at most as surely as `reach` says. */
+  #within(reach: Reach, read: () => void): void {
+    const before = this.reach
+    if (REACHES.indexOf(reach) > REACHES.indexOf(before)) this.reach = reach
+    read()
+    this.reach = before
+  }
+
+  #note(module: string): void {
+    if (this.reach !== 'beside') this.imports.add(module)
+    if (this.reach === 'started' || this.reach === 'imported') this.firmImports.add(module)
   }
 
   /** @param members what is taken of the module, which can be modules too */
   #module(name: string, folder: string, members: readonly string[] = []): void {
     const [top = '', part] = name.split('.')
     const paths = [name, ...members.map((member) => `${name}.${member}`)].map((each) => each.split('.').join('/'))
-    const roots = [folder, this.#dir, join(this.#dir, 'src')]
+    const roots = [folder, this.#dir, join(this.#dir, 'src'), ...this.roots]
     const root = roots.find((each) => isModule(join(each, top)) || paths.some((path) => isInFolder(each, path)))
     if (root !== undefined && root === roots[2] && root !== folder) this.usesSrc = true
+    if (root === undefined && (BASE_MODULES.has(top) || !KNOWN_MODULES.has(top))) this.#note(top)
     if (root !== undefined) for (const path of [top, ...paths]) this.#follow(join(root, path))
     else if (!KNOWN_MODULES.has(top)) this.modules.add(top)
     else if (top === 'ray')
@@ -137,6 +196,22 @@ class Search implements ProgramNeeds {
   #follow(path: string): void {
     for (const file of [`${path}.py`, join(path, '__init__.py'), join(path, '__main__.py')]) this.file(file)
   }
+}
+
+/** Whether the line at an offset lies in a block that `GUARD` describes. */
+function isGuarded(code: string, offset: number): boolean {
+  let depth = Infinity
+  for (let start = offset; depth > 0; start = code.lastIndexOf('\n', start - 2) + 1) {
+    const end = code.indexOf('\n', start)
+    const line = code.slice(start, end < 0 ? undefined : end)
+    const indent = line.search(/\S/)
+    if (indent >= 0 && indent < depth && line[indent] !== '#') {
+      if (GUARD.test(line)) return true
+      depth = indent
+    }
+    if (start < 2) break
+  }
+  return false
 }
 
 /** `a.b as c, d` are `a.b` and `d`. */

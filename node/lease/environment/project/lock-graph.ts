@@ -1,8 +1,10 @@
 /** Follows what the packages of a lock need, and writes those that a project has as lines of a requirements file. */
-import { normalName } from '../packages/requirements.ts'
-import { holds, type Machine, MACHINES, markerOf, satisfies } from './machines.ts'
-import type { ProjectFile } from './packages.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
+import { normalName } from '../packages/requirements.ts'
+import { satisfies } from '../packages/version-ranges.ts'
+import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
+import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
+import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
 
 /** What a project or a package needs. */
 export interface Need {
@@ -13,6 +15,8 @@ export interface Need {
   marker?: string | undefined
   /** The exact version, if the lock has several. */
   version?: string | undefined
+  /** Its source, if the lock has several. */
+  source?: string | undefined
   /** The versions that are accepted, such as `>=1.2,<2`. */
   accepts?: string | undefined
 }
@@ -24,8 +28,10 @@ export interface LockedPackage {
   needs: readonly Need[]
   /** Names of its files, with their SHA-256 as hex where it is known. */
   files: ReadonlyArray<{ name: string; sha256: string }>
-  /** `here`: a part of the project itself. `elsewhere`: a repository, an address or another folder. */
-  from: 'index' | 'here' | 'elsewhere'
+  /** Set if it comes from no index. */
+  from?: Pick<Declared, 'problem' | 'folder'> | undefined
+  /** Tells it from others of its name and version. */
+  source?: string
   /** The address of its index. */
   index?: string | undefined
   /** Where it is the one to take, if there are several versions. */
@@ -38,68 +44,100 @@ export interface Lock {
   packages: readonly LockedPackage[]
   /** What the project itself needs. */
   needs: readonly Need[]
+  /** Its extras and groups. */
+  sets: readonly LockedSet[]
   /** The versions of Python that it accepts. */
   python?: string | undefined
 }
 
-/** The lines for all packages that the project needs on Linux. */
-export function linesOf(lock: Lock): ProjectFile {
+/** An extra or a group. */
+export interface LockedSet extends Pick<PackageSet, 'kind' | 'name'> {
+  needs: readonly Need[]
+  /** What markers call it, if it conflicts with others. */
+  inMarkers?: string
+}
+
+/** All packages that the project needs on Linux. */
+export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
   const fitting = MACHINES.filter(({ python }) => acceptsPython(lock.python, python))
   const machines = fitting.length === 0 ? MACHINES : fitting
   const byName = Map.groupBy(lock.packages, ({ name }) => normalName(name))
-  const found = new Map<LockedPackage, Machine[]>()
-  for (const machine of machines)
-    for (const each of neededOn(machine, lock.needs, byName)) found.set(each, [...(found.get(each) ?? []), machine])
-  const rows = [...found].filter(([{ from }]) => from !== 'here')
-  const isThere = ([{ from, files }]: (typeof rows)[number]): boolean =>
-    from === 'index' && (files.length === 0 || files.some(isForLinux))
-  const indexes = new Set(
-    rows.flatMap(([{ index = '' }]) => (index.includes('//download.pytorch.org/') ? [index] : []))
-  )
-  const write = (hashed: boolean): string =>
-    [
-      ...[...indexes].map((url) => `--extra-index-url ${url.replace(/\/$/, '')}`),
-      ...rows.filter(isThere).map(([each, some]) => lineOf(each, markerOf(some, machines), hashed))
-    ].join('\n')
-  const text = write(true)
+  const graphOf = (sets: readonly LockedSet[]): Graph => {
+    const needs = [...lock.needs, ...sets.flatMap((set) => set.needs)]
+    const extras = sets.flatMap(({ inMarkers }) => inMarkers ?? [])
+    const graph: Graph = new Map()
+    for (const machine of machines) addNeeded(graph, machine, extras, needs, byName)
+    return graph
+  }
+  const namesOf = (graph: Graph): Set<string> => new Set([...graph.keys()].map(({ name }) => normalName(name)))
+  const sets = lock.sets.map((set) => ({
+    ...set,
+    direct: set.needs.map(({ name }) => normalName(name)),
+    all: namesOf(graphOf([set]))
+  }))
+  const chosen = chooseSets(sets, namesOf(graphOf([])), wanted)
+  const rows = [...graphOf(chosen)]
+  const declare = (hashesAll: boolean): Declared[] =>
+    rows.map(([each, { on, needs }]) => ({
+      ...declared(each, markerOf([...on], machines), hashesAll),
+      needs: [...needs]
+    }))
+  const packages = declare(true)
+  const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
   const pythons = new Set(fitting.map(({ python }) => python))
   return {
-    text: text.length > MAX_REQUIREMENTS_BYTES / 2 ? write(false) : text,
-    leftOut: rows.filter((row) => !isThere(row)).map(([{ name }]) => name),
+    packages: isLarge ? declare(false) : packages,
+    options: rows.flatMap(([{ index }]) => pytorchOptions(index)),
+    chosen: chosen.map(setLabel),
     python: pythons.size === 1 ? [...pythons][0] : undefined
   }
 }
 
-/** All packages that one kind of machine gets. */
-function neededOn(
+/** For each package, the machines that get it and the packages that it needs there. */
+type Graph = Map<LockedPackage, { on: Set<Machine>; needs: Set<string> }>
+
+/** Adds all packages that one kind of machine gets. */
+function addNeeded(
+  graph: Graph,
   machine: Machine,
+  projectExtras: readonly string[],
   needs: readonly Need[],
   byName: ReadonlyMap<string, readonly LockedPackage[]>
-): Set<LockedPackage> {
+): void {
   const found = new Map<LockedPackage, Set<string>>()
-  const queue = [...needs]
+  const isTrue = (marker: string | undefined): boolean => marker === undefined || holds(marker, machine, projectExtras)
+  const queue = needs.filter(({ marker }) => isTrue(marker))
   // The queue grows while it is worked off.
   for (const need of queue) {
-    if (need.marker !== undefined && !holds(need.marker, machine)) continue
-    const each = choose(byName.get(normalName(need.name)) ?? [], need, machine)
+    const each = choose(byName.get(normalName(need.name)) ?? [], need, machine.python, isTrue)
     if (each === undefined) continue
     const extras = found.get(each)
     const added = (need.extras ?? []).filter((extra) => extras?.has(extra) !== true)
     if (extras !== undefined && added.length === 0) continue
     found.set(each, new Set([...(extras ?? []), ...added]))
-    queue.push(
-      ...each.needs.filter(({ ofExtra }) => (ofExtra === undefined ? extras === undefined : added.includes(ofExtra)))
+    const more = each.needs.filter(
+      ({ ofExtra, marker }) =>
+        (ofExtra === undefined ? extras === undefined : added.includes(ofExtra)) && isTrue(marker)
     )
+    queue.push(...more)
+    const row = graph.get(each) ?? { on: new Set(), needs: new Set() }
+    graph.set(each, row)
+    row.on.add(machine)
+    for (const { name } of more) row.needs.add(normalName(name))
   }
-  return new Set(found.keys())
 }
 
-function choose(some: readonly LockedPackage[], need: Need, machine: Machine): LockedPackage | undefined {
-  const exact = some.filter(({ version }) => need.version === undefined || version === need.version)
-  const fitting = exact.filter(
-    ({ markers, python }) =>
-      acceptsPython(python, machine.python) && (markers === undefined || markers.some((each) => holds(each, machine)))
+function choose(
+  some: readonly LockedPackage[],
+  need: Need,
+  python: string,
+  isTrue: (marker: string) => boolean
+): LockedPackage | undefined {
+  const exact = some.filter(
+    ({ version, source }) => (need.version ?? version) === version && (need.source ?? source) === source
   )
+  if (need.source !== undefined) return exact[0]
+  const fitting = exact.filter((each) => acceptsPython(each.python, python) && (each.markers?.some(isTrue) ?? true))
   const { accepts } = need
   return fitting.find(({ version }) => accepts === undefined || satisfies(version, accepts)) ?? fitting[0]
 }
@@ -109,11 +147,17 @@ function acceptsPython(specifier: string | undefined, python: string): boolean {
 }
 
 function isForLinux({ name }: { name: string }): boolean {
-  return name.endsWith('any.whl') || /[-.](many)?linux[^-]*\.whl$/.test(name)
+  return name.endsWith('any.whl') || /[-.](many)?linux[^-]*(x86_64|aarch64)\.whl$/.test(name)
 }
 
-function lineOf({ name, version, files }: LockedPackage, marker: string, hashed: boolean): string {
-  const hashes = hashed ? files.filter((file) => isForLinux(file) && file.sha256 !== '') : []
+/** @param hashesAll false if only packages from other indexes than PyPI keep their hashes, which prove their origin */
+function declared(locked: LockedPackage, marker: string, hashesAll: boolean): Declared {
+  const { version, files, from, index } = locked
+  const name = normalName(locked.name)
+  if (from !== undefined) return { name, line: '', ...from }
+  const indexes = index === undefined || isPypi(index) ? undefined : { pinned: index }
+  const hashes =
+    hashesAll || indexes !== undefined ? files.filter((file) => isForLinux(file) && file.sha256 !== '') : []
   const requirement = `${name}==${version}${marker === '' ? '' : ` ; ${marker}`}`
-  return [requirement, ...hashes.map(({ sha256 }) => `--hash=sha256:${sha256}`)].join(' ')
+  return { name, line: [requirement, ...hashes.map(({ sha256 }) => `--hash=sha256:${sha256}`)].join(' '), indexes }
 }

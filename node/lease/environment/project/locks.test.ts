@@ -1,5 +1,5 @@
 import test from 'ava'
-import { projectFolder } from './_project.ts'
+import { linesIn, projectFolder } from './_project.ts'
 import { findProject } from './packages.ts'
 
 const SHA = 'a'.repeat(64)
@@ -82,17 +82,19 @@ wheels = [${wheel(`${name}-1.0-py3-none-any.whl`)}]
 test('uv.lock gives the versions and hashes that uv run would take on Linux', async (t) => {
   const files = { 'uv.lock': UV_LOCK, 'requirements.txt': 'other', 'a.py': 'import torch', 'b.py': 'import plots' }
   const dir = projectFolder(t, files)
-  const { packages, leftOut } = await findProject(dir, ['python', 'a.py'])
+  const found = await findProject(dir, ['python', 'a.py'])
+  const { packages, leftOut } = found
   t.is(packages?.from, 'uv.lock')
-  t.deepEqual(packages?.text.trim().split('\n').sort(), [
+  t.deepEqual(linesIn(found).sort(), [
     '--extra-index-url https://download.pytorch.org/whl/cu126',
+    'fast==1.0',
     `gpu-part==1.0${HASH}`,
     `numpy==2.3.1 ; python_version == "3.11"${HASH}`,
     `numpy==2.4.0 ; python_version == "3.12" or python_version == "3.13" or python_version == "3.14"${HASH}`,
     `small==1.0${HASH}`,
     `torch==2.9.1+cu126${HASH}`
   ])
-  t.deepEqual(leftOut.sort(), ['fast', 'tool'])
+  t.deepEqual(leftOut.sort(), ['member', 'tool'])
   const more = await findProject(dir, ['python', 'b.py'])
   t.regex(more.packages?.text ?? '', /^plots==1\.0/m, 'a group of which the program uses a package')
   t.notRegex(more.packages?.text ?? '', /pytest/)
@@ -131,27 +133,25 @@ test('poetry.lock of both versions gives what the main group needs', async (t) =
     `${one.join('\n')}\n[metadata]\nlock-version = "1.1"\npython-versions = "~3.12"\n[metadata.files]\n${listed.join('\n')}`
   ]) {
     const dir = projectFolder(t, { 'poetry.lock': lock, 'pyproject.toml': POETRY, 'a.py': 'import pandas' })
-    const { packages } = await findProject(dir, ['python', 'a.py'])
-    t.deepEqual(packages?.text.trim().split('\n'), [
-      `pandas==2.3.3${HASH}`,
-      `scikit-learn==1.7.0${HASH}`,
-      `numpy==2.3.1${HASH}`
-    ])
-    t.is(packages?.python, '3.12')
+    const found = await findProject(dir, ['python', 'a.py'])
+    t.deepEqual(linesIn(found), [`pandas==2.3.3${HASH}`, `scikit-learn==1.7.0${HASH}`, `numpy==2.3.1${HASH}`])
+    t.is(found.packages?.python, '3.12')
   }
 })
 
 test('without a lock, the tables of pyproject.toml say what is needed', async (t) => {
   const poetry = projectFolder(t, { 'pyproject.toml': POETRY, 'a.py': 'import pandas, pytest' })
   t.is(
-    (await findProject(poetry, ['python', 'a.py'])).packages?.text,
-    'pandas>=2.2,<3\nscikit-learn==1.5.2 ; python_version < "3.12"\nscikit-learn>=1.6,<2 ; python_version >= "3.12"\npytest\n'
+    linesIn(await findProject(poetry, ['python', 'a.py'])).join('\n'),
+    'pandas>=2.2,<3\nscikit-learn==1.5.2 ; python_version < "3.12"\nscikit-learn>=1.6,<2 ; python_version >= "3.12"\npytest'
   )
   const project = `[project]\nname = "x"\nrequires-python = ">=3.10"\ndependencies = ["torch>=2", "tool @ git+https://git.example/tool"]
 [project.optional-dependencies]\ntest = ["pytest"]\n`
   const plain = projectFolder(t, { 'pyproject.toml': project, 'a.py': 'import torch', '.python-version': '3.13.1\n' })
-  t.deepEqual(await findProject(plain, ['python', 'a.py']), {
-    packages: { from: 'pyproject.toml', text: 'torch>=2\n', count: 1, python: '3.13' },
+  const found = await findProject(plain, ['python', 'a.py'])
+  t.deepEqual(linesIn(found), ['torch>=2'])
+  t.like(found, {
+    packages: { from: 'pyproject.toml', count: 1, python: '3.13' },
     leftOut: ['tool']
   })
 })
@@ -174,21 +174,15 @@ dependencies:
       - git+https://git.example/tool.git
 `
   const dir = projectFolder(t, { 'environment.yml': text, 'a.py': 'import cv2' })
-  t.deepEqual(await findProject(dir, ['python', 'a.py']), {
-    packages: {
-      from: 'environment.yml',
-      text: 'torch==2.5.*\nnumpy==1.26.4\nopencv-python-headless>=4.9\nscikit-learn\ntransformers==4.57.0\n',
-      count: 5,
-      python: '3.11'
-    },
-    leftOut: ['ffmpeg', 'tool.git']
-  })
+  const found = await findProject(dir, ['python', 'a.py'])
+  t.is(
+    linesIn(found).join(' '),
+    'torch==2.5.* numpy==1.26.4 opencv-python-headless>=4.9 scikit-learn transformers==4.57.0'
+  )
+  t.like(found, { packages: { from: 'environment.yml', count: 5, python: '3.11' }, leftOut: ['ffmpeg', 'tool'] })
 })
 
-test('a lock that cannot be read is told, and the next file is taken', async (t) => {
+test('a lock that cannot be read is refused, since the next file may not name the sources', async (t) => {
   const dir = projectFolder(t, { 'uv.lock': 'version = ', 'requirements.txt': 'torch', 'a.py': 'import torch' })
-  const { packages, unused } = await findProject(dir, ['python', 'a.py'])
-  t.is(packages?.from, 'requirements.txt')
-  t.is(unused?.from, 'uv.lock')
-  t.notRegex(unused?.why ?? '', /\n/)
+  await t.throwsAsync(findProject(dir, ['python', 'a.py']), { message: /^uv\.lock cannot be used: [^\n]+$/ })
 })

@@ -1,5 +1,6 @@
 import test from 'ava'
-import { holds, MACHINES, markerOf, satisfies } from './machines.ts'
+import { satisfies } from '../packages/version-ranges.ts'
+import { holds, MACHINES, markerOf } from './machines.ts'
 
 const here = { python: '3.11', arch: 'x86_64' }
 

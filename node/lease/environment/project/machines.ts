@@ -2,6 +2,7 @@
  * The kinds of machines that providers are, as far as the packages of a lock differ between them. The lock of a project is
  * for all systems. Each condition in it is tried for each kind, so that what is sent has only the few that are left.
  */
+import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_ARCHITECTURES, LOCKED_PYTHONS } from '../python-lock.ts'
 
 /** A Python and a processor. */
@@ -33,8 +34,11 @@ const SAME: Readonly<Record<string, string>> = Object.freeze({
 
 const TOKEN = /\s*(\(|\)|'[^']*'|"[^"]*"|===|==|~=|!=|<=|>=|<|>|not\s+in\b|[A-Za-z_][\w.]*)/y
 
-/** Whether a marker (PEP 508) is true on a machine. One that cannot be read counts as true. */
-export function holds(marker: string, { python, arch }: Machine): boolean {
+/** Whether a marker (PEP 508) is true on a machine. One that cannot be read counts as true. @param extras those that are installed */
+export function holds(given: string, { python, arch }: Machine, extras: readonly string[] = []): boolean {
+  const marker = given.replaceAll(/\bextra\s*([=!]=)\s*["']([^"']*)["']/g, (whole, operator: string, name: string) =>
+    extras.includes(name) ? `extra ${operator} ""` : whole
+  )
   const at = (patch: string): Record<string, string> => ({
     ...SAME,
     platform_machine: arch,
@@ -114,35 +118,6 @@ function compare(left: string, operator: string, right: string, isVersion: boole
   if (operator === '==' || operator === '===') return left === right
   if (operator === '!=') return left !== right
   return true
-}
-
-/** Whether a version meets all clauses of a specifier such as `>=3.11,<3.13`. Only its numbers count. */
-export function satisfies(version: string, specifier: string): boolean {
-  return specifier.split(',').every((clause) => {
-    const [, operator = '', text = ''] = /^\s*(===|==|~=|!=|<=|>=|<|>)\s*v?(\S+)\s*$/.exec(clause) ?? []
-    if (operator === '') return true
-    const isPrefix = text.endsWith('.*')
-    const [have, asked] = [numbers(version), numbers(text.replace('.*', ''))]
-    const isSame = order(isPrefix ? have.slice(0, asked.length) : have, asked) === 0
-    if (operator === '==' || operator === '===') return isSame
-    if (operator === '!=') return !isSame
-    if (operator === '~=')
-      return order(have, asked) >= 0 && order(have.slice(0, asked.length - 1), asked.slice(0, -1)) === 0
-    const difference = order(have, asked)
-    return (operator.endsWith('=') && difference === 0) || (operator.startsWith('<') ? difference < 0 : difference > 0)
-  })
-}
-
-function numbers(version: string): number[] {
-  return (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '0').split('.').map(Number)
-}
-
-function order(a: readonly number[], b: readonly number[]): number {
-  for (let at = 0; at < Math.max(a.length, b.length); at++) {
-    const difference = (a[at] ?? 0) - (b[at] ?? 0)
-    if (difference !== 0) return difference
-  }
-  return 0
 }
 
 /** A marker that is true on these machines alone, of all for which a project is made. Empty if it is true on all. */

@@ -2,14 +2,16 @@
  * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
  * else people keep there. Providers get one text, as if it was a requirements file.
  */
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { normalName } from '../packages/requirements.ts'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import type { Reader } from './declared.ts'
+import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
 import { MACHINES } from './machines.ts'
-import { KNOWN_MODULES, moduleOf } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
 /** Packages that a folder brings. */
@@ -19,6 +21,8 @@ export interface ProjectPackages {
   /** What it asks for, as a requirements file. */
   text: string
   count: number
+  /** The extras and groups that are among them, like `extra plots`. */
+  chosen?: string[]
   /** The minor version of Python that the project is made for, if it is only one. */
   python?: string
 }
@@ -27,7 +31,7 @@ export interface ProjectPackages {
 export interface FoundProject {
   /** Undefined if nothing is to be installed. */
   packages?: ProjectPackages
-  /** What of the file providers cannot install. */
+  /** What of the file providers cannot install, and the program does not import. */
   leftOut: string[]
   /** The program imports modules below `src`. */
   usesSrc?: true
@@ -37,34 +41,36 @@ export interface FoundProject {
   unused?: { from: string; why: string }
 }
 
-/** What a reader of one kind of file returns. */
-export interface ProjectFile {
-  /** Lines of a requirements file. */
-  text: string
-  leftOut?: string[]
-  python?: string | undefined
-}
-
-/** Whether the program uses a package or one of its commands, as far as their names tell. */
-export type UsesPackage = (name: string) => boolean
-
 /** The files, the exact ones first. A reader is only loaded for its file, so that programs without any start no later. */
-const READERS: ReadonlyArray<readonly [name: string, read: (path: string, uses: UsesPackage) => Promise<ProjectFile>]> =
-  [
-    ['uv.lock', async (...given) => await (await import('./uv-lock.ts')).readUvLock(...given)],
-    ['poetry.lock', async (...given) => await (await import('./poetry-lock.ts')).readPoetryLock(...given)],
-    [
-      'requirements.txt',
-      async (path) => ({ text: await (await import('../packages/requirements-file.ts')).readRequirementsFile(path) })
-    ],
-    ['environment.yml', async (path) => await (await import('./conda.ts')).readEnvironmentYml(path)],
-    ['environment.yaml', async (path) => await (await import('./conda.ts')).readEnvironmentYml(path)],
-    ['pyproject.toml', async (...given) => await (await import('./pyproject.ts')).readPyproject(...given)]
-  ]
+const READERS: ReadonlyArray<readonly [name: string, load: () => Promise<Reader>]> = [
+  ['uv.lock', async () => (await import('./uv-lock.ts')).readUvLock],
+  ['poetry.lock', async () => (await import('./poetry-lock.ts')).readPoetryLock],
+  ['requirements.txt', async () => (await import('./pip-lines.ts')).readRequirementsTxt],
+  ['environment.yml', async () => (await import('./conda.ts')).readEnvironmentYml],
+  ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
+  ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject]
+]
+
+/** The files that have extras and groups. */
+const HAS_SETS = /\.(lock|toml)$/
+
+/** How `findProject` looks. */
+export interface ProjectOptions extends Partial<Pick<Wanted, 'extras' | 'groups'>> {
+  /** False if the user has said which ones, or none. */
+  wantsPackages?: boolean
+  /** Whether the program may import anything that is there, as a notebook does. */
+  isOpen?: boolean
+  pythonPath?: string | undefined
+}
 
 /** What a program needs of which nobody knows what it will import. */
 const ANY: ProgramNeeds = {
   modules: new Set(['']),
+  imports: new Set(),
+  firmImports: new Set(),
+  importsByName: false,
+  changesPath: false,
+  roots: [],
   commands: new Set(),
   files: new Set(),
   installs: false,
@@ -78,70 +84,81 @@ const MAX_LINES = 1_900
 /** Programs that every provider has, and no project brings. */
 const INTERPRETERS = /^(python[\d.]*|bash|sh)$/
 
-/** Commands that come with a package of another name. */
-const PACKAGES_OF: Readonly<Record<string, readonly string[]>> = Object.freeze({
-  hf: ['huggingface-hub'],
-  'huggingface-cli': ['huggingface-hub'],
-  // People name one of those that bring it along.
-  jupyter: ['jupyter-core', 'jupyter', 'jupyterlab', 'notebook', 'nbconvert', 'ipykernel'],
-  torchrun: ['torch']
-})
-
 /**
  * Looks for the packages of a program, and for what else it has where its project is installed.
  * @param dir the folder that is sent to the providers
- * @param options.wantsPackages false if the user has said which ones, or none
- * @param options.isOpen whether the program may import anything that is there, as a notebook does
+ * @throws LayerError requirements, if the program needs a package that providers cannot have from its own source
  */
 export async function findProject(
   dir: string,
   given: readonly string[],
-  { wantsPackages = true, isOpen = false } = {}
+  { wantsPackages = true, isOpen = false, extras = [], groups = [], pythonPath }: ProjectOptions = {}
 ): Promise<FoundProject> {
   const names = new Set(await readdir(dir).catch(() => []))
-  const there = wantsPackages ? READERS.filter(([name]) => names.has(name)) : []
+  const asksSets = extras.length + groups.length > 0
+  const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
+  if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
   if (there.length === 0 && !names.has('src') && !names.has('pyproject.toml')) return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, given) : undefined
-  const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, async () => await filesOf(dir))
+  const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, async () => await filesOf(dir), pythonPath)
+  if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   return {
-    ...(await findPackages(dir, there, needs)),
+    ...(await findPackages(dir, there, needs, { extras, groups })),
     ...(needs.usesSrc && names.has('src') && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
 }
 
-async function findPackages(dir: string, there: typeof READERS, needs: ProgramNeeds): Promise<FoundProject> {
+async function findPackages(
+  dir: string,
+  there: typeof READERS,
+  needs: ProgramNeeds,
+  asked: Pick<Wanted, 'extras' | 'groups'>
+): Promise<FoundProject> {
   const [first] = there
   if (first === undefined) return { leftOut: [] }
-  if (needs.installs) return { leftOut: [], unused: { from: first[0], why: 'the program installs packages by itself' } }
-  const isPlain = needs.modules.size === 0 && [...needs.commands].every((command) => INTERPRETERS.test(command))
-  if (isPlain) return notNeeded(first[0])
-  const { acceptedLines } = await import('./accepted.ts')
-  let unused: FoundProject['unused']
-  for (const [from, read] of there) {
-    try {
-      const file = await read(join(dir, from), (name) => isUsed(needs, name))
-      const { text, requirements, leftOut } = acceptedLines(file.text)
-      const packages = new Set(requirements.flatMap(({ name, isConstraint }) => (isConstraint === true ? [] : [name])))
-      if (needs.modules.size === 0 && ![...packages].some((name) => isUsed(needs, name))) return notNeeded(from)
-      const all = [...(file.leftOut ?? []), ...leftOut]
-      if (packages.size === 0) {
-        if (all.length > 0) unused ??= { from, why: 'providers can install none of it' }
-        continue
-      }
-      if (Buffer.byteLength(text) > MAX_BYTES || requirements.length > MAX_LINES) {
-        unused ??= { from, why: 'it has too many packages' }
-        continue
-      }
-      const python = (await pinnedPython(dir)) ?? file.python
-      const packed = { from, text, count: packages.size, ...(python === undefined ? {} : { python }) }
-      return { packages: packed, leftOut: all, ...(unused === undefined ? {} : { unused }) }
-    } catch (error) {
-      unused ??= { from, why: whyUnread(error) }
+  const asksSets = asked.extras.length + asked.groups.length > 0
+  if (needs.installs && !asksSets)
+    return { leftOut: [], unused: { from: first[0], why: 'the program installs packages by itself' } }
+  const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName
+  const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
+  if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
+  const { jobPackages } = await import('./job-packages.ts')
+  const uses = [...[...needs.firmImports].filter((module) => !KNOWN_MODULES.has(module)), ...commands]
+  for (const [from, load] of there) {
+    const read = await load()
+    // The next file need not say the same about sources.
+    const file = await read(join(dir, from), { ...asked, uses }).catch((error: unknown) => whyUnread(error))
+    if (typeof file === 'string') {
+      if (wantsAll || needs.imports.size > 0) throw refusal(`${from} cannot be used: ${file}`)
+      return { leftOut: [], unused: { from, why: file } }
+    }
+    if (file.packages.every(({ folder }) => folder === '.')) continue
+    const found = jobPackages(file, dir, needs, wantsAll)
+    if (found === undefined) return notNeeded(from)
+    const { text, count, leftOut } = found
+    if (count === 0) return { leftOut }
+    if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
+      throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
+    const python = (await pinnedPython(dir)) ?? file.python
+    const { chosen = [] } = file
+    return {
+      packages: {
+        from,
+        text,
+        count,
+        ...(chosen.length === 0 ? {} : { chosen }),
+        ...(python === undefined ? {} : { python })
+      },
+      leftOut
     }
   }
-  return { leftOut: [], ...(unused === undefined ? {} : { unused }) }
+  return { leftOut: [] }
+}
+
+function refusal(message: string): LayerError {
+  return new LayerError(LayerErrorCode.requirements, message)
 }
 
 /** Many projects have a `pyproject.toml` for other reasons than packages, so nothing is said of that. */
@@ -167,10 +184,14 @@ function hidesModules(folder: string): boolean {
   return readdirSync(folder).some((name) => KNOWN_MODULES.has(name.replace(/\.py$/, '')))
 }
 
-function isUsed({ modules, commands }: ProgramNeeds, name: string): boolean {
-  const normal = normalName(name)
-  if (modules.has(moduleOf(normal))) return true
-  return [...commands].some((command) => (PACKAGES_OF[command] ?? [normalName(command)]).includes(normal))
+/** The project may itself be a package that providers have. Python would take theirs, unless the user puts `src` first. */
+function refuseHidden(dir: string, { files, roots }: ProgramNeeds): void {
+  const src = join(dir, 'src')
+  const isImported = (name: string): boolean =>
+    [`${name}.py`, `${name}/__init__.py`].some((file) => files.has(join(src, file)) && existsSync(join(src, file)))
+  const hidden = roots.includes(src) ? undefined : [...BASE_MODULES].find(isImported)
+  if (hidden !== undefined)
+    throw refusal(`the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`)
 }
 
 async function filesOf(dir: string): Promise<string[]> {

@@ -5,9 +5,11 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { linesOf, type LockedPackage, type Need } from './lock-graph.ts'
-import type { ProjectFile, UsesPackage } from './packages.ts'
-import { type PoetryConstraint, PoetryTable, projectNeeds, rangeOf } from './pyproject.ts'
+import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.ts'
+import type { Wanted } from './extras.ts'
+import { type LockedPackage, type Need, packagesOf } from './lock-graph.ts'
+import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
+import { projectNeeds } from './pyproject.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
 const Package = z.looseObject({
@@ -30,28 +32,36 @@ const PoetryLock = z.looseObject({
     .optional()
 })
 
-export async function readPoetryLock(path: string, uses: UsesPackage): Promise<ProjectFile> {
+export async function readPoetryLock(path: string, wanted: Wanted): Promise<ProjectFile> {
   const { package: rows, metadata } = PoetryLock.parse(parseToml(readTextFile(path)))
   const project = join(dirname(path), 'pyproject.toml')
-  const needs = existsSync(project)
-    ? projectNeeds(parseToml(readTextFile(project)), uses).needs
-    : rows
-        .filter(({ optional, groups, category }) => !optional && groups.includes('main') && category === 'main')
-        .map(({ name }) => ({ name }))
+  const own = existsSync(project) ? projectNeeds(project) : undefined
+  const needs =
+    own?.needs ??
+    rows
+      .filter(({ optional, groups, category }) => !optional && groups.includes('main') && category === 'main')
+      .map(({ name }) => ({ name }))
   const packages = rows.map((row) => lockedOf(row, row.files ?? metadata?.files[row.name] ?? []))
-  return linesOf({ packages, needs, python: rangeOf(metadata?.['python-versions'] ?? '*') })
+  const python = rangeOf(metadata?.['python-versions'] ?? '*')
+  const file = packagesOf({ packages, needs, sets: own?.sets ?? [], python }, wanted)
+  return { ...file, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
+}
+
+function fromOf({ name, source }: z.infer<typeof Package>): LockedPackage['from'] {
+  if (source === undefined || /^(legacy|pypi)$/i.test(source.type)) return undefined
+  if (source.type === 'directory' || source.type === 'file') return local(normalName(name), source.url)
+  return { problem: source.type === 'git' ? FROM_GIT : FROM_URL }
 }
 
 function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {
   const { name, version, markers, source, 'python-versions': python } = row
-  const isIndex = source === undefined || source.type === 'legacy'
   return {
     name,
     version,
     needs: Object.entries(row.dependencies).flatMap(([each, some]) => some.flatMap((one) => needsOf(row, each, one))),
     files: files.map(({ file, hash }) => ({ name: file, sha256: /^sha256:([0-9a-f]{64})$/.exec(hash)?.[1] ?? '' })),
-    from: isIndex ? 'index' : source.type === 'directory' && !/^(\.\.|\/)/.test(source.url) ? 'here' : 'elsewhere',
-    index: isIndex ? source?.url : undefined,
+    from: fromOf(row),
+    index: source?.type === 'legacy' ? source.url : undefined,
     markers: typeof markers === 'string' ? [markers] : markers && Object.values(markers),
     python: rangeOf(python)
   }

@@ -1,36 +1,27 @@
 /** Reads what a project needs from `pyproject.toml`: the table `project`, or that of Poetry. */
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import type { Need } from './lock-graph.ts'
-import { MACHINES, satisfies } from './machines.ts'
-import type { ProjectFile, UsesPackage } from './packages.ts'
+import { normalName } from '../packages/requirements.ts'
+import { satisfies } from '../packages/version-ranges.ts'
+import { itself, type ProjectFile } from './declared.ts'
+import { chooseSets, setLabel, type Wanted } from './extras.ts'
+import type { LockedSet, Need } from './lock-graph.ts'
+import { MACHINES } from './machines.ts'
+import { declaredBy } from './pip-lines.ts'
+import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
+import { type PackageSource, Sources } from './sources.ts'
 
-/** What Poetry says of a package that is needed. A text is the version alone. */
-const Constraint = z.preprocess(
-  (given) => (typeof given === 'string' ? { version: given } : given),
-  z.looseObject({
-    version: z.string().default('*'),
-    python: z.string().optional(),
-    markers: z.string().optional(),
-    extras: z.array(z.string()).default([]),
-    optional: z.boolean().default(false)
-  })
-)
-export type PoetryConstraint = z.infer<typeof Constraint>
-/** By the names of the packages. Some have several, for different machines. */
-export const PoetryTable = z
-  .record(
-    z.string(),
-    z.preprocess((given) => [given].flat(), z.array(Constraint))
-  )
+const Texts = z.array(z.string()).default([])
+const Lines = z
+  .record(z.string(), z.array(z.union([z.string(), z.object({ 'include-group': z.string() })])))
   .default({})
-const Lines = z.record(z.string(), z.array(z.unknown())).default({})
 const Scripts = z.record(z.string(), z.unknown()).default({})
 const Pyproject = z.looseObject({
   project: z
     .looseObject({
+      name: z.string().optional(),
       'requires-python': z.string().optional(),
       dependencies: z.array(z.string()).default([]),
       scripts: Scripts,
@@ -40,8 +31,18 @@ const Pyproject = z.looseObject({
   'dependency-groups': Lines,
   tool: z
     .looseObject({
+      uv: z
+        .looseObject({
+          'dev-dependencies': Texts,
+          'constraint-dependencies': Texts,
+          'override-dependencies': z.array(z.unknown()).default([]),
+          'default-groups': z.union([z.literal('all'), z.array(z.string())]).default([])
+        })
+        .optional(),
       poetry: z
         .looseObject({
+          name: z.string().optional(),
+          extras: z.record(z.string(), Texts).default({}),
           dependencies: PoetryTable,
           scripts: Scripts,
           'dev-dependencies': PoetryTable,
@@ -52,53 +53,121 @@ const Pyproject = z.looseObject({
     .optional()
 })
 
-/** What a project needs, as lines of a requirements file and for the search in a lock. */
+/** A dependency, as a line of a requirements file and for the search in a lock. */
+interface Dependency extends Need {
+  line: string
+  /** What Poetry's table says of it. */
+  entry?: PackageSource
+}
+
+/** What a project needs. */
 export interface ProjectNeeds {
-  lines: string[]
-  needs: Need[]
+  name: string | undefined
+  needs: Dependency[]
+  sets: Array<LockedSet & { needs: Dependency[] }>
   /** Such as `>=3.11,<3.13`. */
   python: string | undefined
 }
 
-/**
- * @param toml the parsed file
- * @param uses groups besides the main one, such as tests, are only taken if the program uses one of their packages
- */
-export function projectNeeds(toml: unknown, uses: UsesPackage): ProjectNeeds {
-  const { project, tool, 'dependency-groups': groups } = Pyproject.parse(toml)
-  const { poetry } = tool ?? {}
-  const { python, ...main } = poetry?.dependencies ?? {}
-  const isUsed = (names: readonly string[]): boolean => names.some(uses)
-  const more = [...Object.values(project?.['optional-dependencies'] ?? {}), ...Object.values(groups)]
-    .map((group) => group.filter((line) => typeof line === 'string'))
-    .filter((group) => isUsed(group.map(nameOf)))
-  const tables = [
-    main,
-    ...[
-      poetry?.['dev-dependencies'] ?? {},
-      ...Object.values(poetry?.group ?? {}).map(({ dependencies }) => dependencies)
-    ].filter((table) => isUsed(Object.keys(table)))
+function readProject(path: string): z.infer<typeof Pyproject> {
+  return Pyproject.parse(parseToml(readTextFile(path)))
+}
+
+export function projectNeeds(path: string): ProjectNeeds {
+  const { project, tool, 'dependency-groups': groups } = readProject(path)
+  const { poetry, uv } = tool ?? {}
+  const { python, ...table } = poetry?.dependencies ?? {}
+  const called = project?.name ?? poetry?.name
+  const name = called === undefined ? undefined : normalName(called)
+  const extras = project?.['optional-dependencies'] ?? {}
+  /** Replaces groups that are included, and extras of the project itself, by their lines. */
+  const expand = (lines: (typeof groups)[string] = [], seen = new Set<unknown>()): Dependency[] => {
+    if (seen.has(lines)) return []
+    seen.add(lines)
+    return lines.flatMap((line) => {
+      if (typeof line !== 'string') return expand(entryOf(groups, line['include-group']), seen)
+      const need = needOf(line)
+      if (need.name === name) return need.extras?.flatMap((extra) => expand(entryOf(extras, extra), seen)) ?? []
+      // Poetry 2 adds the source of such a line in its own table.
+      const [entry] = entryOf(table, need.name) ?? []
+      return [{ ...need, ...(entry && { entry }) }]
+    })
+  }
+  const ofTable = (some: typeof table, isTaken = (_: PoetryConstraint, _name: string): boolean => true): Dependency[] =>
+    Object.entries(some).flatMap(([key, all]) =>
+      all.flatMap((each) => (isTaken(each, key) ? fromPoetry(key, each) : []))
+    )
+  const ofExtra = (names: readonly string[]): Dependency[] =>
+    ofTable(table, (_, key) => names.some((each) => normalName(each) === normalName(key)))
+  const parts: Array<readonly [LockedSet['kind'], string, Dependency[]]> = [
+    ...Object.entries(extras).map(([key, lines]) => ['extra', key, expand(lines)] as const),
+    ...Object.entries(poetry?.extras ?? {}).map(([key, names]) => ['extra', key, ofExtra(names)] as const),
+    ...Object.entries(groups).map(([key, lines]) => ['group', key, expand(lines)] as const),
+    ...Object.entries(poetry?.group ?? {}).map(([key, each]) => ['group', key, ofTable(each.dependencies)] as const)
   ]
-  const written = [...(project?.dependencies ?? []), ...more.flat()].map((line) => ({ line, need: needOf(line) }))
-  const ofPoetry = tables.flatMap((table) =>
-    Object.entries(table).flatMap(([name, some]) => some.flatMap((each) => fromPoetry(name, each, uses)))
-  )
-  const all = [...written, ...ofPoetry]
+  const dev = [...expand(uv?.['dev-dependencies']), ...ofTable(poetry?.['dev-dependencies'] ?? {})]
+  if (dev.length > 0) parts.push(['group', 'dev', dev])
+  const inSets = new Set(parts.flatMap(([, , needs]) => needs.map((each) => each.name)))
+  // An optional package that no extra names is a set of its own.
+  for (const each of ofTable(table, ({ optional }, key) => optional && !inSets.has(normalName(key))))
+    parts.push(['extra', each.name, [each]])
+  const written = expand(project?.dependencies)
+  const inExtras = new Set(Object.values(extras).flatMap((lines) => expand(lines).map((each) => each.name)))
+  const isOwn = (key: string): boolean => !inExtras.has(key) && !written.some((each) => each.name === key)
   return {
-    lines: all.map(({ line }) => line),
-    needs: all.map(({ need }) => need),
+    name,
+    needs: [...written, ...ofTable(table, ({ optional }, key) => !optional && isOwn(normalName(key)))],
+    sets: [...Map.groupBy(parts, ([kind, key]) => `${kind} ${key}`).values()].map((same) => {
+      const [[kind, key]] = same as [(typeof parts)[number]]
+      return { kind, name: key, needs: same.flatMap(([, , needs]) => needs) }
+    }),
     // Poetry writes `^3.11` into both tables.
     python: rangeOf(project?.['requires-python'] ?? python?.[0]?.version ?? '*')
   }
 }
 
+/** The groups that `uv sync --no-dev` installs. @param all the project's groups */
+export function defaultGroups(path: string, all: readonly string[]): string[] {
+  const named = readProject(path).tool?.uv?.['default-groups'] ?? []
+  const isDefault = (name: string): boolean => named === 'all' || named.map(normalName).includes(normalName(name))
+  return all.filter((name) => name !== 'dev' && isDefault(name))
+}
+
 /** Reads a project without a lock. */
-export async function readPyproject(path: string, uses: UsesPackage): Promise<ProjectFile> {
-  const { lines, python } = projectNeeds(parseToml(readTextFile(path)), uses)
+export async function readPyproject(path: string, wanted: Wanted): Promise<ProjectFile> {
+  const dir = dirname(path)
+  const { name, needs, sets, python } = projectNeeds(path)
+  const namesOf = (some: readonly Need[]): string[] => some.map((each) => each.name)
+  const groups = defaultGroups(
+    path,
+    sets.flatMap((set) => (set.kind === 'group' ? set.name : []))
+  )
+  const taken = chooseSets(
+    sets.map((set) => ({ ...set, direct: namesOf(set.needs), all: new Set(namesOf(set.needs)) })),
+    new Set(namesOf(needs)),
+    { ...wanted, groups: [...wanted.groups, ...groups] }
+  )
+  const chosen = taken.map(setLabel)
+  const sources = new Sources(dir)
+  const packages = [...needs, ...taken.flatMap((set): Dependency[] => set.needs)].flatMap(({ line, entry }) =>
+    declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
+  )
+  const { uv } = readProject(path).tool ?? {}
+  const constraints = uv?.['constraint-dependencies'] ?? []
+  // These lines can give a dependency of another package its source.
+  const mentioned = [...constraints, ...(uv?.['override-dependencies'] ?? [])]
+    .flatMap((line) => (typeof line === 'string' ? declaredBy(line, dir) : []))
+    .flatMap((each) => (each.problem === undefined ? [] : { ...each, isMention: true as const }))
   const pythons = new Set(
     MACHINES.map((each) => each.python).filter((each) => python === undefined || satisfies(`${each}.99`, python))
   )
-  return { text: lines.join('\n'), python: pythons.size === 1 ? [...pythons][0] : undefined }
+  return {
+    packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...(name === undefined ? [] : [itself(name)])],
+    options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
+    searched: sources.searched,
+    chosen,
+    python: pythons.size === 1 ? [...pythons][0] : undefined
+  }
 }
 
 /**
@@ -107,7 +176,7 @@ export async function readPyproject(path: string, uses: UsesPackage): Promise<Pr
  */
 export function scriptOf(dir: string, [name = '', ...args]: readonly string[]): string[] | undefined {
   try {
-    const { project, tool } = Pyproject.parse(parseToml(readTextFile(join(dir, 'pyproject.toml'))))
+    const { project, tool } = readProject(join(dir, 'pyproject.toml'))
     const scripts = { ...tool?.poetry?.scripts, ...project?.scripts }
     const [, module, call] = /^([\w.]+):([\w.]+)$/.exec(Object.hasOwn(scripts, name) ? String(scripts[name]) : '') ?? []
     if (module === undefined || call === undefined) return undefined
@@ -119,11 +188,11 @@ export function scriptOf(dir: string, [name = '', ...args]: readonly string[]): 
   }
 }
 
-function nameOf(line: string): string {
-  return /^[\w.-]+/.exec(line.trim())?.[0] ?? ''
+function entryOf<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
+  return Object.entries(table).find(([key]) => normalName(key) === normalName(name))?.[1]
 }
 
-function needOf(line: string): Need {
+function needOf(line: string): Dependency {
   const [bare = '', marker] = line.split(';', 2)
   const extras = /\[([^\]]*)\]/
     .exec(bare)?.[1]
@@ -131,19 +200,16 @@ function needOf(line: string): Need {
     .map((each) => each.trim())
   const accepts = /(?:[=<>~!]=?=?\s*[\w.*+!-]+\s*,?\s*)+/.exec(bare.replace(/\[[^\]]*\]/, ''))?.[0]
   return {
-    name: nameOf(line),
+    line: line.trim(),
+    name: normalName(/^[\w.-]+/.exec(line.trim())?.[0] ?? ''),
     marker: marker?.trim(),
     extras,
     accepts
   }
 }
 
-function fromPoetry(
-  name: string,
-  { version, python, markers, extras, optional, ...rest }: PoetryConstraint,
-  uses: UsesPackage
-): Array<{ line: string; need: Need }> {
-  if (optional && !uses(name)) return []
+function fromPoetry(name: string, entry: PoetryConstraint): Dependency {
+  const { version, python, markers, extras } = entry
   const accepts = rangeOf(version)
   const clauses = rangeOf(python ?? '*')?.split(',') ?? []
   const conditions = [
@@ -151,32 +217,6 @@ function fromPoetry(
     ...(markers === undefined ? [] : [`(${markers})`])
   ].join(' and ')
   const marker = conditions === '' ? '' : ` ; ${conditions}`
-  const address = ['git', 'url', 'path'].find((key) => key in rest)
-  const line =
-    address === undefined
-      ? `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${accepts ?? ''}${marker}`
-      : `${name} @ ${address}`
-  return [{ line, need: { name, extras, accepts, marker: conditions === '' ? undefined : conditions } }]
-}
-
-/** Poetry's constraint as pip writes it: `^1.2` is `>=1.2,<2`. Undefined for any version, and for alternatives. */
-export function rangeOf(constraint: string): string | undefined {
-  const text = constraint.trim()
-  if (text === '' || text === '*' || text.includes('||')) return undefined
-  const parts = text.split(/\s*,\s*|\s+(?=[<>=!~^])/).map((part) => {
-    const [, sign = '', version = ''] = /^(===|[<>=!~]=|[<>=~^])?\s*v?(\S+)$/.exec(part) ?? []
-    if (sign === '^') return `>=${version},<${next(version, /^0*[1-9]/)}`
-    if (sign === '~') return `>=${version},<${next(version, undefined)}`
-    if (sign === '' || sign === '=') return `==${version}`
-    return `${sign}${version}`
-  })
-  return parts.join(',')
-}
-
-/** The first version that `^` (up to the first number that is not 0) or `~` (up to the second one) no longer accepts. */
-function next(version: string, significant: RegExp | undefined): string {
-  const numbers = (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '0').split('.').map(Number)
-  const first = numbers.findIndex((each) => significant?.test(String(each)))
-  const at = significant === undefined ? Math.min(1, numbers.length - 1) : first < 0 ? numbers.length - 1 : first
-  return [...numbers.slice(0, at), (numbers[at] ?? 0) + 1].join('.')
+  const line = `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${accepts ?? ''}${marker}`
+  return { line, entry, name: normalName(name), extras, accepts, marker: conditions === '' ? undefined : conditions }
 }

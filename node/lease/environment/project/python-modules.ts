@@ -1,4 +1,5 @@
-/** Modules that every provider has: those of Python itself, and those of Ray's environment. */
+/** Which modules every provider has, and which package brings a module or a command. */
+import { normalName } from '../packages/requirements.ts'
 
 /** The standard library of Python 3.11 to 3.14. */
 const STANDARD = `__future__ abc aifc annotationlib antigravity argparse array ast asynchat asyncio asyncore atexit audioop base64
@@ -24,6 +25,9 @@ yarl`
 
 /** The names of all these modules. */
 export const KNOWN_MODULES: ReadonlySet<string> = new Set(`${STANDARD} ${OF_RAY}`.split(/\s+/))
+
+/** Those of them that are no part of Python, and that a project can have in another version. */
+export const BASE_MODULES: ReadonlySet<string> = new Set(OF_RAY.split(/\s+/))
 
 /** Parts of Ray that need packages which providers do not have, such as pandas and pyarrow. */
 export const RAY_WITH_EXTRAS: ReadonlySet<string> = new Set(['air', 'data', 'llm', 'rllib', 'serve', 'train', 'tune'])
@@ -60,9 +64,23 @@ const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
   'umap-learn': 'umap'
 })
 
-/** The module that a package usually has. @param name normalised */
-export function moduleOf(name: string): string {
-  return MODULE_OF[name] ?? name.replaceAll('-', '_')
+/** Commands that come with a package of another name. */
+const PACKAGES_OF = new Map<string, readonly string[]>([
+  ['hf', ['huggingface-hub']],
+  ['huggingface-cli', ['huggingface-hub']],
+  // People name one of those that bring it along.
+  ['jupyter', ['jupyter-core', 'jupyter', 'jupyterlab', 'notebook', 'nbconvert', 'ipykernel']],
+  ['torchrun', ['torch']]
+])
+
+/** What the name of a package often has beside that of its module. */
+const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+$/g
+
+/** Whether a package brings a module or a command, as far as their names tell. @param name normalised */
+export function provides(name: string, use: string): boolean {
+  if (MODULE_OF[name] === use || PACKAGES_OF.get(use)?.includes(name) === true) return true
+  const word = normalName(use.replace(/^ray\..*/, 'ray')).replaceAll('-', '')
+  return [name, name.replaceAll(AFFIXES, '')].some((each) => each.replaceAll('-', '') === word)
 }
 
 /** The package that brings a module. Of several, the last one in the list. */

@@ -1,13 +1,20 @@
 /** Reads `uv.lock`. `uv run` installs the same packages, for all systems from one file. */
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { type Lock, linesOf, type LockedPackage, type Need } from './lock-graph.ts'
-import type { ProjectFile, UsesPackage } from './packages.ts'
+import { normalName } from '../packages/requirements.ts'
+import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
+import type { Wanted } from './extras.ts'
+import { type LockedPackage, type LockedSet, type Need, packagesOf } from './lock-graph.ts'
+import { defaultGroups } from './pyproject.ts'
+import { Sources } from './sources.ts'
 
 const Dependency = z.looseObject({
   name: z.string(),
   version: z.string().optional(),
+  source: z.record(z.string(), z.unknown()).optional(),
   marker: z.string().optional(),
   extra: z.array(z.string()).optional()
 })
@@ -21,40 +28,94 @@ const Package = z.looseObject({
   dependencies: z.array(Dependency).default([]),
   'optional-dependencies': Dependencies,
   'dev-dependencies': Dependencies,
+  metadata: z
+    .looseObject({
+      'provides-extras': z.array(z.string()).default([]),
+      'requires-dev': z.record(z.string(), z.unknown()).default({})
+    })
+    .prefault({}),
   wheels: z.array(File).default([]),
   sdist: File.optional()
 })
 const UvLock = z.looseObject({
   'requires-python': z.string().optional(),
+  manifest: z
+    .looseObject({
+      members: z.array(z.string()).default([]),
+      'dependency-groups': z
+        .record(z.string(), z.array(Dependency.extend({ extras: Dependency.shape.extra })))
+        .default({})
+    })
+    .prefault({}),
   package: z.array(Package).default([])
 })
 
-/** Folders of the project, which travel with it. */
-const OWN = ['virtual', 'editable', 'directory'] as const
+type Package = z.infer<typeof Package>
 
-export async function readUvLock(path: string, uses: UsesPackage): Promise<ProjectFile> {
+export async function readUvLock(path: string, wanted: Wanted): Promise<ProjectFile> {
   const lock = UvLock.parse(parseToml(readTextFile(path)))
-  const own = lock.package.filter(({ source }) => OWN.some((kind) => isInside(source[kind])))
-  const top = own.filter(({ source }) => OWN.some((kind) => source[kind] === '.'))
-  const needs = (top.length > 0 ? top : own).flatMap((each) => [
-    ...each.dependencies.map(needOf),
-    // Tests and editors are not needed, unless the program imports them.
-    ...[...Object.values(each['optional-dependencies']), ...Object.values(each['dev-dependencies'])].flatMap((group) =>
-      group.some(({ name }) => uses(name)) ? group.map(needOf) : []
-    )
-  ])
-  return linesOf({ packages: lock.package.map(lockedOf), needs, python: lock['requires-python'] } satisfies Lock)
+  const top = lock.package.filter((each) => folderOf(each) === '.')
+  // A workspace whose root is no project installs all its members.
+  const members = lock.package.filter(({ name }) => lock.manifest.members.includes(name))
+  const roots = top.length > 0 ? top : members.length > 0 ? members : lock.package.filter(folderOf)
+  const sets = [
+    ...roots.flatMap((each) => [...setsOf(each, 'extra'), ...setsOf(each, 'group')]),
+    ...Object.entries(lock.manifest['dependency-groups']).map(([name, some]) => ({
+      ...{ kind: 'group' as const, name },
+      needs: some.map(({ name, marker, extras }) => ({ name, marker, extras }))
+    }))
+  ]
+  const project = join(dirname(path), 'pyproject.toml')
+  const hasProject = existsSync(project)
+  const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
+  const file = packagesOf(
+    {
+      packages: lock.package.map(lockedOf),
+      needs:
+        top.length > 0 ? top.flatMap((each) => each.dependencies.map(needOf)) : roots.map(({ name }) => ({ name })),
+      sets,
+      python: lock['requires-python']
+    },
+    { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups) : [])] }
+  )
+  // `uv run` would renew a lock that is older than a package's source.
+  const sources = hasProject ? new Sources(dirname(path)) : undefined
+  const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
+  const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
+  return { ...file, options, packages: [...packages, ...top.map(({ name }) => itself(normalName(name)))] }
 }
 
-function isInside(folder: unknown): boolean {
-  return typeof folder === 'string' && !folder.startsWith('..') && !folder.startsWith('/')
+function setsOf(row: Package, kind: LockedSet['kind']): LockedSet[] {
+  const [locked, named] =
+    kind === 'extra'
+      ? [row['optional-dependencies'], row.metadata['provides-extras']]
+      : [row['dev-dependencies'], Object.keys(row.metadata['requires-dev'])]
+  return [...new Set([...Object.keys(locked), ...named])].map((name) => ({
+    kind,
+    name,
+    needs: locked[name]?.map(needOf) ?? [],
+    inMarkers: `${kind}-${row.name.length}-${row.name}-${name}`
+  }))
 }
 
-function needOf({ name, version, marker, extra }: z.infer<typeof Dependency>): Need {
-  return { name, version, marker, extras: extra }
+function folderOf({ source }: Package): string | undefined {
+  return ['virtual', 'editable', 'directory', 'path']
+    .map((kind) => source[kind])
+    .find((each) => typeof each === 'string')
 }
 
-function lockedOf(row: z.infer<typeof Package>): LockedPackage {
+function needOf({ name, version, source, marker, extra }: z.infer<typeof Dependency>): Need {
+  return { name, version, source: source && JSON.stringify(source), marker, extras: extra }
+}
+
+function fromOf(row: Package): LockedPackage['from'] {
+  if ('registry' in row.source) return undefined
+  const folder = folderOf(row)
+  if (folder === undefined) return { problem: 'git' in row.source ? FROM_GIT : FROM_URL }
+  return local(normalName(row.name), folder)
+}
+
+function lockedOf(row: Package): LockedPackage {
   const { name, version, source, dependencies, wheels, sdist } = row
   const { registry } = source
   const files = [...wheels, ...(sdist === undefined ? [] : [sdist])].map(({ url = '', path = url, hash = '' }) => ({
@@ -74,7 +135,8 @@ function lockedOf(row: z.infer<typeof Package>): LockedPackage {
     version,
     needs: [...dependencies.map(needOf), ...ofExtras],
     files,
-    from: registry !== undefined ? 'index' : OWN.some((kind) => isInside(source[kind])) ? 'here' : 'elsewhere',
+    from: fromOf(row),
+    source: JSON.stringify(source),
     index: typeof registry === 'string' ? registry : undefined,
     markers: row['resolution-markers']
   }

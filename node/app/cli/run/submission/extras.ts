@@ -15,10 +15,16 @@ import { readAs } from './values.ts'
 /** A part of the submission to the node. Paths are absolute. */
 export interface Extras extends PartOf<'job'> {
   requirements?: string
-  /** Set, and empty, if nothing is to be installed. */
-  packages?: { text: '' }
+  /** Set, and empty, if nothing is to be installed. With `sets`, `withProject` fills it from the project. */
+  packages?: { text: ''; sets?: PackageSets }
   data: Array<{ name: string; path?: string; hub?: string }>
   times: JobTimes
+}
+
+/** The extras and dependency groups that the user asks for. */
+export interface PackageSets {
+  extras: string[]
+  groups: string[]
 }
 
 const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
@@ -26,6 +32,7 @@ const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
 export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extras {
   const { requirements } = flags
+  const sets = readSets(flags, label)
   return {
     ...readPart('job', flags, label),
     ...(requirements === undefined
@@ -33,9 +40,20 @@ export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extra
       : isNone(requirements)
         ? { packages: { text: '' } }
         : { requirements: existing(label('requirements'), requirements, 'file') }),
+    ...(sets && { packages: { text: '', sets } }),
     data: readData(flags.data ?? [], label('data')),
     times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
   }
+}
+
+function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
+  const [extras = [], groups = []] = [flags.extra, flags.group].map((given = []) =>
+    [given].flat().flatMap((names) => names.split(',').map((name) => name.trim()))
+  )
+  if (extras.length + groups.length === 0) return undefined
+  if (flags.requirements === undefined || !isNone(flags.requirements)) return { extras, groups }
+  const flag = label(extras.length > 0 ? 'extra' : 'group')
+  throw new UsageError(`${flag} does not go with ${label('requirements')} none`, 'leave out one of them')
 }
 
 /** A path of this machine, or the address of a model on a hub as it is written. */

@@ -1,21 +1,29 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
+import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
 import { given } from '../../../../core/given.ts'
+import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
+import type { Extras } from './extras.ts'
 import type { Submission } from './submission.ts'
 
 /** More names would fill the screen. */
 const MAX_NAMES = 5
 
+const OTHER_WAYS =
+  'name the packages to install with --requirements FILE, install none with --requirements none, or bring them in an image with --image .'
+
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
-type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'>
+type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
+  Partial<Pick<Submission, 'env'>>
 
 /**
  * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
  * image has its own.
  * @param isOpen whether anything may be imported later, as in a notebook
+ * @throws UsageError if the program needs a package that providers cannot install from its own source
  */
 export async function withProject<T extends ProjectFields>(
   job: T,
@@ -24,11 +32,21 @@ export async function withProject<T extends ProjectFields>(
 ): Promise<{ job: T; project: FoundProject }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] } }
   const { findProject } = await import('../../../../lease/environment/project/packages.ts')
-  const isDecided = job.image !== undefined || job.packages !== undefined || (job.requirements !== undefined && !isOpen)
-  const project = await findProject(dir, job.command, { wantsPackages: !isDecided, isOpen })
+  const { sets } = (job.packages as Extras['packages']) ?? {}
+  const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
+  if (isReplaced && sets !== undefined)
+    throw new UsageError(
+      '--extra and --group choose among the packages of the project, which a requirements file or an image replaces',
+      'leave out one of them'
+    )
+  const wantsPackages = !isReplaced && (job.packages === undefined || sets !== undefined)
+  const options = { wantsPackages, isOpen, pythonPath: job.env?.['PYTHONPATH'], ...sets }
+  const project = await findProject(dir, job.command, options).catch((cause: unknown) => {
+    throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
+  })
   const { packages, usesSrc, command } = project
   const found = given({
-    packages: packages && given({ text: packages.text, python: packages.python }),
+    packages: packages === undefined ? sets && { text: '' } : given({ text: packages.text, python: packages.python }),
     modulesIn: usesSrc && ['src'],
     command
   })
@@ -41,13 +59,14 @@ export function packageLines({ packages, leftOut, unused }: FoundProject): strin
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
   ])
+  const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   return [
     ...(packages === undefined
       ? []
-      : [`takes ${count(packages.count, 'package')} from ${packages.from}; --requirements none leaves them out`]),
-    ...(leftOut.length === 0
-      ? []
-      : [`left out of them, because providers install only wheels of their index: ${names}`]),
+      : [
+          `takes ${count(packages.count, 'package')} from ${packages.from}${sets}; --requirements none leaves them out`
+        ]),
+    ...(leftOut.length === 0 ? [] : [`left out, because providers install only wheels of their index: ${names}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`])
   ]
 }

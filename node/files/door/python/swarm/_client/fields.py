@@ -48,6 +48,11 @@ class Fields(TypedDict, total=False):
     # file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock,
     # requirements.txt, … of the working directory)
     requirements: Text
+    # extra of the project to install, as for `uv sync extra` (default: the smallest one that the program imports
+    # from)
+    extra: Union[Text, Sequence[Text]]
+    # dependency group of the project to install, like dev (default: the smallest one that the program imports from)
+    group: Union[Text, Sequence[Text]]
     # data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result
     # of an earlier job as job:NAME; a NAME alone is one from `swarm data list`
     data: Mapping[str, Union[Text, None]]

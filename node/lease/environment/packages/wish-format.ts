@@ -1,0 +1,91 @@
+/**
+ * How the packages of a project are written into a job's requirements file. What providers have to know beyond the lines
+ * stands in comments. A provider of 0.3.0 ignores them and is still safe: it changes no line before `start`, and finds no file
+ * with the hash `NO_FILE`.
+ */
+import * as z from 'zod'
+import { valueIn } from '../../../core/text/json.ts'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import { digestOfText } from '../layer-names.ts'
+
+const MARK = /^# swarm: from line (\d+) on, what cannot be had may be missing$/m
+const TERMS = '# swarm: project '
+
+/** The hash of a line that has none of its own and must come from its source. A provider that has the source removes it. */
+export const NO_FILE: string = '0'.repeat(64)
+
+const Names = z.array(z.string().regex(/^[a-z0-9][a-z0-9-]*$/))
+
+/** Indexes are named by `indexId`, so that providers do not learn private addresses. */
+const Source = z.object({
+  /** How many lines have this source. They follow the terms, source by source. */
+  lines: z.number().int().nonnegative(),
+  /** The index from which these packages alone come. */
+  pinned: z.string().optional(),
+  /** Indexes that come before all others, also for dependencies. */
+  main: z.array(z.string()).optional(),
+  /** Indexes and `--find-links` that are searched beside the default index. */
+  extra: z.array(z.string()).optional()
+})
+/** Where lines come from. One that names no index accepts only the file or build that its line names. */
+export type Source = z.infer<typeof Source>
+
+const Terms = z.object({
+  /** Packages without which the job fails. */
+  needed: Names.optional(),
+  /** Packages that providers cannot install, and that the program does not import. */
+  absent: Names.optional(),
+  /** Packages that are in the working directory. They are not installed, even if others depend on them. */
+  uploaded: Names.optional(),
+  /** The versions of Ray that the project asks for, such as `==2.49.1`. */
+  ray: z.string().max(100).optional(),
+  /** Indexes that the job adds only for the packages that are pinned to them. */
+  explicit: z.array(z.string()).optional(),
+  sources: z.array(Source).optional()
+})
+export type Terms = z.infer<typeof Terms>
+
+/** The part of a requirements file that was found in the project. */
+export interface Wish extends Terms {
+  /** Its first line. */
+  first: number
+  /** The line from which on packages come from the provider's index, in another version if need be. */
+  start: number
+}
+
+/** Names an index regardless of credentials and of a slash at its end. */
+export function indexId(address: string): string {
+  const url = URL.parse(address)
+  const plain = url === null ? address : `${url.protocol}//${url.host}${url.pathname}`
+  return digestOfText(plain.replace(/\/+$/, '')).slice(0, 32)
+}
+
+/** The first line of a project's packages. */
+export function termsLine(terms: Terms): string {
+  return `${TERMS}${JSON.stringify(terms)}`
+}
+
+/** Adds a project's packages to a requirements file, which can be empty. @throws LayerError requirements */
+export function withWish(firm: string, wish: string): string {
+  // The empty line ends a last line that a backslash continues.
+  const before = firm === '' ? '' : `${firm}\n\n`
+  const bound = termsIn(wish.split('\n', 1)[0] ?? '').sources?.reduce((sum, { lines }) => sum + lines, 1) ?? 0
+  const start = before.split('\n').length + bound
+  return `${before}${wish}\n\n# swarm: from line ${start} on, what cannot be had may be missing\n`
+}
+
+/** Undefined if no part of the file is from a project. @throws LayerError requirements */
+export function wishIn(text: string): Wish | undefined {
+  const start = MARK.exec(text)?.[1]
+  if (start === undefined) return undefined
+  const rows = text.split('\n')
+  const at = rows.findIndex((row) => row.startsWith(TERMS))
+  return { ...termsIn(rows[at] ?? ''), first: at < 0 ? Number(start) : at + 2, start: Number(start) }
+}
+
+function termsIn(row: string): Terms {
+  if (!row.startsWith(TERMS)) return {}
+  const { data } = Terms.safeParse(valueIn(row.slice(TERMS.length)))
+  if (data !== undefined) return data
+  throw new LayerError(LayerErrorCode.requirements, `the line '${TERMS}…' is not valid: delete it`)
+}

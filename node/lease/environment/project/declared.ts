@@ -1,0 +1,71 @@
+/** The packages that a project's files declare, each with its source. All readers of such files return this form. */
+import { allowedIndex, PYTORCH } from '../../../../protocol/fit/indexes.ts'
+import type { Wanted } from './extras.ts'
+
+/** The indexes from which a package may come. See `Source` for their meaning. */
+export interface Indexes {
+  pinned?: string
+  main?: string[]
+  extra?: string[]
+}
+
+/** One package. A lock can have several of a name, for different machines. */
+export interface Declared {
+  /** Normalised. */
+  name: string
+  /** Its line in a requirements file, with hashes. Empty if providers cannot install it. */
+  line: string
+  /** Absent if it comes from the provider's index. Empty if only the file or build of its line will do. */
+  indexes?: Indexes | undefined
+  /** Why providers cannot install it, such as `it comes from a git repository`. */
+  problem?: string
+  /** Its folder as the project's file names it, if it has one. */
+  folder?: string
+  /** Set if the project names its source, but does not depend on it. */
+  isMention?: true
+  /** The names of its dependencies, if a lock says them. */
+  needs?: string[]
+}
+
+/** What a reader of one kind of file returns. */
+export interface ProjectFile {
+  packages: Declared[]
+  /** Lines that are no packages: constraints, and PyTorch's indexes. */
+  options: string[]
+  /** Indexes of PyTorch that any package may come from, and not only those that are pinned to them. */
+  searched?: string[]
+  /** Programs that are no Python packages. */
+  programs?: string[]
+  /** The extras and groups that are taken, like `extra plots`. */
+  chosen?: string[]
+  python?: string | undefined
+}
+
+export type Reader = (path: string, wanted: Wanted) => Promise<ProjectFile>
+
+export const FROM_GIT = 'it comes from a git repository'
+export const FROM_URL = 'it comes from a URL'
+
+/** A package in a folder or file of this machine. */
+export function local(name: string, path: string): Declared {
+  return { name, line: '', problem: `it comes from ${path}`, folder: path }
+}
+
+/** The project itself, which is uploaded. */
+export function itself(name: string): Declared {
+  return local(name, '.')
+}
+
+/** PyPI and its public mirrors. */
+const PYPI =
+  /^https?:\/\/((www\.)?pypi\.(python\.)?org|pypi\.(tuna\.tsinghua\.edu\.cn|mirrors\.ustc\.edu\.cn|douban(io)?\.com)|mirrors\.(aliyun\.com|cloud\.tencent\.com|(tuna\.tsinghua|ustc|bfsu)\.edu\.cn))(\/(pypi|web|simple))*\/*$/i
+
+/** Whether an index is PyPI, for which each provider has its own setting. */
+export function isPypi(url: string): boolean {
+  return PYPI.test(url)
+}
+
+/** The line that makes providers add an index, if it is one of PyTorch's. Owners allow those by default. */
+export function pytorchOptions(url: string | undefined): string[] {
+  return url !== undefined && allowedIndex([PYTORCH], url) ? [`--extra-index-url ${url.replace(/\/$/, '')}`] : []
+}

@@ -1,0 +1,64 @@
+/** Chooses the extras and dependency groups of a project that are installed. */
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import { normalName } from '../packages/requirements.ts'
+import { provides } from './python-modules.ts'
+
+/** What the user and the program ask of a project. */
+export interface Wanted {
+  extras: readonly string[]
+  groups: readonly string[]
+  /** Modules and commands that the command's own code uses, and that providers lack. */
+  uses: readonly string[]
+}
+
+/** An extra or a group. */
+export interface PackageSet {
+  kind: 'extra' | 'group'
+  name: string
+  /** The packages that it names itself. */
+  direct: readonly string[]
+  /** All packages that it installs, as far as they are known. */
+  all: ReadonlySet<string>
+}
+
+/**
+ * The sets that are asked for, and for each import that is still missing the smallest one that has it.
+ * @param main the packages that are installed in any case
+ * @throws LayerError requirements, if the project lacks one that is asked for
+ */
+export function chooseSets<S extends PackageSet>(sets: readonly S[], main: ReadonlySet<string>, wanted: Wanted): S[] {
+  const asked = [
+    ...wanted.extras.map((name) => setCalled(sets, 'extra', name)),
+    ...wanted.groups.map((name) => setCalled(sets, 'group', name))
+  ]
+  const has = (names: Iterable<string>, use: string): boolean => [...names].some((name) => provides(name, use))
+  const isIn = (some: readonly S[], use: string): boolean => some.some(({ all }) => has(all, use))
+  const missing = wanted.uses.filter((use) => !has(main, use) && !isIn(asked, use))
+  const added = ({ all }: S): number => [...all].filter((name) => !main.has(name)).length
+  const bySize = sets.toSorted((a, b) => added(a) - added(b))
+  const smallest = new Map(
+    missing.flatMap((use) => {
+      const set = bySize.find(({ direct }) => has(direct, use)) ?? bySize.find(({ all }) => has(all, use))
+      return set === undefined ? [] : [[use, set] as const]
+    })
+  )
+  // A larger set that one import needs may serve the others too.
+  let found = bySize.filter((set) => [...smallest.values()].includes(set))
+  for (const set of found) {
+    const others = found.filter((each) => each !== set)
+    if ([...smallest.keys()].every((use) => isIn(others, use))) found = others
+  }
+  return [...new Set([...asked, ...found])]
+}
+
+export function setLabel({ kind, name }: PackageSet): string {
+  return `${kind} ${name}`
+}
+
+function setCalled<S extends PackageSet>(sets: readonly S[], kind: S['kind'], name: string): S {
+  const ofKind = sets.filter((set) => set.kind === kind)
+  const found = ofKind.find((set) => normalName(set.name) === normalName(name))
+  if (found !== undefined) return found
+  const there = ofKind.length === 0 ? 'none' : ofKind.map((set) => set.name).join(', ')
+  throw new LayerError(LayerErrorCode.requirements, `the project has no ${kind} '${name}'; it has ${there}`)
+}

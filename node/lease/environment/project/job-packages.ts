@@ -1,0 +1,163 @@
+/** Turns what a project declares into what providers get, or refuses a package that the program needs by its name. */
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import { parseRequirements } from '../packages/requirements.ts'
+import { satisfies } from '../packages/version-ranges.ts'
+import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
+import { LOCK_FILE } from '../python-lock.ts'
+import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
+import type { ProgramNeeds } from './imports.ts'
+import { provides } from './python-modules.ts'
+
+/** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
+const OWN_PACKAGE = 'swarm-client'
+const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
+
+/** The packages of a job. */
+export interface JobPackages {
+  /** A requirements file. */
+  text: string
+  count: number
+  /** What providers cannot install, and the program does not import. */
+  leftOut: string[]
+}
+
+/**
+ * Undefined if the program needs nothing that providers lack.
+ * @param wantsAll whether all packages are installed, whatever the program is seen to import
+ * @throws LayerError requirements
+ */
+export function jobPackages(
+  file: ProjectFile,
+  dir: string,
+  needs: ProgramNeeds,
+  wantsAll: boolean
+): JobPackages | undefined {
+  const declared = file.packages.filter(({ name }) => name !== OWN_PACKAGE)
+  const uploaded = namesOf(declared.filter((each) => isUploaded(each, dir, needs)))
+  const foreign = declared.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
+  const barred = new Set([...namesOf(foreign), ...uploaded])
+  const uses = [...needs.imports, ...needs.commands]
+  const isUsed = (each: Declared): boolean =>
+    uses.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
+  const used = declared.filter((each) => (needs.importsByName && each.isMention !== true) || isUsed(each))
+  const needed = withDependencies(namesOf(used), declared)
+  refuse(foreign.filter(({ name }) => needed.has(name)))
+  const installable = declared.filter(({ name }) => !barred.has(name) && name !== 'ray')
+  const isCommand = ({ name }: Declared): boolean => [...needs.commands].some((use) => provides(name, use))
+  const isAll = wantsAll || declared.some(isCommand)
+  // Otherwise the program imports only packages that providers have, perhaps in another version.
+  const some = withDependencies(namesOf(installable.filter((each) => isUsed(each) && !isInBase(each))), declared)
+  const taken = installable.filter(({ name }) => isAll || some.has(name))
+  if (!isAll && taken.length === 0) return undefined
+  // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
+  const rays = declared.filter(({ name }) => isAll && name === 'ray' && !barred.has(name))
+  const anyRay = rays.flatMap(({ line }) => (line.includes('--hash') ? [] : line.replace(/\s*[(=<>~!;].*$/, '')))
+  const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
+  const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
+  const absent = missing.filter((name) => NAME.test(name))
+  const bound = [...Map.groupBy(taken, ({ indexes }) => JSON.stringify(indexes))].filter(([key]) => key !== undefined)
+  const pinned = new Set(taken.flatMap(({ indexes }) => indexes?.pinned ?? []))
+  const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
+  const terms: Terms = {
+    needed: [...namesOf(taken)].filter((name) => needed.has(name)),
+    ...(absent.length === 0 ? {} : { absent }),
+    ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
+    ...(rays[0] === undefined ? {} : { ray: rangeIn(rays[0].line).slice(0, 100) }),
+    ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
+    sources: bound.map(([, lines]) => sourceOf(lines[0]?.indexes ?? {}, lines.length))
+  }
+  const lines = [
+    termsLine(terms),
+    ...bound.flatMap(([, group]) => group.map(boundLine)),
+    ...new Set([
+      ...file.options.filter((line) => !/^-c ray(?![\w.-])/i.test(line)),
+      ...taken.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
+      ...anyRay,
+      // No version is below 0, so no other package can bring these in from an index.
+      ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : []))
+    ])
+  ]
+  const count = namesOf(taken).size + Math.min(1, anyRay.length)
+  return { text: `${lines.join('\n')}\n`, count, leftOut: [...(file.programs ?? []), ...missing] }
+}
+
+function refuse(packages: readonly Declared[]): void {
+  if (packages.length === 0) return
+  const reasons = new Set(packages.map(({ name, problem }) => `${name} (${problem})`))
+  throw new LayerError(
+    LayerErrorCode.requirements,
+    `the program needs ${[...reasons].join(', ')}. Providers install only wheels from a package index, and a package of the same name from there is no substitute`
+  )
+}
+
+function namesOf(packages: readonly Declared[]): Set<string> {
+  return new Set(packages.map(({ name }) => name))
+}
+
+function withDependencies(names: Set<string>, all: readonly Declared[]): Set<string> {
+  const byName = Map.groupBy(all, ({ name }) => name)
+  // The set grows while it is worked off.
+  for (const name of names)
+    for (const { needs = [] } of byName.get(name) ?? []) for (const each of needs) names.add(each)
+  return names
+}
+
+/** The places in a package's folder that can hold its modules. */
+function rootsOf({ folder }: Declared, dir: string): string[] {
+  if (folder === undefined) return []
+  const roots = [resolve(dir, folder), resolve(dir, folder, 'src')]
+  return roots.filter((root) => existsSync(root) && statSync(root).isDirectory())
+}
+
+/** The modules in a package's folder, whose names can differ from its own. */
+function modulesOf(declared: Declared, dir: string): string[] {
+  if (declared.folder === '.') return []
+  return rootsOf(declared, dir).flatMap((root) =>
+    readdirSync(root).flatMap((name) =>
+      name.endsWith('.py') ? name.slice(0, -3) : existsSync(join(root, name, '__init__.py')) ? name : []
+    )
+  )
+}
+
+/** Whether the program finds a package in the working directory, without an installation. */
+function isUploaded(declared: Declared, dir: string, { roots, changesPath }: ProgramNeeds): boolean {
+  const inside = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
+  const isFound = (root: string): boolean => root === resolve(dir) || roots.includes(root)
+  // A package that providers have would be found instead, if the program's own path does not lead to it after all.
+  return (
+    inside.some(isFound) || (changesPath && inside.length > 0 && !baseLock().some(({ name }) => name === declared.name))
+  )
+}
+
+let base: ReturnType<typeof parseRequirements> | undefined
+
+/** The packages that every provider has. */
+function baseLock(): ReturnType<typeof parseRequirements> {
+  return (base ??= parseRequirements(readFileSync(LOCK_FILE, 'utf8')))
+}
+
+/** Whether providers have a package just as the project asks for it. */
+function isInBase({ name, line, indexes }: Declared): boolean {
+  const own = baseLock().filter((each) => each.name === name)
+  if (indexes !== undefined) return own.some(({ hashes }) => hashes.some((hash) => line.includes(hash)))
+  return own.every(({ version }) => satisfies(version, rangeIn(line)))
+}
+
+/** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
+function rangeIn(line: string): string {
+  return line.replace(/(;|\s--).*$/, '').replaceAll(/^[\w.-]+\s*(\[[^\]]*\])?|[\s()]/g, '')
+}
+
+function sourceOf({ pinned, main = [], extra = [] }: Indexes, lines: number): Source {
+  if (pinned !== undefined) return { lines, pinned: indexId(pinned) }
+  return main.length + extra.length === 0 ? { lines } : { lines, main: main.map(indexId), extra: extra.map(indexId) }
+}
+
+/** Without a hash, nothing proves that a file is from the line's index. PyTorch's index goes with the job. */
+function boundLine({ line, indexes = {} }: Declared): string {
+  const isProved =
+    line.includes('--hash=') || Object.keys(indexes).length === 0 || pytorchOptions(indexes.pinned).length > 0
+  return isProved ? line : `${line} --hash=sha256:${NO_FILE}`
+}

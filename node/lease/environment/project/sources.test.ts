@@ -1,0 +1,136 @@
+import { join } from 'node:path'
+import test from 'ava'
+import { sourceFinder, withoutExplicit } from '../packages/own-source.ts'
+import { indexId, NO_FILE, wishIn, withWish } from '../packages/wish-format.ts'
+import { linesIn, projectFolder } from './_project.ts'
+import { findProject } from './packages.ts'
+
+const LAB = 'https://lab.example/simple'
+const RUN = ['python', 'a.py']
+const project = (dependencies: string, more = ''): string =>
+  `[project]\nname = "study"\ndependencies = [${dependencies}]\n${more}\n`
+const poetry = (lab: string, more = ''): string => `[tool.poetry.dependencies]\ntqdm = "*"\nlab = ${lab}\n${more}\n`
+const poetryLock = (source: string): string =>
+  `[[package]]\nname = "tqdm"\nversion = "1"\n[[package]]\nname = "lab"\nversion = "1"\n[package.source]\n${source}\n`
+const uvLock = (source: string): string =>
+  `[[package]]\nname = "tqdm"\nversion = "1"\nsource = { registry = "https://pypi.org/simple" }
+[[package]]\nname = "lab"\nversion = "1"\nsource = { ${source} }
+[[package]]\nname = "study"\nsource = { virtual = "." }\ndependencies = [{ name = "lab" }, { name = "tqdm" }]`
+const withTqdm = (line: string) => ({ 'requirements.txt': `tqdm\n${line}\n` })
+
+test('a package from a folder, a URL or git is refused if the program imports it, and never taken from an index', async (t) => {
+  const sourced = (source: string) => project('"lab", "tqdm"', `[tool.uv.sources]\nlab = { ${source} }`)
+  const cases: Array<Record<string, string>> = [
+    withTqdm('-e git+https://me:secret@git.example/team/lab.git@v1'),
+    withTqdm('git+ssh://git@git.example/team/all.git#egg=lab'),
+    withTqdm('lab[x] @ https://files.example/a.zip ; python_version > "3"'),
+    withTqdm('https://files.example/lab/archive/refs/heads/main.zip'),
+    withTqdm('./wheels/lab-1.0-py3-none-any.whl'),
+    withTqdm('lab-1.0.tar.gz'),
+    { ...withTqdm('-e ./vendor/x'), 'vendor/x/setup.py': 'setup(\n  name="lab")' },
+    { ...withTqdm('-f wheels\nlab'), 'wheels/lab-1.0-py3-none-any.whl': '' },
+    { ...withTqdm('lab\n-c pins.txt'), 'pins.txt': 'lab @ git+https://git.example/lab' },
+    { ...withTqdm('-e .'), 'pyproject.toml': sourced('path = "../lab"') },
+    { 'environment.yml': 'dependencies:\n- tqdm\n- pip:\n  - -r more.txt', 'more.txt': '-e ../lab' },
+    { 'environment.yml': 'dependencies:\n- tqdm\n- ourgroup::lab' },
+    ...['path = "../lab"', 'workspace = true', 'git = "https://git.example/x"', 'url = "https://x.example/x.whl"'].map(
+      (source) => ({ 'pyproject.toml': sourced(source) })
+    ),
+    { 'pyproject.toml': sourced('path = "../lab"'), 'uv.lock': uvLock('registry = "https://pypi.org/simple"') },
+    ...['editable = "libs/lab"', 'path = "lab-1.whl"', 'git = "https://git.example/x"'].map((source) => ({
+      'uv.lock': uvLock(source)
+    })),
+    { 'pyproject.toml': poetry('{ git = "https://git.example/x" }') },
+    { 'pyproject.toml': project('"lab", "tqdm"', '[tool.poetry.dependencies]\nlab = { path = "../lab" }') },
+    { 'pyproject.toml': poetry('"*"'), 'poetry.lock': poetryLock('type = "directory"\nurl = "libs/lab"') }
+  ]
+  for (const files of cases) {
+    const about = JSON.stringify(files)
+    const dir = projectFolder(t, { ...files, 'a.py': 'import lab', 'b.py': 'import tqdm' })
+    const error = await t.throwsAsync(findProject(dir, RUN), { message: /^the program needs lab \(/ }, about)
+    t.notRegex(error.message, /secret/)
+    const other = await findProject(dir, ['python', 'b.py'])
+    t.deepEqual(other.leftOut, ['lab'], about)
+    t.regex(other.packages?.text ?? '', /^-c lab<0$/m, about)
+    t.notRegex(linesIn(other).join(), /lab/, about)
+  }
+})
+
+test('a package of a private index keeps its index, whose address providers do not learn', async (t) => {
+  const [pinned, main, extra] = [{ pinned: indexId(LAB) }, { main: [indexId(LAB)] }, { extra: [indexId(LAB)] }]
+  const index = `[[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\n`
+  const source = `[[tool.poetry.source]]\nname = "lab"\nurl = "${LAB}"\n`
+  const cases: Array<[Record<string, string>, object]> = [
+    [withTqdm(`-i ${LAB}\nlab`), main],
+    [withTqdm('--extra-index-url=https://me:secret@lab.example/simple/\nlab'), extra],
+    [withTqdm(`--find-links ${LAB}\nlab`), extra],
+    [{ 'environment.yml': `dependencies:\n- pip:\n  - --index-url ${LAB}\n  - lab` }, main],
+    [{ 'pyproject.toml': project('"lab"', index) }, main],
+    [{ 'pyproject.toml': project('"lab"'), 'uv.toml': `index-url = "${LAB}"` }, main],
+    [
+      { 'pyproject.toml': project('"lab"', `${index}explicit = true\n[tool.uv.sources]\nLab = { index = "lab" }`) },
+      pinned
+    ],
+    [{ 'uv.lock': uvLock(`registry = "${LAB}"`) }, pinned],
+    [{ 'pyproject.toml': poetry('"*"', source) }, main],
+    [{ 'pyproject.toml': poetry('{ source = "lab" }', `${source}priority = "explicit"`) }, pinned],
+    [{ 'pyproject.toml': poetry('"*"'), 'poetry.lock': poetryLock(`type = "legacy"\nurl = "${LAB}"`) }, pinned]
+  ]
+  for (const [files, expected] of cases) {
+    const about = JSON.stringify(files)
+    const { packages } = await findProject(projectFolder(t, { ...files, 'a.py': 'import lab' }), RUN)
+    const text = withWish('', packages?.text ?? '')
+    t.like(wishIn(text), { needed: ['lab'], sources: [expected] }, about)
+    t.regex(text, new RegExp(`^lab\\S* --hash=sha256:${NO_FILE}$`, 'm'), about)
+    t.notRegex(text, /example|secret/, about)
+  }
+})
+
+test('a member of a workspace inherits its sources', async (t) => {
+  const dir = projectFolder(t, {
+    'pyproject.toml': '[tool.uv.workspace]\nmembers = ["apps/*"]\n[tool.uv.sources]\nlab = { path = "lab" }',
+    'apps/one/pyproject.toml': project('"lab"'),
+    'apps/one/a.py': 'import lab'
+  })
+  await t.throwsAsync(findProject(join(dir, 'apps/one'), RUN), {
+    message: /needs lab \(it comes from \.\.\/\.\.\/lab\)/
+  })
+})
+
+test('a package that the program finds in the upload is used from there, whatever its modules are called', async (t) => {
+  const files = {
+    'uv.lock': uvLock('editable = "libs/lab"'),
+    'libs/lab/src/bench.py': 'import tqdm',
+    'a.py': 'import bench'
+  }
+  const dir = projectFolder(t, files)
+  await t.throwsAsync(findProject(dir, RUN), { message: /needs lab / })
+  const { packages, leftOut } = await findProject(dir, RUN, { pythonPath: 'libs/lab/src' })
+  t.deepEqual([wishIn(withWish('', packages?.text ?? ''))?.uploaded, leftOut], [['lab', 'study'], []])
+})
+
+test('a package that providers have is not taken for the project’s own version or copy of it', async (t) => {
+  const find = async (line: string) =>
+    await findProject(projectFolder(t, { 'requirements.txt': `torch\n${line}`, 'a.py': 'import requests' }), RUN)
+  t.deepEqual(linesIn(await find('requests==2.20.0')), ['requests==2.20.0'])
+  t.deepEqual(linesIn(await find('requests>=2')), [])
+  await t.throwsAsync(find('git+https://git.example/requests.git'), { message: /needs requests / })
+})
+
+test('a project that is itself a package of providers is not replaced by theirs', async (t) => {
+  const dir = projectFolder(t, { 'pyproject.toml': project(''), 'src/click/__init__.py': '', 'a.py': 'import click' })
+  await t.throwsAsync(findProject(dir, RUN), { message: /needs src\/click, / })
+  await t.notThrowsAsync(findProject(dir, RUN, { pythonPath: 'src' }))
+})
+
+test('an explicit index of PyTorch serves its packages alone, through the owner’s mirror', async (t) => {
+  const [url, mirror] = ['https://download.pytorch.org/whl/cpu', 'https://mirror.example/cpu']
+  const more = `[[tool.uv.index]]\nname = "cpu"\nurl = "${url}"\nexplicit = true\n[tool.uv.sources]\ntorch = { index = "cpu" }`
+  const dir = projectFolder(t, { 'pyproject.toml': project('"torch", "tqdm"', more), 'a.py': 'import torch' })
+  const found = await findProject(dir, RUN)
+  t.deepEqual(linesIn(found), ['torch', `--extra-index-url ${url}`, 'tqdm'])
+  const { sources = [], explicit } = wishIn(withWish('', found.packages?.text ?? '')) ?? {}
+  const [pip, mirrors] = [{ PIP_EXTRA_INDEX_URL: mirror }, new Map([[url, mirror]])]
+  t.deepEqual(sources.map(sourceFinder(pip, mirrors)), [{ index: mirror }])
+  t.deepEqual(withoutExplicit(pip, explicit, mirrors), {})
+})

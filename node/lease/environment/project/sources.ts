@@ -1,0 +1,176 @@
+/** Reads the sources and indexes that uv, Poetry and PDM keep in `pyproject.toml`. */
+import { existsSync, globSync } from 'node:fs'
+import { dirname, join, matchesGlob, relative } from 'node:path'
+import { parse as parseToml } from 'smol-toml'
+import * as z from 'zod'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { normalName } from '../packages/requirements.ts'
+import { type Declared, FROM_GIT, FROM_URL, type Indexes, isPypi, local, pytorchOptions } from './declared.ts'
+import { holds, MACHINES } from './machines.ts'
+
+const Index = z.looseObject({
+  name: z.string().default(''),
+  url: z.string().default('https://pypi.org/simple'),
+  explicit: z.boolean().default(false),
+  priority: z.string().default('primary'),
+  secondary: z.boolean().default(false)
+})
+/** Where one package comes from, in the words of uv or Poetry. */
+export const PackageSource = z.looseObject({
+  git: z.string().optional(),
+  url: z.string().optional(),
+  path: z.string().optional(),
+  file: z.string().optional(),
+  workspace: z.unknown().optional(),
+  index: z.string().optional(),
+  source: z.string().optional(),
+  marker: z.string().optional(),
+  extra: z.string().optional(),
+  group: z.string().optional()
+})
+export type PackageSource = z.infer<typeof PackageSource>
+const IndexSettings = z.looseObject({
+  index: z.array(Index).default([]),
+  'index-url': z.string().optional(),
+  'extra-index-url': z.array(z.string()).default([]),
+  'find-links': z.array(z.string()).default([])
+})
+const Uv = IndexSettings.extend({
+  sources: z
+    .record(
+      z.string(),
+      z.preprocess((given) => [given].flat(), z.array(PackageSource))
+    )
+    .default({}),
+  workspace: z.looseObject({ members: z.array(z.string()).default([]) }).optional()
+})
+const OtherTool = z.looseObject({ source: z.array(Index).default([]) }).prefault({})
+const Settings = z.looseObject({
+  project: z.looseObject({ name: z.string().optional() }).optional(),
+  tool: z.looseObject({ uv: Uv.prefault({}), poetry: OtherTool, pdm: OtherTool }).prefault({})
+})
+type Settings = z.infer<typeof Settings>
+
+const TORCH = /^torch(vision|audio)?$/
+
+/** The sources of a project, with those that it inherits from its workspace. */
+export class Sources {
+  /** Lines that add PyTorch's indexes. */
+  readonly options: string[] = []
+  /** Those of them that any package may come from. */
+  readonly searched: string[] = []
+  readonly #byName = new Map<string, PackageSource[]>()
+  readonly #urls = new Map<string, string>()
+  readonly #members = new Map<string, string>()
+  /** The indexes of packages that name none. */
+  readonly #common = { main: [] as string[], extra: [] as string[] }
+
+  constructor(dir: string) {
+    for (const folder of [...workspaceAbove(dir), dir]) {
+      const { uv, poetry, pdm } = settingsOf(folder).tool
+      for (const [name, some] of Object.entries(uv.sources)) {
+        const moved = some.map((each) => ({ ...each, path: each.path && join(relative(dir, folder), each.path) }))
+        this.#byName.set(normalName(name), moved)
+      }
+      for (const file of globSync(uv.workspace?.members.map((each) => `${each}/pyproject.toml`) ?? [], {
+        cwd: folder
+      })) {
+        const member = join(folder, dirname(file))
+        this.#members.set(normalName(settingsOf(member).project?.name ?? ''), relative(dir, member) || '.')
+      }
+      this.#addIndexes({ ...uv, index: [...uv.index, ...poetry.source, ...pdm.source] })
+      const own = join(folder, 'uv.toml')
+      if (existsSync(own)) this.#addIndexes(IndexSettings.parse(parseToml(readTextFile(own))))
+    }
+  }
+
+  /**
+   * A package with its source. There are several if machines have different sources.
+   * @param chosen the extras and groups that are installed, like `extra cpu`
+   * @param own the source that stands at the dependency itself, as in Poetry
+   */
+  place(declared: Declared, chosen: readonly string[], own?: PackageSource): Declared[] {
+    const { name, line } = declared
+    if (declared.problem !== undefined) return [declared]
+    const fitting = [...(own === undefined ? [] : [own]), ...(this.#byName.get(name) ?? [])].filter(
+      ({ marker, extra, group }) =>
+        (marker === undefined || MACHINES.some((machine) => holds(marker, machine))) &&
+        (extra === undefined || chosen.includes(`extra ${extra}`)) &&
+        (group === undefined || chosen.includes(`group ${group}`))
+    )
+    const foreign = fitting.flatMap((source) => this.#foreign(name, source) ?? [])
+    if (foreign.length > 0) return foreign.slice(0, 1)
+    const { main, extra } = this.#common
+    // Providers take the newest version of all indexes, which could be that of PyPI.
+    const [torch] = TORCH.test(name) ? this.searched : []
+    const usual = torch === undefined ? declared.indexes : { pinned: torch }
+    const common: Indexes | undefined = main.length + extra.length > 0 ? this.#common : usual
+    const pinned = fitting.flatMap(({ index, source, marker }) => {
+      const called = index ?? source
+      if (called === undefined) return []
+      const url = this.#urls.get(called.toLowerCase()) ?? called
+      this.options.push(...pytorchOptions(url))
+      const indexes = isPypi(url) || url.toLowerCase() === 'pypi' ? declared.indexes : { pinned: url }
+      return [{ name, line: marker === undefined || line.includes(';') ? line : `${line} ; ${marker}`, indexes }]
+    })
+    const isEverywhere = pinned.some((each) => each.line === line)
+    return [...pinned, ...(isEverywhere ? [] : [{ ...declared, indexes: common }])]
+  }
+
+  /** A package of a lock from PyPI, with the source that the project has given it since. */
+  replace(locked: Declared, chosen: readonly string[]): Declared[] {
+    const isForAll = this.#byName.get(locked.name)?.some(({ marker }) => marker === undefined) === true
+    if (!isForAll || locked.indexes !== undefined || locked.problem !== undefined) return [locked]
+    const [placed] = this.place({ ...locked, line: locked.line.replace(/ --hash.*/, '') }, chosen)
+    return placed?.problem === undefined && placed?.indexes?.pinned === undefined
+      ? [locked]
+      : [{ ...locked, ...placed }]
+  }
+
+  /** Packages with a source that providers cannot install from. No index may serve them as dependencies of others either. */
+  foreign(chosen: readonly string[]): Declared[] {
+    return [...this.#byName.keys(), ...this.#members.keys()]
+      .flatMap((name) => this.place({ name, line: name }, chosen, {}))
+      .filter(({ problem }) => problem !== undefined)
+      .map((each) => ({ ...each, isMention: true }))
+  }
+
+  #foreign(name: string, { git, url, path, file, workspace }: PackageSource): Declared | undefined {
+    if (git !== undefined) return { name, line: '', problem: FROM_GIT }
+    if (url !== undefined) return { name, line: '', problem: FROM_URL }
+    const folder = path ?? file ?? this.#members.get(name)
+    if (folder !== undefined) return local(name, folder)
+    return workspace ? { name, line: '', problem: 'it is a member of the workspace' } : undefined
+  }
+
+  #addIndexes(settings: z.infer<typeof IndexSettings>): void {
+    const add = (kind: 'main' | 'extra', url: string): void => {
+      this.options.push(...pytorchOptions(url))
+      if (pytorchOptions(url).length > 0) this.searched.push(url)
+      else if (!isPypi(url)) this.#common[kind].push(url)
+    }
+    for (const { name, url, explicit, priority, secondary } of settings.index) {
+      this.#urls.set(name.toLowerCase(), url)
+      // Poetry asks a supplemental source only for what PyPI lacks, which then fails by name.
+      if (explicit || priority === 'explicit' || priority === 'supplemental') continue
+      add(secondary || priority === 'secondary' ? 'extra' : 'main', url)
+    }
+    // uv takes a package from the first index that has it, and asks the default index last.
+    for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
+    for (const url of settings['find-links']) if (!url.startsWith('https://download.pytorch.org/')) add('extra', url)
+  }
+}
+
+function settingsOf(folder: string): Settings {
+  return Settings.parse(parseToml(readTextFile(join(folder, 'pyproject.toml'))))
+}
+
+/** The root of the uv workspace of which a folder is a member. uv, too, looks no further than the next project above. */
+function workspaceAbove(dir: string): string[] {
+  for (let folder = dirname(dir); folder !== dirname(folder); folder = dirname(folder)) {
+    if (!existsSync(join(folder, 'pyproject.toml'))) continue
+    const members = settingsOf(folder).tool.uv.workspace?.members ?? []
+    return members.some((pattern) => matchesGlob(dir, join(folder, pattern).replace(/\/$/, ''))) ? [folder] : []
+  }
+  return []
+}

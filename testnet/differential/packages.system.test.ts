@@ -1,0 +1,154 @@
+/** A job gets the names, versions and origins that `uv sync --no-dev` installs, or names the package that it cannot have. */
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { execa } from 'execa'
+import { needs } from '../../node/jobs/running/_network.ts'
+import { packWishes } from '../../node/jobs/running/requester/demands.ts'
+import { makeWheels, serveIndex } from '../../node/lease/environment/_index.ts'
+import { never } from '../../node/lease/environment/_layers.ts'
+import { findEnvironment } from '../../node/lease/environment/environment.ts'
+import { LayerError } from '../../node/lease/environment/errors.ts'
+import { packagesId } from '../../node/lease/environment/layer-names.ts'
+import { digestOfText, Layers } from '../../node/lease/environment/layers/layers.ts'
+import { whyNoUv } from '../../node/lease/environment/packages/uv.ts'
+import { findProject } from '../../node/lease/environment/project/packages.ts'
+import { readOnlyPaths } from '../../node/lease/sandbox/spec.ts'
+import { ownerName, whyNot } from '../../node/machine/privileged/_lab.ts'
+import { createPrivileged } from '../../node/machine/privileged/privileged.ts'
+import { createRng } from '../../protocol/rng.ts'
+import { ORIGINS, pick, randomPackages, wheelsOf, writeProject } from './_python-projects.ts'
+import { seeds } from './_seeds.ts'
+
+const environment = await findEnvironment()
+const lacks = environment === undefined ? 'the managed Python environment: npm run setup' : whyNoUv(environment)
+const reason = lacks ?? (await whyNot())
+const it = reason === '' ? test.serial : test.skip
+const NEEDS = `[needs root, cgroups, bubblewrap, uv${reason === '' ? '' : `: ${reason}`}]`
+
+/** Version and origin by name, like `1.0 private`. */
+type Installed = Record<string, string>
+type Sets = { extras: string[]; groups: string[] }
+
+function installedIn(folder: string | undefined): Installed {
+  if (folder === undefined) return {}
+  const rows = readdirSync(folder).flatMap((entry) => {
+    const [, name, version] = /^(\w+)-(.+)\.dist-info$/.exec(entry) ?? []
+    return name === undefined ? [] : [[name, `${version} ${ORIGINS[statSync(join(folder, name, 'data.bin')).size]}`]]
+  })
+  return Object.fromEntries(rows) as Installed
+}
+
+/** What requester and provider make of a project. `named` has what they report as left out or changed. */
+async function swarmInstall(root: string, dir: string, sets: Sets, env: Record<string, string>) {
+  const { packages, leftOut } = await findProject(dir, ['python', 'main.py'], { isOpen: false, ...sets })
+  const [{ packed }] = await packWishes({ needs, packages }, root)
+  if (packed === undefined) return { installed: {}, named: leftOut }
+  const layers = new Layers({
+    ...{ dir: join(root, 'layers'), maxBytes: 2 ** 30, wallMs: Date.now, onChange: () => {} },
+    privileged: createPrivileged({ owner: ownerName(), stateDir: join(root, 'state') }),
+    environment: environment!,
+    readOnly: readOnlyPaths(environment!),
+    settings: async () => ({ env, readOnly: [] })
+  })
+  await layers.open()
+  try {
+    const text = readFileSync(packed.file, 'utf8')
+    // The indexes do not have Ray.
+    const digest = packagesId(digestOfText(text), true)
+    const lock = await layers.locks.find({ digest, text }, () => {}, never)
+    const used = await layers.use({ lock, requirements: digest, text, lease: 'a', isForeign: false }, () => {}, never)
+    await used.release()
+    const changed = (await layers.locks.changes(digest)).map((change) => change.replace(/^no /, '').split(' ')[0] ?? '')
+    return { installed: installedIn(used.path), named: [...leftOut, ...changed] }
+  } finally {
+    await layers.close()
+  }
+}
+
+async function compare(t: ExecutionContext, seed: number): Promise<void> {
+  await using cleanup = new AsyncDisposableStack()
+  const rng = createRng(seed)
+  const root = mkdtempSync(join(tmpdir(), 'swarm-packages-'))
+  cleanup.defer(() => rmSync(root, { recursive: true, force: true }))
+  const packages = randomPackages(rng)
+  const serve = async (wheels: ReturnType<typeof makeWheels>): Promise<string> => {
+    const { settings, close } = await serveIndex(wheels)
+    cleanup.defer(close)
+    return settings.PIP_INDEX_URL
+  }
+  const wheels = makeWheels(join(root, 'public'), wheelsOf(packages, 'public'))
+  const [index, mirror] = [await serve(wheels), await serve(wheels)]
+  const lab = await serve(makeWheels(join(root, 'private'), wheelsOf(packages, 'private')))
+  const dir = join(root, 'study')
+  writeProject(dir, packages, lab)
+
+  const sets = { extras: pick(rng, [[], [], ['small'], ['large']]), groups: pick(rng, [[], [], ['tools']]) }
+  const flags = [...sets.extras.map((name) => `--extra=${name}`), ...sets.groups.map((name) => `--group=${name}`)]
+  const venv = join(root, 'venv')
+  const env = { UV_DEFAULT_INDEX: index, UV_CACHE_DIR: join(root, 'cache'), UV_PROJECT_ENVIRONMENT: venv }
+  const uv = async (...words: string[]): Promise<unknown> =>
+    await execa(
+      join(environment!.path, 'bin', 'uv'),
+      [...words, '--no-dev', ...flags, '--python', environment!.python],
+      {
+        ...{ cwd: dir, extendEnv: false },
+        env: { ...env, PATH: process.env['PATH'] ?? '', UV_PYTHON_DOWNLOADS: 'never' }
+      }
+    )
+  await uv('sync')
+  const expected = installedIn(join(venv, 'lib', `python${environment!.pythonMinor}`, 'site-packages'))
+
+  const form = pick(rng, ['lock', 'lock of PyPI', 'no lock', 'requirements.txt'] as const)
+  const lock = join(dir, 'uv.lock')
+  if (form === 'lock of PyPI')
+    writeFileSync(lock, readFileSync(lock, 'utf8').replaceAll(index, 'https://pypi.org/simple'))
+  if (form === 'requirements.txt') await uv('export', '--no-emit-project', '-o', 'requirements.txt')
+  if (form === 'no lock' || form === 'requirements.txt') rmSync(lock)
+  const imports = packages.filter(
+    ({ name, part }) => part === 'main' && name in expected && (name === 'ant' || rng.below(3) === 0)
+  )
+  // An import from the extra `small` stands for the flag, unless the project has that package anyway.
+  const [own] = packages.filter(
+    ({ name, part }) =>
+      part === 'small' && name in expected && !packages.some((each) => each.needs.some((line) => line.startsWith(name)))
+  )
+  const isImplied = own !== undefined && sets.extras[0] === 'small'
+  if (isImplied) imports.push(own)
+  writeFileSync(join(dir, 'main.py'), imports.map(({ name }) => `import ${name}\n`).join(''))
+  const asked = existsSync(join(dir, 'requirements.txt'))
+    ? { extras: [], groups: [] }
+    : { ...sets, ...(isImplied ? { extras: [] } : {}) }
+  const hasLab = rng.below(3) === 0
+  const pip = { PIP_INDEX_URL: pick(rng, [index, mirror]), ...(hasLab ? { PIP_EXTRA_INDEX_URL: lab } : {}) }
+
+  // A requirements file does not say which of two indexes has the file with its hash.
+  const available = hasLab && form !== 'requirements.txt' ? /public|private/ : /public/
+  const lacking = Object.keys(expected).filter((name) => !available.test(expected[name] ?? ''))
+  const found = await swarmInstall(root, dir, asked, pip).catch((error: unknown) => {
+    if (error instanceof LayerError) return error.message
+    throw error
+  })
+  const about = JSON.stringify({ seed, form, asked, hasLab, imports: imports.map(({ name }) => name), expected, found })
+  if (typeof found === 'string') {
+    t.true(
+      lacking.some((name) => new RegExp(`\\b${name}\\b`).test(found)),
+      about
+    )
+    return
+  }
+  const installed: Installed = found.installed
+  if (lacking.length === 0) return void t.deepEqual(found, { installed: expected, named: [] }, about)
+  for (const { name } of imports) t.true(name in installed, about)
+  for (const name of lacking)
+    t.true(installed[name] === expected[name] || (found.named.includes(name) && !(name in installed)), about)
+  // Without a lock, nobody knows what a package that is left out depends on.
+  if (form === 'no lock') return
+  for (const name of new Set([...Object.keys(expected), ...Object.keys(installed)]))
+    t.true(installed[name] === expected[name] || (found.named.includes(name) && !(name in installed)), about)
+}
+
+it(`${NEEDS} the installed names, versions and origins are those of uv sync, or a package is refused by name`, async (t) => {
+  for (const seed of seeds(t, [1, 2, 3])) await compare(t, seed)
+})
