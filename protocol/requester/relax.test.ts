@@ -82,6 +82,18 @@ test('a provider without its package index is asked once, and the job ends with 
   t.like(script.job().outcome, { cause: EndCause.preparing, detail: 'no index' })
 })
 
+test('a job does not wait for a provider that has failed it and is busy cleaning up', (t) => {
+  const script = new Script().offered(['p1'], specOf({ requirements }, { requirements: requirements.sha256 }))
+  script.grant('p1')
+  script.lease('p1')
+  script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing, detail: 'no index' }))
+  while (script.job().state !== 'offered') script.pass(10)
+  script.receive('p1', { ...refusal(RefusalCode.busy), attempt: script.job().attempt, final: false })
+  script.candidates(['p1'])
+  while (script.job().state === 'offered') script.pass(10)
+  t.like(script.job().outcome, { cause: EndCause.preparing, detail: 'no index' })
+})
+
 test('a job that has started keeps its packages', (t) => {
   const script = new Script().running(['p1'], wishing())
   script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.runtimeFailed }))

@@ -153,7 +153,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const funnel: Funnel = { ...funnelOf(turn.live(id), bids.length, job.spec.needs), ...excludedBids(choice) }
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
-  const busy = busyRefusals(turn, id)
+  // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
+  const busy = busyRefusals(turn, id).filter(([peer]) => !isRuledOut(job, peer))
   const leftMs = waitLeftMs(turn, job)
   const restarts = restartsOf(job)
   if (turn.live(id).calledBy !== undefined)
