@@ -30,7 +30,9 @@ const newUnits = () => ({
   /** For each unit, the lease that works on it now. */
   working: new Map<string, { key: string; at: number }>(),
   leased: new Map<string, { key: string; at: number }>(),
-  holds: new Map<string, Hold>()
+  holds: new Map<string, Hold>(),
+  /** Until when records wait for a disk that a simulation has slowed down. One of them may end a hold. */
+  writingUntilMono: 0
 })
 type Units = ReturnType<typeof newUnits>
 
@@ -60,6 +62,7 @@ function restart(units: Units): void {
   units.working.clear()
   units.leased.clear()
   units.holds.clear()
+  units.writingUntilMono = 0
 }
 
 function endHolds(units: Units, { line }: Numbered): void {
@@ -68,8 +71,9 @@ function endHolds(units: Units, { line }: Numbered): void {
 }
 
 function checkHolds(units: Units, { line, at }: Numbered, report: Report, slackMs: number): void {
+  if (line.event === 'sim:write-delayed') units.writingUntilMono = line.mono + Number(line['forMs'])
   for (const [key, hold] of units.holds) {
-    if (line.mono <= hold.untilMono + slackMs) continue
+    if (line.mono <= Math.max(hold.untilMono, units.writingUntilMono) + slackMs) continue
     units.holds.delete(key)
     report(
       'I8',

@@ -20,6 +20,9 @@ import { World, type WorldOptions } from './world.ts'
 /** Messages that came with edition 2. */
 const LATER_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'introductionShown', 'introductionUsed'])
 
+/** A healthy disk writes in less than this. */
+const WRITE_MS = 4
+
 /** What a node is created with. */
 export interface NodeOptions {
   kernel: Kernel
@@ -228,10 +231,12 @@ export class SimNode implements Endpoint {
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
     this.#writing.push({ line, event })
     const life = this.#life
-    const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : 4
+    const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : WRITE_MS
     this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(mostMs))
-    if (this.#lastWriteAt <= kernel.now) return this.#written(life)
-    kernel.after(this.#lastWriteAt - kernel.now, () => this.#written(life))
+    const forMs = this.#lastWriteAt - kernel.now
+    if (forMs <= 0) return this.#written(life)
+    if (forMs > WRITE_MS) this.#log({ event: 'sim:write-delayed', forMs })
+    kernel.after(forMs, () => this.#written(life))
   }
 
   /** The next line is on disk. */

@@ -1,5 +1,6 @@
 /** Runs a scenario and checks everything that must hold. */
 import { createChecker, describeViolation, type LogLine } from '../checker/checker.ts'
+import { COME_BACK_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'
@@ -12,9 +13,9 @@ import { drawScenario, type Scenario, TERM_MS } from './scenario.ts'
 
 /**
  * How long jobs may take after all faults have ended: their term, the loss of a lead (60 s), the collection of outputs
- * (60 s), waits and backoffs.
+ * (60 s), waits, backoffs, and the search for providers after a loss.
  */
-const LIVENESS_MS = 600_000 + TERM_MS + 300_000
+const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + COME_BACK_MS
 /**
  * How long providers may take to remove everything after the last job: the time of an orphan (10 min) and its last
  * renewal.
