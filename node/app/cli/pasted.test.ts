@@ -27,6 +27,7 @@ test('pasted YAML, JSON and env files read like clean ones', (t) => {
     '\u200bname:\u00a0“a b”\u00a0# x\r\nenv:\n\u00a0\u00a0K\u200b: 1\u200e\ncommand: [“python”,\u00a0‘a.py’]\n'
   t.deepEqual(parse(pastedLines(yaml)), { name: 'a b', env: { K: 1 }, command: ['python', 'a.py'] })
   t.deepEqual(JSON.parse(pastedJson('{\n\u00a0\u00a0“a”:\u200b "“b”"}')), { a: '“b”' })
+  t.deepEqual(parse(pastedLines('```yaml\r\nnodes: 2\r\n```\r\n')), { nodes: 2 })
   const entries = parseEnvFile('\u200bA=hf_\u200bx\u202c\r\nexport\u00a0B=\u00a0“b c”\n', 'f')
   t.deepEqual(
     entries.map(({ name, value }) => [name, value]),

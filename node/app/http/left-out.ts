@@ -1,12 +1,20 @@
-/** Adds to the answer of a submission which credential files stay out of its data sets and its image. */
+/** Adds to the answer of a submission which credential files stay out of its data sets, its image and its inputs. */
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
+import { leftOutOfInputs } from '../../jobs/maps/inputs/sources.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
 
+interface Inputs {
+  inputs?: readonly string[]
+  from?: string
+}
+
 /** What a study, map, service or pipeline is begun with. */
-export type Workload = { job: Uploading } | { steps: ReadonlyArray<{ job: Uploading }> }
+export type Workload =
+  | ({ job: Uploading } & Inputs)
+  | { steps: ReadonlyArray<{ job: Uploading; map?: Inputs | undefined }> }
 
 export async function submitJob(node: SwarmNode, asked: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
   const more = await leftOutOf(node, asked)
@@ -19,10 +27,15 @@ export async function beginWorkload<Asked extends Workload, View extends { leftO
   workloads: { begin: (asked: Asked) => Promise<View> },
   asked: Asked
 ): Promise<View> {
-  const jobs = 'job' in asked ? [asked.job] : asked.steps.map(({ job }) => job)
-  const more = new Set((await Promise.all(jobs.map(async (job) => await leftOutOf(node, job)))).flat())
+  const more: string[] = []
+  for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
+    more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, from)))
   const view = await workloads.begin(asked)
-  return more.size === 0 ? view : { ...view, leftOut: [...(view.leftOut ?? []), ...more] }
+  return more.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...more])] }
+}
+
+function partsOf(asked: Workload): ReadonlyArray<{ job: Uploading; map?: Inputs | undefined }> {
+  return 'job' in asked ? [{ job: asked.job, map: asked }] : asked.steps
 }
 
 async function leftOutOf(node: SwarmNode, { data = [], image = '' }: Uploading): Promise<string[]> {

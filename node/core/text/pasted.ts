@@ -38,7 +38,7 @@ const AT_END = new RegExp(`[ ${NO_BREAK}]{1,64}$`)
  * and quotes inside a value.
  */
 export function pastedLines(text: string): string {
-  return text.replaceAll(/[^\r\n]+/g, (line) => (/^[\0-\x7f]*$/.test(line) ? line : pastedLine(line)))
+  return withoutFence(text).replaceAll(/[^\r\n]+/g, (line) => (/^[\0-\x7f]*$/.test(line) ? line : pastedLine(line)))
 }
 
 function pastedLine(pasted: string): string {
@@ -70,7 +70,13 @@ export function pastedPatterns(text: string): string {
 
 /** JSON that does not parse as it is. */
 export function pastedJson(text: string): string {
-  return outsideQuotes(text, (part) => straightened(withoutInvisible(part)))
+  return outsideQuotes(withoutFence(text), (part) => straightened(withoutInvisible(part)))
+}
+
+/** Blanks the first and last line of a Markdown code block, so that line numbers stay. */
+function withoutFence(text: string): string {
+  const end = text.trimEnd()
+  return /^\s*```\w*\r?\n/.test(end) && end.endsWith('\n```') ? end.replace(/```\w*/, '').slice(0, -3) : text
 }
 
 function straightened(text: string): string {

@@ -1,6 +1,6 @@
 /** Finds credential files on the disk, and says which were left out of an upload. */
-import { readFile, realpath, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readFile, stat } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, shownName } from './byte-names.ts'
 import { credentialNames, isCredential, isCredentialPath, MAX_SUSPECT_BYTES, NamedCredentials } from './credentials.ts'
@@ -16,17 +16,12 @@ export async function isCredentialFile(file: string): Promise<boolean> {
   })
 }
 
-/** The same for a file that is read through links: its name counts, and so does that of the file that they lead to. */
-export async function leadsToCredentialFile(file: string): Promise<boolean> {
-  return (await isCredentialFile(file)) || (await isCredentialFile(await realpath(file).catch(() => file)))
-}
-
 /** One sentence for each credential file that was left out. @param paths relative to the folder with the `.swarmignore` */
 export function credentialNotes(paths: readonly string[]): string[] {
   return credentialNames(paths).map((path) => {
     const name = shownName(path)
     const instead = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
-    return `${name}: it may contain secrets; ${instead}pack it with !${name} in .swarmignore`
+    return `${name}: it may contain secrets; ${instead}pack it with !${belowTop(name)} in .swarmignore`
   })
 }
 
@@ -44,22 +39,29 @@ export class CredentialFilter {
 
   /**
    * A user who names a folder such as `~/.aws` has named its files. Others are named by `!` lines in its `.swarmignore`.
+   * What lies in `swarm-results` has come from providers, and later steps need all of it.
    * @param more further lines of that kind
    */
   static async of(root: string, more = ''): Promise<CredentialFilter> {
-    if (isCredentialPath(`${root}/`)) return new CredentialFilter(root, undefined)
+    if (isCredentialPath(`${root}/`) || root.split('/').includes('swarm-results'))
+      return new CredentialFilter(root, undefined)
     const file = join(root, '.swarmignore')
     const text = decodeText(await readFile(file).catch(() => new Uint8Array()), file)
     return new CredentialFilter(root, new NamedCredentials(pastedPatterns(`${text}\n${more}`)))
   }
 
+  /** For the files that a pattern matches in a folder. One such as `*.pem` or `.ssh/*` names them, and `*.json` does not. */
+  static async ofPattern(root: string, pattern: string): Promise<CredentialFilter> {
+    return await CredentialFilter.of(root, `!${belowTop(pattern)}`)
+  }
+
   /** @param path of a file, relative to the folder @param real its absolute path without links, if those are followed */
   async leavesOut(path: string, real?: string): Promise<boolean> {
     if (this.#named === undefined) return false
-    const file = join(this.#root, path)
+    const file = resolve(this.#root, path)
     const isSecret =
       (await isCredentialFile(file)) || (real !== undefined && real !== file && (await isCredentialFile(real)))
-    if (!isSecret || this.#named.has(path)) return false
+    if (!isSecret || this.#named.has(belowTop(path))) return false
     this.leftOut.push(path)
     return true
   }
@@ -67,4 +69,9 @@ export class CredentialFilter {
   notes(): string[] {
     return credentialNotes(this.leftOut.toSorted())
   }
+}
+
+/** Patterns of ignore files cannot lead out of their folder. */
+function belowTop(path: string): string {
+  return path.replace(/^(?:\.{0,2}\/)+/, '')
 }

@@ -66,6 +66,8 @@ test('links do not hide credential files in a data set; named ones and results o
     (await scan(join(home, path), false, isResult)).map((file) => file.path)
   t.deepEqual(await paths('set'), ['a.csv'])
   t.is((await leftOutOfSet(join(home, 'set'))).length, 3)
+  await writeSet(home, { 'swarm-results/keys/key.pem': KEY })
+  t.deepEqual(await paths('swarm-results/keys'), ['key.pem'])
   t.deepEqual(await paths('.aws'), ['credentials'])
   t.deepEqual(await paths('sub/.netrc'), ['.netrc'])
   t.deepEqual(await paths('sub', true), ['.env.local', '.netrc', 'credentials.json', 'server.pem'])

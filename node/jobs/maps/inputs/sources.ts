@@ -1,7 +1,8 @@
 /** Finds the inputs of a map from the words that its user has typed. */
-import { glob, stat } from 'node:fs/promises'
+import { glob, realpath, stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
+import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { EntryError } from '../../entries/errors.ts'
 
@@ -83,7 +84,8 @@ async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> 
     throw wrong(`'${word}' is a folder: name its files, like '${word.replace(/\/+$/, '')}/*'`)
   if (PATTERN.test(word)) {
     const files: InputFile[] = []
-    for (const name of (await Array.fromAsync(glob(word, { cwd: from }))).sort()) {
+    const { names, leftOut } = await matches(word, from)
+    for (const name of names) {
       const one = resolve(from, name)
       const info = await stat(one).catch((error: NodeJS.ErrnoException) => {
         const why = name.includes('\ufffd') ? 'its name is not UTF-8' : `it cannot be read (${error.code})`
@@ -91,11 +93,30 @@ async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> 
       })
       if (info.isFile()) files.push(await inputFile(one, from))
     }
+    if (files.length === 0 && leftOut.length > 0) throw wrong(`all that '${word}' matches is left out: ${leftOut[0]}`)
     if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the folder`)
     return { type: 'files', files }
   }
   if (word.includes('/')) throw wrong(`there is no file ${path}: check its name`)
   return { type: 'words', words: [word] }
+}
+
+/** What a pattern matches, without credential files. `leftOut` has a sentence for each of those. */
+async function matches(pattern: string, from: string): Promise<{ names: string[]; leftOut: string[] }> {
+  const filter = await CredentialFilter.ofPattern(from, pattern)
+  const names: string[] = []
+  for (const name of (await Array.fromAsync(glob(pattern, { cwd: from }))).sort())
+    if (!(await filter.leavesOut(name, await realpath(resolve(from, name)).catch(() => undefined)))) names.push(name)
+  return { names, leftOut: filter.notes() }
+}
+
+/** One sentence for each credential file that `findSources` leaves out. */
+export async function leftOutOfInputs(words: readonly string[], from: string): Promise<string[]> {
+  const notes: string[] = []
+  for (const word of words)
+    if (PATTERN.test(word) && (await stat(resolve(from, word)).catch(() => undefined)) === undefined)
+      notes.push(...(await matches(word, from)).leftOut)
+  return notes
 }
 
 function numbersIn(word: string, from: string, to: string): Source {

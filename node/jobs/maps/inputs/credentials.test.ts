@@ -1,0 +1,22 @@
+import { join } from 'node:path'
+import test from 'ava'
+import { scratch, writeSet } from '../../../files/data/_sets.ts'
+import { filesOf, findSources, leftOutOfInputs } from './sources.ts'
+
+test('a pattern matches no credential file unless it names it, and that is reported', async (t) => {
+  const files = { 'in/a.json': '{}', 'in/credentials.json': '{}', '.aws/credentials': 'x', 'work/a.py': '' }
+  const dir = await writeSet(await scratch(t), files)
+  const from = join(dir, 'work')
+  const found = async (word: string): Promise<string[]> =>
+    filesOf(await findSources([word], { from })).map((path) => path.slice(dir.length + 1))
+  t.deepEqual(await found('../in/*.json'), ['in/a.json'])
+  t.regex(
+    (await leftOutOfInputs(['../in/*.json'], from)).join(),
+    /^\.\.\/in\/credentials\.json: it may contain secrets/
+  )
+  t.deepEqual(await found('../in/credentials.json'), ['in/credentials.json'])
+  t.deepEqual(await found(`${dir}/.aws/*`), ['.aws/credentials'])
+  await t.throwsAsync(found('../in/c*'), { message: /is left out/ })
+  await writeSet(from, { '.swarmignore': /!\S+/.exec((await leftOutOfInputs(['../in/*'], from)).join())?.[0] ?? '' })
+  t.deepEqual(await found('../in/*'), ['in/a.json', 'in/credentials.json'])
+})
