@@ -141,9 +141,22 @@ def counter():
         nonlocal count
         count += 1
         return count
-    return step
+    return step, lambda: count
 
-tick = counter()
+tick, ticks = counter()
+
+class Counting(type):
+    made = []
+    def __init__(cls, name, *more):
+        Counting.made.append(name)
+
+class Plugin(metaclass=Counting):
+    known = []
+    def __init_subclass__(cls):
+        Plugin.known.append(cls.__name__)
+
+class Reader(Plugin):
+    pass
 
 def caught(work):
     try:
@@ -299,7 +312,14 @@ export const PROBES = [
     'SETTINGS is config.SETTINGS'
   ],
   ...['@fibonacci(20)', '(@kind_of(1), @kind_of(1.0), @kind_of.cache_parameters())', '(@render(#), @render(""))'],
-  ...['(@scaled(§), list(@SEEN))', '@factor_after(§)', '@tick()', '(@is_given(), @is_given(@MISSING))'],
+  ...[
+    '(@scaled(§), list(@SEEN))',
+    '@factor_after(§)',
+    '(@tick(), @ticks())',
+    '(@Reader.known, @Counting.made)',
+    'globals().get("GLOBAL")',
+    '(@is_given(), @is_given(@MISSING))'
+  ],
   ...['@Square.describe()', '@Square.unit()', '@Square(§).area()', '@Square(§).cached', '@Square(#).twice'],
   ...['@Table()["x"]', '@Slotted(§).both()', '@Pair(§).swapped()', '@Plain(#)._asdict()', '@Planet.EARTH.density'],
   ...['list(@Color.__members__)', '@Color(1)', '(@Options.count, @Options.rate)', '@Options(#) < @Options(#)'],

@@ -172,3 +172,28 @@ print(train())
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout, 'new', stderr)
 })
+
+test('a function in a module brings its variables, and shares them with the helpers there', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'local_only.py': `import os, swarm
+LEVEL, NAMES = os.environ["LEVEL"], ["a"]
+@swarm.job
+def level():
+    return LEVEL, NAMES
+`,
+    'counting.py': `import swarm
+count = 0
+def read():
+    return count
+@swarm.job
+def step():
+    global count
+    count += 1
+    return read()
+`,
+    'main.py': 'import counting, local_only\ncounting.count = 5\nprint(local_only.level(), counting.step())\n'
+  })
+  const { stdout, stderr } = await node.python(['main.py'], { LEVEL: '3' })
+  t.is(stdout, "('3', ['a']) 6", stderr)
+})

@@ -50,7 +50,25 @@ def portable(cls: type, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
     # After `python -c`, the author's own functions cannot be told from those that Python has made.
     if sys.argv[:1] != ["-c"]:
         members = _without_made(cls, members, extras)
-    return make, arguments, ((members, more), extras), items, pairs, _set_state
+    return _skeleton, (make, arguments), ((members, more), extras), items, pairs, _set_state
+
+
+def _skeleton(make: Any, arguments: tuple[Any, ...]) -> Any:
+    """Makes the empty class without the hooks of classes that were sent too, whose state has the effects already."""
+    # Those of an enum begin with its bases, and those of other classes with their metaclass and name.
+    hooks = []
+    if isinstance(arguments[0], type):
+        bases = [each for base in types.resolve_bases(arguments[2]) for each in getattr(base, "__mro__", ())]
+        hooks += [(each, "__init_subclass__") for each in bases]
+        hooks += [(each, name) for each in arguments[0].__mro__ for name in ("__new__", "__init__")]
+    hidden = {(cls, name): vars(cls)[name] for cls, name in hooks if cls in _complete and name in vars(cls)}
+    for cls, name in hidden:
+        delattr(cls, name)
+    try:
+        return make(*arguments)
+    finally:
+        for (cls, name), hook in hidden.items():
+            setattr(cls, name, hook)
 
 
 def _is_sunder(name: str) -> bool:

@@ -44,6 +44,8 @@ class _Hasher(pickle.Pickler):
             # Not by identity, since some objects make a new function each time that they are pickled.
             code = getattr(value, "__code__", None) if isinstance(value, types.FunctionType) else None
             return str, (f"{getattr(value, '__qualname__', value.__name__)} {id(code)}",)
+        if isinstance(value, types.MappingProxyType):
+            return str, (), dict(value)
         try:
             reduced = value.__reduce_ex__(5)
         except Exception:

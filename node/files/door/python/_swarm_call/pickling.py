@@ -61,8 +61,8 @@ class _Place(NamedTuple):
 class _Globals:
     """Stands for the `__dict__` of a module."""
 
-    def __init__(self, name: str) -> None:
-        self._reduced = _globals_of, (name, is_by_value(name))
+    def __init__(self, name: str, is_complete: bool) -> None:
+        self._reduced = _globals_of, (name, is_by_value(name), is_complete)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return self._reduced
@@ -84,11 +84,15 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self._is_result = is_result
         self._folder = folder
         self._modules = modules or {}
+        # Each cell of a closure, and the empty one that stands for it.
+        self._cells: dict[int, tuple[Any, Any]] = {}
         # Whether there is code without a source text, such as that of functions that were typed at a prompt.
         self.needs_same_python = False
         # The code that was pickled, and the modules from which something was.
         self.codes: list[types.CodeType] = []
         self.touched: set[str] = set()
+        # The function of the call, and those that it wraps. They bring the variables that they use, as those of a script do.
+        self.called: list[Any] = []
         # Ids of functions and classes whose names mean something else in a job.
         self.replacements: set[int] = set()
         own: dict[Any, Any] = {types.CodeType: self._reduce_code, type(pathlib.Path()): self._reduce_path}
@@ -126,19 +130,26 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if self._is_result:
             return own_class, (classes.id_of(value), value.__module__, value.__qualname__)
         if isinstance(value, types.FunctionType):
-            return self._in_its_module(value, reduced)
+            return self._sharing(value, reduced)
         return classes.portable(value, reduced) if isinstance(value, type) and len(reduced) == 6 else reduced
 
-    def _in_its_module(self, function: types.FunctionType, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
-        """cloudpickle gives a function a copy of its globals, which the other functions of its module would not see."""
+    def _sharing(self, function: types.FunctionType, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
+        """cloudpickle gives a function copies of its variables, which the functions that share them would not see."""
+        make, (code, variables, *arguments, closure), (attributes, slots), *rest = reduced
+        if closure is not None:
+            closure = tuple(
+                self._cells.setdefault(id(cell), (cell, types.CellType()))[1] for cell in function.__closure__ or ()
+            )
+        if "globals" in code.co_names:
+            named = {each for each in code.co_consts if isinstance(each, str)}.intersection(function.__globals__)
+            slots["__globals__"] |= {each: function.__globals__[each] for each in named}
         name = function.__globals__.get("__name__", "")
-        if name not in self._modules or vars(self._modules[name]) is not function.__globals__:
-            return reduced
-        self.touched.add(name)
-        make, (code, _, *arguments), (attributes, slots), *rest = reduced
-        if not is_by_value(name):
-            slots = {**slots, "__globals__": {}}
-        return make, (code, _Globals(name), *arguments), (attributes, slots), *rest
+        if name in self._modules and vars(self._modules[name]) is function.__globals__:
+            self.touched.add(name)
+            variables = _Globals(name, function in self.called)
+            if not is_by_value(name) and function not in self.called:
+                slots["__globals__"] = {}
+        return make, (code, variables, *arguments, closure), (attributes, slots), *rest
 
     def _reduce_code(self, code: types.CodeType) -> tuple[Any, ...]:
         place = _place_of(code)
@@ -288,8 +299,15 @@ def _set_variables(module: types.ModuleType, variables: dict[str, Any]) -> None:
     vars(module).update(variables)
 
 
-def _globals_of(name: str, is_outside: bool) -> dict[str, Any]:
-    return vars(_outside_module(name) if is_outside else importlib.import_module(name))
+def _globals_of(name: str, is_outside: bool, is_complete: bool) -> dict[str, Any]:
+    if is_outside:
+        return vars(_outside_module(name))
+    # A function that brings its variables also runs where its module cannot be imported.
+    if is_complete:
+        state.load([name])
+    else:
+        importlib.import_module(name)
+    return vars(sys.modules.get(name) or _outside_module(name))
 
 
 def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | None) -> types.CodeType:

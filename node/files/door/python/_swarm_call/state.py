@@ -16,6 +16,9 @@ Path = tuple[str, ...]
 
 _MAPPINGS = (dict, collections.OrderedDict, collections.defaultdict, collections.Counter)
 CONTAINERS = (*_MAPPINGS, list, set, bytearray, collections.deque)
+# The modules that `load` has imported or failed to import, and the objects that `shared` did not find.
+_tried: set[str] = set()
+_made: dict[Path, Any] = {}
 
 
 def members(owner: Any) -> dict[str, Any]:
@@ -53,7 +56,7 @@ def unwrapped(value: Any) -> Any:
 
 def find(path: Path) -> Any:
     """Raises LookupError if there is no such variable."""
-    value: Any = importlib.import_module(path[0])
+    value: Any = sys.modules[path[0]]
     for name in path[1:]:
         owner = unwrapped(value)
         if not hasattr(owner, "__dict__"):
@@ -64,11 +67,12 @@ def find(path: Path) -> Any:
 
 def shared(path: Path, kind: Any) -> Any:
     """The job's own object of a variable, so that all who hold it still hold the same one."""
+    load(path[:1])
     with contextlib.suppress(LookupError):
         found = find(path)
         if type(found) is kind:
             return found
-    made = kind.__new__(kind)
+    made = _made.setdefault(path, kind.__new__(kind))
     assign(path, made)
     return made
 
@@ -76,6 +80,9 @@ def shared(path: Path, kind: Any) -> Any:
 def load(modules: Iterable[str]) -> None:
     """Imports modules before their variables are set, since an import may change those of others."""
     for name in modules:
+        if name in _tried:
+            continue
+        _tried.add(name)
         # The function may never need this module. If it does, its own import raises the error.
         with contextlib.suppress(Exception, SystemExit):
             importlib.import_module(name)
@@ -87,6 +94,10 @@ def assign(path: Path, value: Any) -> None:
     owner, name = unwrapped(find(path[:-1])), path[-1]
     if name.startswith("<"):
         _cells(owner)[name].cell_contents = value
+    elif name == "registry" and isinstance(value, types.MappingProxyType) and hasattr(owner, "dispatch"):
+        # That of `functools.singledispatch`.
+        for kind, function in value.items():
+            owner.register(kind, function)
     else:
         setattr(owner, name, value)
 

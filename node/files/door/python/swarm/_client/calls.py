@@ -37,14 +37,14 @@ class Packed:
         computed = call.computed()
         # These stay here, since a short secret can be guessed from its fingerprint.
         self.computed = {".".join(path): fingerprints.portable(value, folder) for path, value in computed.items()}
-        self._names, self._notices = call.names, call.notices
+        self._names, self._functions, self._notices = call.names, call.functions, call.notices
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
         given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
         self._data = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0]
 
     def notices(self, env: Mapping[str, Any]) -> list[str]:
         """How a job with the variables `env` will differ from a local call."""
-        return [*self._notices, *notices.before(self._names, env)]
+        return [*self._notices, *notices.before(self._names, self._functions, env)]
 
     def write(self, folder: str) -> dict[str, str]:
         """Writes to an empty folder what has to travel with the project, and returns the variables that the job needs."""

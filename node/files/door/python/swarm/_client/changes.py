@@ -57,6 +57,7 @@ class Call:
         file = io.BytesIO()
         self._pickler = _Pickler(file, folder, modules=own)
         self._pickler.shared, self._pickler.referenced = {}, {}
+        self._pickler.called = _wrapped_by(value[0] if isinstance(value, tuple) and value else value)
         self._note_identities()
         self._pickler.dump(value)
         filled: set[int] = set()
@@ -65,6 +66,7 @@ class Call:
             self._pickler.dump(steps)
         self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
         self.data = file.getvalue()
+        self.functions = {code.co_name for code in self._pickler.codes}
         self.needs_same_python: bool = self._pickler.needs_same_python
 
     def used(self) -> dict[Path, Any]:
@@ -151,7 +153,8 @@ class Call:
                 or (snapshot.is_late and source.contradicts(path[1:], value))
             ):
                 self._changed[path] = value
-        for path in snapshot.variables:
+        assigned = source.assigned().difference(vars(self._modules[name])) if snapshot.is_late else ()
+        for path in [*snapshot.variables, *((name, each) for each in assigned)]:
             if path not in values and has_its_owner(path):
                 yield state.remove, path
 
@@ -213,6 +216,14 @@ class Call:
 class _Nowhere(io.BytesIO):
     def write(self, data: Any) -> int:
         return 0
+
+
+def _wrapped_by(function: Any) -> list[Any]:
+    found: list[Any] = []
+    while function is not None and function not in found:
+        found.append(function)
+        function = getattr(function, "__func__", None) or getattr(function, "__wrapped__", None)
+    return found
 
 
 def _unnamed(path: Path) -> str:

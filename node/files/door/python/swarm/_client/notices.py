@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import linecache
 import os
+import re
 import sys
 import types
 from collections.abc import Iterable, Iterator, Mapping
@@ -13,8 +14,10 @@ from typing import Any
 from swarm._client import project
 
 _READS_ENVIRONMENT = {"environ", "getenv"}
+_READS_ARGUMENTS = {"argv", "parse_args", "parse_known_args"}
 _SEEDS = {"seed", "manual_seed", "set_seed", "seed_everything"}
 _DRAWS = {"random", "rand", "randn", "randint", "randperm", "shuffle", "choice", "sample", "uniform", "normal", "nn"}
+_SETTER = re.compile(r"set(_|err$|context$|locale$|recursionlimit$)")
 _said: set[str] = set()
 
 
@@ -26,13 +29,15 @@ def say(notices: Iterable[str]) -> None:
             print(f"swarm: {text}", file=sys.stderr, flush=True)
 
 
-def before(names: set[str], env: Mapping[str, Any]) -> Iterator[str]:
-    """Of state outside the project, which is never sent. `names` are those in the code of the call."""
+def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[str]:
+    """Of state outside the project, which is never sent. `names` are in the code of the call, and `sent` its functions."""
+    if names & _READS_ARGUMENTS and sys.argv[1:] and "ipykernel" not in sys.modules:
+        yield "the job does not get this script's command line: pass what the function needs as arguments"
     if names & _READS_ENVIRONMENT:
         for name in sorted(names.intersection(os.environ).difference(env)):
             yield f'the environment variable {name} is set here, but not passed to the job: env={{"{name}": None}} passes it'
     script = vars(sys.modules["__main__"])
-    for node in _nodes_of(script):
+    for node in _nodes_of(script, sent):
         if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
             root = _root(node)
             if root in names and _is_library(script.get(root)):
@@ -41,6 +46,10 @@ def before(names: set[str], env: Mapping[str, Any]) -> Iterator[str]:
             is_global = isinstance(node.func, ast.Name) or _is_library(script.get(_root(node.func)))
             if is_global and names & _DRAWS and not names & _SEEDS:
                 yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside of the function"
+        elif isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and _SETTER.match(node.func.attr):
+            root = _root(node.func)
+            if root in names and node.func.attr not in names and _is_library(script.get(root)):
+                yield f"`{ast.unparse(node.func)}(…)` has no effect in the job: call it inside of the function"
 
 
 def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> Iterator[str]:
@@ -53,7 +62,7 @@ def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> I
             yield f"{name} has changed {what} in the job, but not here: return what you need of it"
 
 
-def _nodes_of(script: Mapping[str, Any]) -> Iterator[ast.AST]:
+def _nodes_of(script: Mapping[str, Any], sent: set[str]) -> Iterator[ast.AST]:
     """The script or the cells of the notebook, without the functions that run in jobs."""
     for text in ["".join(linecache.getlines(script.get("__file__") or "")), *map(str, script.get("In", ()))]:
         try:
@@ -61,7 +70,8 @@ def _nodes_of(script: Mapping[str, Any]) -> Iterator[ast.AST]:
         except (SyntaxError, ValueError):
             continue
         for node in waiting:
-            if not any("job" in ast.unparse(each) for each in getattr(node, "decorator_list", ())):
+            is_job = any("job" in ast.unparse(each) for each in getattr(node, "decorator_list", ()))
+            if not is_job and not (isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and node.name in sent):
                 yield node
                 waiting += ast.iter_child_nodes(node)
 

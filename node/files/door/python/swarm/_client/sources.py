@@ -67,6 +67,14 @@ class Source:
         is_data = not path[-1].startswith("_") and type(value) in (*fingerprints.SCALARS, list, dict, set, tuple)
         return not is_bound and (is_data if len(path) > 1 else not self.names & _DYNAMIC)
 
+    def assigned(self) -> set[str]:
+        """The variables that the module is sure to have after its import."""
+        nodes = ast.walk(self._tree)
+        deleted = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Del)}
+        statements = (each for each in self._tree.body if isinstance(each, ast.Assign))
+        targets = {target.id for each in statements for target in each.targets if isinstance(target, ast.Name)}
+        return {name for name in targets - deleted if not name.startswith("__")}
+
     def derived(self, changed: set[str]) -> set[tuple[str, ...]]:
         """The variables that the import computes from those with these names."""
         return set(_derived(self._tree.body, (), set(changed)))
