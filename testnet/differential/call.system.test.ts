@@ -41,15 +41,16 @@ it(`${NEEDS} remote calls and maps give what local ones give`, async (t) => {
   }
 })
 
-it(`${NEEDS} files of a map keep their paths, and a new process finds a result that was returned already`, async (t) => {
+it(`${NEEDS} files of a map keep their paths, maps can share a folder, and a new process finds a result that was returned already`, async (t) => {
   const cwd = join(stage.output(), 'project')
   const { 'jobs.py': jobs = '' } = generateProject(1, { calls: 0, hasMap: false, hasNumpy: false })
   writeFiles(cwd, { 'jobs.py': jobs, 'in/a b.txt': 'A' })
   const map = `import jobs, pathlib, swarm
 files = [pathlib.Path("in/a b.txt"), pathlib.Path("in/a b.txt").resolve()]
-print(list(swarm.map(lambda file: (file, file.read_text()), files, **jobs.NEEDS)) == [(file, "A") for file in files])`
+print(list(swarm.map(lambda file: (file, file.read_text()), files, output="out", **jobs.NEEDS)) == [(file, "A") for file in files])
+print(list(swarm.map(abs, [-1, -2], output="out", **jobs.NEEDS)))`
   const mapped = await python(cwd, '-c', map)
-  t.is(mapped.stdout, 'True', mapped.stderr)
+  t.is(mapped.stdout, 'True\n[1, 2]', mapped.stderr)
   const first = await python(cwd, '-c', 'import jobs; print(jobs.job(divmod)(7, 2))')
   t.is(first.stdout, '(3, 1)', first.stderr)
   const again = await python(cwd, '-c', 'import swarm; print(swarm.find(swarm.jobs()[0].id).result())')

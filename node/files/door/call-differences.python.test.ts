@@ -132,7 +132,7 @@ def ask(method, path, body=None, **_):
                 file.write(b"%d %s\\n" % (number, base64.b64encode(pickling.result([worker.outcome(work)]))))
     elif path.endswith("/stop"):
         print("stopped", flush=True)
-    return {"version": 1, "state": "running", "pieces": 3}
+    return {"version": 1, "state": "running", "pieces": 3, "done": 2}
 node.ask, node.ensure = ask, lambda: False
 `
 

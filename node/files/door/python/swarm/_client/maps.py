@@ -184,7 +184,9 @@ class _Run:
         while True:
             view = node.wait_for(f"maps/{node.part(self.name)}/wait", since=since)
             since = view["version"]
-            if os.path.exists(path):
+            notices.say(view.get("warnings", ()))
+            # Before its first result, the file may be that of an earlier map in the same folder.
+            if view["done"] > 0 and os.path.exists(path):
                 with open(path, "rb") as file:
                     file.seek(at)
                     for line in file:

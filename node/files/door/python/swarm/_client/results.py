@@ -13,12 +13,13 @@ import pickle
 import sys
 from typing import Any
 
-from _swarm_call import pickling
+from _swarm_call import exceptions, pickling
 from swarm._client.project import is_own
 
 _BUILTINS = "bool bytearray bytes complex dict float frozenset int list object range set slice str tuple Ellipsis NotImplemented"
 _FUNCTIONS = {
-    "_swarm_call.pickling": "exception set_exception none_type path",
+    "_swarm_call.exceptions": "exception set_exception",
+    "_swarm_call.pickling": "none_type path",
     "_swarm_call.reducers": "masked_array",
     "builtins": _BUILTINS,
     "collections": "ChainMap Counter OrderedDict defaultdict deque",
@@ -72,6 +73,9 @@ class _Unpickler(pickle.Unpickler):
             return _load_tensor
         if (module, name) == ("_swarm_call.pickling", "own_class"):
             return _own_class
+        # Results of 0.3.0 name it so.
+        if (module, name) == ("_swarm_call.pickling", "exception"):
+            return exceptions.exception
         if (module, name) in _ACCEPTED:
             return super().find_class(module, name)
         # What is not imported yet stays so, unless it is known: an import runs code too.
