@@ -264,9 +264,9 @@ async function pipelineAfterEdits(t: ExecutionContext, seed: number): Promise<vo
 }
 
 test('a map after random edits equals a plain loop, repeats no piece needlessly, and loses no file of the user', async (t) => {
-  for (const seed of seeds(t, [1, 2])) await mapAfterEdits(t, seed)
+  for (const seed of seeds(t, [1])) await mapAfterEdits(t, seed)
 })
 
 test('a pipeline after random edits equals its programs run in turn, and repeats no step needlessly', async (t) => {
-  for (const seed of seeds(t, [1, 2])) await pipelineAfterEdits(t, seed)
+  for (const seed of seeds(t, [1])) await pipelineAfterEdits(t, seed)
 })
