@@ -2,26 +2,24 @@
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { nextSteps, StepPhase } from '../../../protocol/steps/order.ts'
 import { Queue } from '../../core/turns.ts'
-import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import { ResultGoneError } from '../../files/data/errors.ts'
 import type { EntryFolder } from '../entries/entry-folder.ts'
 import { isStopping } from '../entries/errors.ts'
 import { knownJob } from '../entries/program-job.ts'
 import type { Run } from '../entries/runs.ts'
 import { SavedState } from '../entries/saved-state.ts'
-import { JobPhase, type JobSubmission, type JobView } from '../job.ts'
+import { JobPhase, type JobView } from '../job.ts'
 import { changeSince, type IdentityNode } from '../maps/reruns/identity.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
-import { isNeededHere, isWanted, readBy, stepOfInputs, stepsBefore } from './order.ts'
+import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
+import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 
-/** How long the job of a step waits for a provider if its user does not say. */
-const WAIT_MS = 86_400_000
 export interface StepRunOptions {
   node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events'> & IdentityNode
   maps: StepMaps
@@ -194,7 +192,11 @@ export class StepRun implements Run<StepsView> {
     const { signal } = this.#leaving
     const step = this.#step(name)
     const begin = async (): Promise<MapView> => {
-      const place = { archive: archive(step.archive), data: this.#dataOf(step), from: await this.#folderOfInputs(step) }
+      const place = {
+        archive: archive(step.archive),
+        data: dataOf(step, this.setup.steps),
+        from: await this.#folderOfInputs(step)
+      }
       const view = await maps.begin(step, { ...place, earlier: folders.earlierOf(name) })
       await this.#checkContents(step)
       // It was given up in the meantime.
@@ -222,7 +224,7 @@ export class StepRun implements Run<StepsView> {
     const { node } = this.#options
     const step = this.#step(name)
     if (step.jobId !== undefined) return step.jobId
-    const submission = this.#submission(step)
+    const submission = submissionOf(step, this.setup.steps, this.#options.archive(step.archive))
     const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
     if (own === undefined) await this.#makeRoom(step)
     const jobId = own?.job ?? (await node.submit(submission, this.#leaving.signal)).job
@@ -262,30 +264,6 @@ export class StepRun implements Run<StepsView> {
       ...state,
       warnings: [...new Set([...(state.warnings ?? []), ...warnings])]
     }))
-  }
-
-  #submission(step: SavedStep): JobSubmission {
-    const { name, job, env, output = '', archive, after } = step
-    const { steps } = this.setup
-    const isRead = steps.some((other) => readBy(other).includes(name))
-    return {
-      ...job,
-      ...{ name, env, output, data: this.#dataOf(step), source: { archive: this.#options.archive(archive) } },
-      after: after.filter((other) => !steps.some((one) => one.name === other)),
-      result: job.result ?? (isNeededHere(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
-      waitMs: job.waitMs > 0 ? job.waitMs : WAIT_MS,
-      notify: job.notify ?? []
-    }
-  }
-
-  /** Its data sets. Results of jobs may lie with their providers, and those of maps lie here. */
-  #dataOf({ job }: SavedStep): NonNullable<SavedStep['job']['data']> {
-    return (job.data ?? []).map((set) => {
-      const other = jobInAddress(set.path ?? '')
-      if (other === undefined) return set
-      const { map, output, jobId = other } = this.setup.steps.find(({ name }) => name === other) ?? {}
-      return { ...set, path: map === undefined ? jobAddress(jobId) : output }
-    })
   }
 
   /** The result that a step needs is gone with its provider. So the step before runs once more, and then this one. */
