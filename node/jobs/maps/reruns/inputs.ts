@@ -38,11 +38,11 @@ interface Inputs {
  */
 export function isOtherWork(before: Inputs, now: Inputs): boolean {
   const [old, current] = [namesIn(before.sources), namesIn(now.sources)]
-  const isDisjoint = old.isDisjointFrom(current) && !haveCommonNumbers(before.sources, now.sources)
+  const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(before.sources, now.sources)
   // The same pattern is a re-run, even if all of its files were replaced.
   if (isDisjoint && JSON.stringify(before.inputs) !== JSON.stringify(now.inputs)) return true
   const isReplaced = ({ path }: InputFile): boolean => !current.has(path) && existsSync(path)
-  return !current.isSubsetOf(old) && inputFiles(before.sources).some(isReplaced)
+  return [...current].some((name) => !old.has(name)) && inputFiles(before.sources).some(isReplaced)
 }
 
 /** Whether a command has other arguments or names other data sets, as `--month february` does after `--month january`. */

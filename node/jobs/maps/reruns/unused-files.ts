@@ -157,7 +157,7 @@ class Search {
     const strings: string[] = []
     const code = text.replaceAll(COMMENT_OR_STRING, (found: string, long: string | undefined, _, at: number) => {
       const isDocstring =
-        long !== undefined && /(^|[^\s(\[,=\\+%])\s*\n[ \t]*$|^\s*$/.test(text.slice(Math.max(0, at - 200), at))
+        long !== undefined && /(^|[^\s([,=\\+%])\s*\n[ \t]*$|^\s*$/.test(text.slice(Math.max(0, at - 200), at))
       if (found.startsWith('#') || isDocstring) return ''
       strings.push(found)
       return found
