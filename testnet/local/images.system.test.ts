@@ -1,11 +1,12 @@
 /** Jobs in container images, from a registry and from a file, on providers without Docker. */
 import type { ChildProcess } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { STEP, writeBuilder } from '../../node/files/images/file/_builder.ts'
 import { savedImages } from '../../node/files/images/file/_saved.ts'
+import { hostLayer, layerOf, miniImage } from '../../node/files/images/_mini-image.ts'
 import { LOGIN, PRIVATE_REGISTRY, REGISTRY, REGISTRY_ENV, toolsImage } from './_images.ts'
 import type { NodePlan } from './plan.ts'
 import { startServers } from './_servers.ts'
@@ -77,6 +78,56 @@ sys.exit(3)
   t.regex(stdout, /entered\n.*\/work plain hello from the registry/)
   const provider = stage.providers.find(({ name }) => existsSync(join(output, name)))
   t.is(readFileSync(join(output, provider?.name ?? '', 'made.txt'), 'utf8'), 'made inside')
+})
+
+/** Prints what it sees, and saves files beside itself and elsewhere. */
+const TOOL = `import os, sys
+read = lambda path: open(path).read()
+print("args", *sys.argv[1:], "in", os.getcwd(), "as root" if os.getuid() == 0 else "as a user")
+print("sees", *map(read, ["weights", "/data/table", "/work/own", "/ray/own", "/swarm/own", "/sent/own"]))
+print("data", *sorted(os.path.join(folder, name) for folder, _, names in os.walk("/data") for name in names if name[0] != "."))
+import swarm
+for path in "near", "/app/far", "/elsewhere", "/tmp/target", os.environ["SWARM_OUTPUT"] + "/output": open(path, "w").write(path)
+os.symlink("/tmp/target", "link")
+`
+
+it(`${NEEDS} an image keeps its own files, its relative entry point works, and what it saves in its WORKDIR comes back`, async (t) => {
+  const own = ['app/weights', 'data/table', 'work/own', 'ray/own', 'swarm/own', 'sent/own']
+  const layer = layerOf({ 'app/main.py': TOOL, ...Object.fromEntries(own.map((path) => [path, path])) })
+  const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
+  const image = join(stage.dir, 'tool.tar')
+  writeFileSync(image, savedImages('docker', [miniImage([hostLayer(), layer], { config })], ['tool:1']))
+  const upload = ['--working-dir', stage.folder('print("the uploaded main.py")'), '--', '--size', '3']
+  for (const [words, start] of [
+    [[], 'args in /app as a user'],
+    [upload, 'args --size 3 in /work as a user']
+  ] as const) {
+    const output = stage.output()
+    const flags = ['--memory', '800MB', '--output', output, '--image', image, '--data', `set=${stage.folder('pass')}`]
+    const { code, stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, ...words)
+    t.is(code, 0, stdout + stderr)
+    for (const line of [start, `sees ${own.join(' ')}`, 'data /data/set/main.py /data/table'])
+      t.true(stdout.includes(`${line}\n`), stdout)
+    const result = join(output, readdirSync(output).find((name) => name !== 'log.txt') ?? '')
+    t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-left-behind.txt'])
+    t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
+    t.regex(stderr, /left behind: .*\/elsewhere: written outside/)
+  }
+})
+
+it(`${NEEDS} the entry point of an image gets each piece of a map, and never the worker`, async (t) => {
+  const main = 'import sys\nprint("got", *sys.argv[1:])\nopen(f"/app/size-{sys.argv[2]}", "w").write("saved")\n'
+  const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
+  const image = join(stage.dir, 'pieces.tar')
+  const layers = [hostLayer(), layerOf({ 'app/main.py': main })]
+  writeFileSync(image, savedImages('docker', [miniImage(layers, { config })], ['pieces:1']))
+  const output = stage.output()
+  const args = ['map', '--memory', '800MB', '--output', output, '--image', image, '1..2', '--', '--size', '{}']
+  const { code, stdout, stderr } = await stage.start(stage.requester, args, stage.folder('')).ended
+  t.is(code, 0, stderr)
+  t.is(stdout, 'got --size 1\ngot --size 2\n')
+  const saved = readdirSync(output, { recursive: true }).flatMap((path) => /size-\d$/.exec(String(path)) ?? [])
+  t.deepEqual(saved.sort(), ['size-1', 'size-2'])
 })
 
 it(`${NEEDS} an image file goes from the requester to the members of a job, which all get the same`, async (t) => {

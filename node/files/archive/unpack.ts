@@ -15,11 +15,13 @@ export interface UnpackedContents extends ArchiveContents {
 export interface UnpackOptions extends InspectOptions {
   /** The largest size of all files without their holes. @default `maxUnpackedBytes` */
   maxDataBytes?: number
+  /** Whether entries keep the modes of the archive, except that only their owner can write. @default false */
+  keepsModes?: boolean
 }
 
 /**
  * Unpacks into `dest`, which must not exist, in a folder that does. Folders and programs get mode 0755 and files 0644,
- * whatever the archive and the umask say, since the job's user has to read them. If it fails, nothing is left.
+ * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. If it fails, nothing is left.
  *
  * With `leaveOut` each entry is checked just before it is written: to read a result of many GB twice would take minutes.
  * @throws ArchiveError digest, tooLarge, damaged, unsafe (before anything is written), destination
@@ -35,7 +37,7 @@ export async function unpackArchive(
   await mkdir(dest).catch((cause: unknown) => {
     throw destination(dest, cause)
   })
-  const writer = new EntryWriter(dest, unsafe === 'leaveOut')
+  const writer = new EntryWriter(dest, unsafe === 'leaveOut', options.keepsModes)
   const fail = (error: unknown): never => {
     throw error instanceof ArchiveError || signal?.aborted === true ? error : destination(dest, error)
   }
@@ -46,7 +48,8 @@ export async function unpackArchive(
     })
     await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
       scan?.add(entry)
-      if (contents.positions.has(position++)) await writer.add(entry).catch(fail)
+      const mode = (entry.mode & 0o755) | 0o400
+      if (contents.positions.has(position++)) await writer.add({ ...entry, mode }).catch(fail)
       if (writer.dataBytes > maxDataBytes) throw tooMuchData(maxDataBytes)
     })
   } catch (error) {

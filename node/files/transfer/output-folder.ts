@@ -16,6 +16,8 @@ const LEFT_OUT_NOTE = 'swarm-left-out.txt'
  * that it has fetched, so the result is complete without it.
  */
 const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
+/** Names the uploaded files that the program deleted or renamed. */
+const DELETED_NOTE = 'swarm-deleted.txt'
 /** Names the files that have other names here than at the provider. */
 const RENAMED_NOTE = 'swarm-renamed.txt'
 
@@ -32,6 +34,13 @@ const MAX_NOTE_BYTES = 1024 * 1024
 async function missingFrom(folder: string, leftOut: readonly string[]): Promise<string> {
   const texts = await Promise.all([LOST_NOTE, LEFT_OUT_NOTE].map(async (note) => await readNote(folder, note)))
   return inOneLine([...texts.join('\n').split('\n'), ...leftOut], `${LOST_NOTE} and ${LEFT_OUT_NOTE}`)
+}
+
+/** What the result lacks of the working directory, in one line; '' if nothing. */
+async function leftBehindIn(folder: string): Promise<string> {
+  const lineOf = async (note: string): Promise<string> => inOneLine((await readNote(folder, note)).split('\n'), note)
+  const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
+  return [left, deleted && `deleted in the job, but not in your folder: ${deleted}`].filter(Boolean).join('; ')
 }
 
 function inOneLine(all: readonly string[], notes: string): string {
@@ -131,7 +140,7 @@ export interface FreshOutput {
   sizeBytes: number
   /** What is missing from it; '' if nothing is. */
   reason: string
-  /** What had no room of the working directory. Absent if all of it came back. */
+  /** What did not come back of the working directory. Absent if all of it came back. */
   leftBehind?: string
 }
 
@@ -182,9 +191,13 @@ export async function fillFresh<T extends object>(
 async function unpackInto(archive: string, partial: string, maxBytes: number): Promise<Omit<FreshOutput, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_WITH_HOLES * maxBytes, maxDataBytes: maxBytes }
-  const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, partial, { ...limits, unsafe: 'leaveOut' })
+  const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, partial, {
+    ...limits,
+    unsafe: 'leaveOut',
+    keepsModes: true
+  })
   const reason = await missingFrom(partial, leftOut)
-  const leftBehind = inOneLine((await readNote(partial, LEFT_BEHIND_NOTE)).split('\n'), LEFT_BEHIND_NOTE)
+  const leftBehind = await leftBehindIn(partial)
   await addToNote(partial, LEFT_OUT_NOTE, leftOut)
   await addToNote(partial, RENAMED_NOTE, renamed)
   return { sizeBytes: unpackedBytes, reason, ...(leftBehind === '' ? {} : { leftBehind }) }

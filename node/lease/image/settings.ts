@@ -13,6 +13,10 @@ export interface ImageUser {
 export interface ImageSettings {
   /** The program before the command. */
   entrypoint: readonly string[]
+  /** Its CMD. */
+  command?: readonly string[]
+  /** For the worker of a map: its Python, and the image's WORKDIR without links. */
+  worker?: { python: string; workdir: string }
   variables: Readonly<Record<string, string>>
   /** Where its programs start. */
   folder: string
@@ -36,10 +40,11 @@ export function readSettings(
   const own = `linux/${imageArchitecture(process.arch)}`
   if (read === undefined || platform !== own)
     throw new ImageUseError(ImageUseErrorCode.broken, `the image is for ${platform}, and this provider is ${own}`)
-  const { Env, Entrypoint, WorkingDir = '', User } = read.config
+  const { Env, Entrypoint, Cmd, WorkingDir = '', User } = read.config
   const { user, files } = usersOf(layers, User)
   const settings = {
     entrypoint: words(Entrypoint),
+    ...(Cmd === undefined ? {} : { command: words(Cmd) }),
     variables: Object.fromEntries(words(Env).flatMap(variableOf)),
     folder: WorkingDir.startsWith('/') ? WorkingDir : '/',
     user

@@ -1,6 +1,7 @@
 /** How a job's program starts in its image, as `docker run` starts one. */
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { DRIVER_FOLDER } from '../../machine/privileged/image.ts'
+import { isMapWorker, workerStart } from '../image/map-worker.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { Inside, SERVICES } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
@@ -44,9 +45,10 @@ export function imageProgram(
   { argv, cwd, logFile, ...options }: DriverOptions,
   { hasGpus }: { hasGpus: boolean }
 ): ExecSpec {
+  const start = isMapWorker(argv) ? workerStart(image, argv) : { argv: [...image.entrypoint, ...argv], env: {} }
   return {
-    argv: [...image.entrypoint, ...argv],
-    env: variablesOf(image, options, hasGpus),
+    argv: start.argv,
+    env: { ...variablesOf(image, options, hasGpus), ...start.env },
     cwd: cwd ?? image.folder,
     inImage: true,
     stdout: logFile

@@ -249,7 +249,7 @@ export class RayLease {
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.
     if (!this.#usesRay) return alone
-    return { ...alone, env: driverSpec(options, this.#imageEnvironment(image), this.#ambient).env }
+    return { ...alone, env: { ...alone.env, ...driverSpec(options, this.#imageEnvironment(image), this.#ambient).env } }
   }
 
   /** Starts the launcher with the Python and the Ray of the job's image. */

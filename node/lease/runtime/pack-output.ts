@@ -23,10 +23,10 @@ export interface PackedOutput {
 }
 
 /**
- * How many files, folders and links an output may have. The packer's three notes come on top, and a requester unpacks
+ * How many files, folders and links an output may have. The packer's four notes come on top, and a requester unpacks
  * only this many in all.
  */
-const MAX_ENTRIES = ARCHIVE_LIMITS.maxEntries - 3
+const MAX_ENTRIES = ARCHIVE_LIMITS.maxEntries - 4
 /** How much the packer's notes may take in addition to the output. */
 const NOTES_BYTES = 3 * 1024 * 1024
 /** The stream may be so many times as long as the output is large, because holes become zeros in it. */
@@ -49,14 +49,17 @@ export interface PackOutputOptions {
   maxBytes: number
   /** Why nothing of the working directory is packed, but only `$SWARM_OUTPUT`. The result names this reason. */
   withoutWork?: string
+  /** The WORKDIR of the job's image, whose changes are packed too. */
+  workdir?: string | undefined
   /** Called with the number of bytes that were packed so far. */
   onBytes?: ((bytes: number) => void) | undefined
 }
 
 /** How to start the packer in the sandbox. It runs as the job's user. */
-export function packerSpec(python: string, { maxBytes, withoutWork = '' }: Omit<PackOutputOptions, 'file'>): ExecSpec {
+export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>): ExecSpec {
+  const { maxBytes, withoutWork = '', workdir = '' } = options
   const { output, work, swarm, sent, changes: layer } = Inside
-  const given = { package: swarm, output, work, sent, layer, withoutWork, maxBytes, maxEntries: MAX_ENTRIES }
+  const given = { package: swarm, output, work, sent, layer, workdir, withoutWork, maxBytes, maxEntries: MAX_ENTRIES }
   return {
     argv: [python, '-I', '-c', programSource('pack.py'), JSON.stringify(given)],
     env: { LANG: 'C.UTF-8', PATH: '/usr/bin:/bin' },

@@ -1,7 +1,8 @@
 """Writes the results of a job to standard output as a tar stream. It runs in the sandbox as the job's user.
 
 First comes the folder `$SWARM_OUTPUT`, then what the job made or changed in its working directory, under the same names.
-A name that both have is that of the first, and the other file goes below `work/`. The argument is JSON, see `packerSpec`.
+A name that both have is that of the first, and the other file goes below `work/`. Last comes what it wrote in the WORKDIR of
+its image, in the same way, with `image/`. The argument is JSON, see `packerSpec`.
 
 The files may be hostile, and can change while they are read. So each file is sent with the size that its header
 announces, filled up with zeros if it has become shorter.
@@ -11,7 +12,8 @@ everything else. This process can read no more than the job itself.
 
 Notes at the end of the archive name everything that is missing: swarm-lost.txt has files whose content is lost, and
 swarm-left-out.txt the rest, such as sockets and links to nothing. For the working directory there is
-swarm-left-behind.txt: a program may leave anything there, such as a data set that it has fetched.
+swarm-left-behind.txt: a program may leave anything there, such as a data set that it has fetched. swarm-deleted.txt
+names the uploaded files that are gone.
 """
 
 import json
@@ -23,28 +25,33 @@ import tarfile
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, holes  # noqa: E402
+from _swarm_files import changes, holes, image  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 
 CHUNK = 1 << 20
 BLOCK = 512
 ZEROS = bytes(CHUNK)
 LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
+DELETED = "swarm-deleted.txt"
 MAX_NOTE_LINES = 1000
-MAX_LINE_BYTES = 900
+MAX_LINE_BYTES = 780
 ROOT, WORK = os.path.realpath(given["output"]), given["work"]
+# The WORKDIR of the job's image. Empty for a job without one.
+WORKDIR = given.get("workdir", "")
+# Nobody misses these, so no note names them.
+UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
 MAX_BYTES, MAX_ENTRIES = given["maxBytes"], given["maxEntries"]
 # Holes become zeros in the stream, and requesters unpack eight times what they accept.
 MAX_WITH_HOLES = 7 * MAX_BYTES
-notes = {LEFT_OUT: [], LOST: [], LEFT_BEHIND: []}
-unnamed = {LEFT_OUT: 0, LOST: 0, LEFT_BEHIND: 0}
+notes = {LEFT_OUT: [], LOST: [], LEFT_BEHIND: [], DELETED: []}
+unnamed = dict.fromkeys(notes, 0)
 # `bytes` counts what takes room, and `stream` holes too.
 sent = {"bytes": 0, "stream": 0, "entries": 0}
 # Every name in the archive, and whether it is a folder.
 names = {}
 digger = Digger(ROOT)
 is_work = False
-# Names in the archive, of files by device and inode, and of folders by path.
+# Names in the archive, of files by device and inode (with the plain one), and of folders by path.
 sent_files = {}
 sent_folders = {ROOT: ""}
 # Links that lead out of the folder that they are in, as (path, name, target).
@@ -62,16 +69,19 @@ def shown(name):
 
 
 def leave_out(name, reason, note=LEFT_OUT):
-    if is_work:
-        # There a link to a data set is no result, and neither is a socket.
-        if note == LEFT_OUT:
-            return
-        note = LEFT_BEHIND
+    # In the working directory a link to a data set is no result, and neither is a socket.
+    add_line(LEFT_BEHIND if is_work else note, f"{shown(name or '$SWARM_OUTPUT')}: {reason}")
+
+
+def add_line(note, line):
     if len(notes[note]) == MAX_NOTE_LINES:
         unnamed[note] += 1
-        return
-    line = f"{shown(name or '$SWARM_OUTPUT')}: {reason}".encode()[:MAX_LINE_BYTES]
-    notes[note].append(line.decode("utf-8", "ignore").encode() + b"\n")
+    else:
+        notes[note].append(line.encode()[:MAX_LINE_BYTES].decode("utf-8", "ignore").encode() + b"\n")
+
+
+def real_path(path):
+    return image.real_path(path, (ROOT, WORK)) if WORKDIR else os.path.realpath(path)
 
 
 def write_note(out, name):
@@ -86,7 +96,7 @@ def write_note(out, name):
 def make_entry(name, info, kind):
     entry = tarfile.TarInfo(name)
     entry.type = kind
-    entry.mode = 0o755 if kind == tarfile.DIRTYPE or info.st_mode & 0o100 else 0o644
+    entry.mode = info.st_mode & 0o777
     entry.mtime = max(0, int(info.st_mtime))
     raw = os.fsencode(name)
     if b"\n" in raw or raw.decode("utf-8", "replace").encode() != raw:
@@ -159,7 +169,9 @@ def pack_file(out, path, name):
         key = (info.st_dev, info.st_ino)
         if key in sent_files:
             entry = make_entry(name, info, tarfile.LNKTYPE)
-            entry.linkname = sent_files[key]
+            first, entry.linkname = sent_files[key]
+            if first != entry.linkname:
+                entry.pax_headers["linkpath"] = first
             return write_header(out, name, entry)
         if key in digger.earlier:
             return leave_out(name, "the disk of this provider became full while it was sent", LOST)
@@ -167,10 +179,8 @@ def pack_file(out, path, name):
         entry.size = info.st_size
         parts = holes.pieces(fd, entry.size)
         write_header(out, name, entry, sum(end - start for start, end in parts))
-        if not entry.pax_headers:
-            sent_files[key] = name
-        # With such a name it may have to be sent again, for another link.
-        with digger.open(path, key, 0 if entry.pax_headers else entry.size) as dig:
+        sent_files[key] = name, entry.name
+        with digger.open(path, key, entry.size) as dig:
             missing = copy(fd, entry.size, parts, out, dig)
         if missing:
             leave_out(name, f"{missing} bytes of it could not be read, and are zeros", LOST)
@@ -187,7 +197,7 @@ def pack_folder(out, path, name, top):
 
 def own_name(name):
     """Copies of earlier results have notes of their own."""
-    return f"program-{name}" if name in notes else name
+    return f"program-{name}" if name.partition("/")[0] in notes else name
 
 
 def is_plain(name, target):
@@ -207,22 +217,29 @@ def pack_link(out, path, name, top):
     target, info = os.readlink(path), os.lstat(path)
     if is_plain(os.path.relpath(path, top), target):
         return write_link(out, name, target, info)
-    real = os.path.realpath(path)
+    real = real_path(path)
     if real.startswith(top + "/"):
         return write_link(out, name, os.path.relpath(real, os.path.dirname(path)), info)
     outward.append((path, name, target))
 
 
+def is_written(folder):
+    """Whether the program may have written a folder. In an image it can write everywhere, so there the layer decides."""
+    if not f"{folder}/".startswith(image.ROOT + "/"):
+        return os.access(folder, os.W_OK)
+    return folder != image.ROOT and os.access(folder, os.W_OK) and os.path.isdir(image.LAYER + folder[len(image.ROOT) :])
+
+
 def pack_target(out, path, name, target):
     """Sends what a link leads to, under the name of the link."""
-    real = os.path.realpath(path)
+    real = real_path(path)
     if real in sent_folders:
         inside = os.path.relpath(sent_folders[real] or ".", os.path.dirname(name) or ".")
         return write_link(out, name, inside, os.lstat(path))
     if not os.path.exists(real):
         return leave_out(name, f"a link to {shown(target)}, which does not exist")
     # A link to the provider's programs, or to the whole sandbox, would fill the result.
-    if os.path.isdir(real) and (f"{ROOT}/".startswith(real.rstrip("/") + "/") or not os.access(real, os.W_OK)):
+    if os.path.isdir(real) and (f"{ROOT}/".startswith(real.rstrip("/") + "/") or not is_written(real)):
         return leave_out(name, f"a link to {shown(target)}, a folder that the program did not write")
     if os.path.isdir(real):
         sent_folders[real] = name
@@ -275,31 +292,70 @@ class Left:
         self.reason = self.reason or reason
 
 
-def find_work():
-    """What was made or changed in the working directory, by the names at its top, and why nothing of it can be sent."""
+def find_changes(folder, walk, is_wanted=lambda path: True):
+    """What was made or changed in a folder, by the names at its top. `walk` is `changed` for it."""
     tops = {}
+
+    def add(path, info):
+        size = 0 if stat.S_ISDIR(info.st_mode) else min(info.st_size, info.st_blocks * BLOCK)
+        tops.setdefault(path.split("/", 1)[0], []).append((-info.st_mtime_ns, path, size))
+
+    def onskip(path, info):
+        if not is_wanted(path):
+            return
+        if stat.S_ISDIR(info.st_mode) and changes.is_cache(os.path.join(folder, path)):
+            if os.path.basename(path) not in UNNAMED_CACHES:
+                leave_out(path, "a cache", LEFT_BEHIND)
+        else:
+            add(path, info)
+
+    for found in walk(onerror=lambda error: leave_out(error.filename, error.strerror, LOST), onskip=onskip):
+        add(*found)
+    return tops
+
+
+def find_work():
+    """The changes of the working directory and of the image's WORKDIR, and why nothing of them can be sent."""
     if given["withoutWork"] or not os.path.isdir(given["sent"]):
-        return tops, given["withoutWork"]
+        return [], given["withoutWork"]
     try:
-        for path, info in changes.changed(WORK, given["sent"], given["layer"]):
-            size = min(info.st_size, info.st_blocks * BLOCK)
-            tops.setdefault(path.split("/", 1)[0], []).append((-info.st_mtime_ns, path, size))
-        return tops, ""
+        tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
+        for path in changes.deleted(WORK, given["sent"]):
+            add_line(DELETED, shown(path))
+        return [(WORK, "work", tops), *([find_in_image()] if WORKDIR else [])], ""
     except Exception as error:
-        return {}, str(error) or repr(error)
+        return [], str(error) or repr(error)
 
 
-def pack_work(out, tops):
-    """Sends what `find_work` has found. The smallest folders go first, and their newest files.
+def find_in_image():
+    folder, prefix = os.path.normpath(image.ROOT + WORKDIR), WORKDIR.rstrip("/") + "/"
+    outside = {path.split("/")[0] for path, _ in image.changed(WORKDIR, "/") if not f"/{path}".startswith(prefix)}
+    for top in sorted(outside):
+        leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LEFT_BEHIND)
+
+    def is_wanted(path):
+        # The layer also has the folders at which Swarm mounts something, and those above its files.
+        place = os.path.join(folder, path)
+        is_readable = os.path.isdir(place) and os.access(place, os.R_OK)
+        is_own = is_readable and (os.path.ismount(place) or (os.listdir(place) and not changes.is_cache(place)))
+        return image.is_result(prefix + path, WORKDIR) and not is_own
+
+    return folder, "image", find_changes(folder, lambda **handlers: image.changed(WORKDIR, **handlers), is_wanted)
+
+
+def pack_work(out, folder, aside, tops):
+    """Sends what `find_changes` has found. The smallest folders go first, and their newest files.
 
     So a data set that the program has fetched cannot take the place of its model.
     """
-    aside = next(name for name in map("work{}".format, ["", *range(2, 9999)]) if name not in tops and name not in names)
-    for top, files in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
+    free = (f"{aside}{number}" for number in ["", *range(2, 9999)])
+    aside = next(name for name in free if name not in tops and name not in names)
+    for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
+        files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
         left = Left()
-        for _, path, size in sorted(files):
+        for _, path, size in sorted(found):
             try:
-                pack_changed(out, path, aside)
+                pack_changed(out, folder, path, aside)
             except FileNotFoundError:
                 continue
             except BrokenPipeError:
@@ -311,22 +367,19 @@ def pack_work(out, tops):
             leave_out(top, what + left.reason, LEFT_BEHIND)
 
 
-def pack_changed(out, path, aside):
-    parents = [path[:at] for at, letter in enumerate(path) if letter == "/"]
-    name = own_name(path)
-    if name in names or not all(names.get(parent, True) for parent in parents):
-        name = f"{aside}/{path}"
-        parents = [aside, *(f"{aside}/{parent}" for parent in parents)]
-    source = os.path.join(WORK, path)
+def pack_changed(out, folder, path, aside):
+    source = os.path.join(folder, path)
     info = os.lstat(source)
-    for parent in parents:
+    is_folder = stat.S_ISDIR(info.st_mode)
+    parents = [path[:at] for at, letter in enumerate(path + "/" * is_folder) if letter == "/"]
+    name, folders = own_name(path), {own_name(parent): parent for parent in parents}
+    if (name in names and not is_folder) or not all(names.get(parent, True) for parent in folders):
+        name, folders = f"{aside}/{path}", {aside: "", **{f"{aside}/{parent}": parent for parent in parents}}
+    for parent, place in folders.items():
         if parent not in names:
-            write_header(out, parent, make_entry(parent, os.lstat(WORK), tarfile.DIRTYPE))
-    if stat.S_ISLNK(info.st_mode):
-        pack_link(out, source, name, os.path.realpath(WORK))
-    elif stat.S_ISREG(info.st_mode):
-        allow(source, info, 0o400)
-        pack_file(out, source, name)
+            write_header(out, parent, make_entry(parent, os.lstat(os.path.join(folder, place)), tarfile.DIRTYPE))
+    if not is_folder:
+        pack(out, source, name, os.path.realpath(folder))
 
 
 # A path of 1024 bytes, the longest that a requester takes, can have 512 folders.
@@ -341,7 +394,8 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
         try:
             if work_problem:
                 raise TooMuch(work_problem)
-            pack_work(stdout, work)
+            for area in work:
+                pack_work(stdout, *area)
             pack_outward(stdout)
         except BrokenPipeError:
             raise

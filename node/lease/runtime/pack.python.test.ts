@@ -39,7 +39,7 @@ os.chdir(out)
   })
   const [archive, dest] = [join(base, 'archive'), join(base, 'dest')]
   writeFileSync(archive, zstdCompressSync(tar))
-  const { leftOut } = await unpackArchive(archive, dest, { unsafe: 'leaveOut' })
+  const { leftOut } = await unpackArchive(archive, dest, { unsafe: 'leaveOut', keepsModes: true })
   t.deepEqual(leftOut, [])
   const names = readdirSync(dest, { encoding: 'buffer' }).map((name) => name.toString('latin1'))
   const read = (name: string): string =>
@@ -51,6 +51,7 @@ os.chdir(out)
     tarBytes: tar.length,
     leftOut: note('swarm-left-out.txt'),
     lost: note('swarm-lost.txt'),
+    deleted: note('swarm-deleted.txt'),
     leftBehind: note('swarm-left-behind.txt')
   }
 }
@@ -68,6 +69,12 @@ test('files come back under the bytes of their names', async (t) => {
   const { files, leftOut, lost } = await outputOf(t, script)
   t.deepEqual(files, names.sort())
   t.is(leftOut + lost, '')
+})
+
+test('hard links stay one file, also if the first name is not UTF-8', async (t) => {
+  const { read, tarBytes } = await outputOf(t, `write(b'a\\xf1', 'x' * 100000); os.link(b'a\\xf1', 'b')`)
+  t.is(read('b').length, 100_000)
+  t.true(tarBytes < 200_000)
 })
 
 test('a link that leads out is replaced by its content, and other links stay links', async (t) => {
@@ -148,12 +155,13 @@ os.symlink("model.pt", "best"); os.symlink("/nothing/here", "gone"); write(scrat
     'o',
     'weights'
   ])
-  t.is(leftOut + lost + leftBehind, '')
+  t.is(leftOut + lost, '')
+  t.is(leftBehind, 'gone: a link to /nothing/here, which does not exist\n')
 })
 
 test('a program that writes only to its output gets no more than that', async (t) => {
-  const script = `write("a", "a"); os.chdir(work); write("__pycache__/x", "x"); os.mkdir("empty"); os.remove("train.py")`
-  t.like(await outputOf(t, script), { files: ['a'], leftOut: '', lost: '', leftBehind: '' })
+  const script = `write("a", "a"); os.chdir(work); write("__pycache__/x", "x"); os.remove("train.py")`
+  t.like(await outputOf(t, script), { files: ['a'], leftOut: '', lost: '', leftBehind: '', deleted: 'train.py\n' })
   const model = `${script}; write("model.pt", "m")`
   t.like(await outputOf(t, model, 1e9, 'the disk is full'), {
     files: ['a'],

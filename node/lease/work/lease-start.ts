@@ -55,8 +55,10 @@ export class LeaseStart {
     const others = (): Array<Promise<void>> => {
       void this.#startProgramAhead(steps.work).catch(() => {})
       const door = this.#openDoor(token)
-      const saved = Promise.all([steps.work, door]).then(async () => await parts.saving.restore())
-      const system = [parts.image.settings().then(() => {}), parts.image.packages()]
+      const image = parts.image.settings().then(() => {})
+      // An image can bring a new /work, and saved files can belong in its WORKDIR.
+      const saved = Promise.all([steps.work, door, image]).then(async () => await parts.saving.restore())
+      const system = [image, parts.image.packages()]
       const all = [steps.work, parts.environment.ready, ...system, door, saved, this.#dataReady()]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)

@@ -185,7 +185,7 @@ export class LeaseWork {
 
   async #startProgram(effect: StartProgram): Promise<void> {
     const outcome = await this.parts.program.run(effect)
-    if (outcome.signal !== '') await this.parts.saving.end()
+    await this.parts.saving.programEnded(outcome)
     this.parts.door.flush()
     const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.cards.whyFailed()
     if (broken !== undefined) return this.parts.reports.cardFailed(broken)
@@ -237,9 +237,10 @@ export class LeaseWork {
     if (this.parts.ray.isStarting && !this.#start.isAheadOfRay)
       this.parts.reports.emit('work:unready', { lastLines: await lastLines(this.parts.files.rayLog) })
     const outOfMemory = await this.parts.results.outOfMemory()
+    if (saving?.goesOn === true) await this.parts.saving.flush(saving.graceMs, this.#savingOver.signal)
     const over = AbortSignal.any([this.#savingOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
     this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
-    await this.parts.program.stop(saving?.graceMs ?? SHORT_GRACE_MS)
+    await this.parts.program.stop(this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS))
     if (saving?.afterLead === true) await this.#leadEnded(over)
     // A program that had to be killed may have left half a file.
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)

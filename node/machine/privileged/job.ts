@@ -152,15 +152,15 @@ export class Job {
   }
 
   /** Gives the job the root folder of its image, once. What the job changes in it lies in the job's own folder. */
-  async attachImage({ store, layers, files }: ImageSpec): Promise<void> {
+  async attachImage({ store, layers, files, kept, belowWork = [] }: ImageSpec): Promise<void> {
     this.#requireSandbox()
     if (!this.#attached.has('/work'))
       throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its image`)
     const { uid } = this.record
     await this.#once(IMAGE_ROOT, async ({ init, spec }) => {
       const named = Object.entries(files).map(([path, text]) => [path, text.replaceAll(OWN_ID, String(uid))])
-      const rest = [highestFirst(layers), uid, await sharedPlaces(spec), Object.fromEntries(named)]
-      await this.#host.attacher.call('attach_image', init, this.names.folder, store, ...rest)
+      const rest = [highestFirst(layers), uid, await sharedPlaces(spec, kept), Object.fromEntries(named)]
+      await this.#host.attacher.call('attach_image', init, this.names.folder, store, ...rest, spec.workDir, belowWork)
     })
   }
 

@@ -213,6 +213,13 @@ export interface ImageSpec {
   layers: readonly string[]
   /** Texts for files of /etc, by their paths. In them, `OWN_ID` stands for the number of the job's user. */
   files: Readonly<Record<string, string>>
+  /**
+   * Folders of the sandbox at which the image has files of its own, each with its real path in the image. What the sandbox has
+   * in them now is mounted beside those files.
+   */
+  kept?: Readonly<Record<string, string>>
+  /** Real paths of folders of the image whose files `/work` has too, the highest first. Uploaded files hide them. */
+  belowWork?: readonly string[]
 }
 
 /** Packages for the system files of a sandbox: a layer of a store like that of `ImageSpec`. */

@@ -36,6 +36,9 @@ class Workspace:
         self._inputs: dict[str, os.stat_result] = {}
         # The log files that stay open between pieces: their inode, and how many bytes earlier pieces have taken.
         self._taken: dict[str, tuple[int, int]] = {}
+        # The WORKDIR of the job's image. Its files stay, since they may be the image's own; this has the ctime of those taken.
+        self._workdir = os.environ.get("SWARM_WORKDIR", "")
+        self._in_image: dict[str, int | None] = {}
 
     def place(self, source: str, name: str) -> None:
         """Moves an input file to where the program looks for it."""
@@ -65,7 +68,22 @@ class Workspace:
                 name = f"work/{name}"
             names.add(name)
             files.append(Written(name, path, info))
+        for name, path, info in self._in_workdir():
+            while name in names:
+                name = f"image/{name}"
+            names.add(name)
+            files.append(Written(name, path, info))
         return files
+
+    def _in_workdir(self) -> Iterator[Written]:
+        if not self._workdir:
+            return
+        from _swarm_files import image
+
+        for name, info in image.changed(self._workdir, root="", onerror=_raise):
+            path = os.path.join(self._workdir, name)
+            if self._in_image.setdefault(path, None) != info.st_ctime_ns:
+                yield Written(name, path, info)
 
     def unfinished(self, open_files: dict[str, bool]) -> list[str]:
         """The names of those open files that are results. A sent file can look unchanged while its new end is in a buffer."""
@@ -99,7 +117,7 @@ class Workspace:
                 else:
                     if not info.st_mode & stat.S_IRUSR:
                         os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
-                    shutil.move(path, kept)
+                    (shutil.copy if path in self._in_image else shutil.move)(path, kept)
                 now = os.stat(kept)
                 files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
         finally:
@@ -132,6 +150,9 @@ class Workspace:
 
     def _reset(self, path: str) -> None:
         self._taken.pop(path, None)
+        if path in self._in_image:
+            self._in_image[path] = os.lstat(path).st_ctime_ns if os.path.lexists(path) else None
+            return
         if os.path.lexists(path):
             os.remove(path)
         sent = self._as_sent(path)

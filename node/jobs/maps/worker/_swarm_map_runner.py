@@ -6,6 +6,7 @@ If it still has a result file open then, its loop is ended: only a file that its
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import threading
@@ -133,7 +134,9 @@ class Runner:
         env = {**self._env, "SWARM_PIECES": f"{self._address}?start={self._starts}", "SWARM_PIECE": str(piece["number"])}
         source = os.path.join(self._work, piece["stdin"]) if "stdin" in piece else os.path.join(turn.folder, "in")
         with open(source, "rb") as stdin:
-            return Program(piece["command"], env, stdin, os.path.join(turn.folder, "out"), self._job_log, self._notify)
+            # In an image, the worker has started without the ENTRYPOINT, which is for the pieces.
+            command = [*json.loads(env.pop("SWARM_ENTRYPOINT", "[]")), *piece["command"]]
+            return Program(command, env, stdin, os.path.join(turn.folder, "out"), self._job_log, self._notify)
 
     def _notify(self) -> None:
         with self._changed:

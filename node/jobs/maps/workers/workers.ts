@@ -2,6 +2,7 @@
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { EntryFolder } from '../../entries/entry-folder.ts'
+import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
 import type { PinningNode } from '../../entries/program-job.ts'
 import type { Turn } from '../../serving/load.ts'
@@ -279,7 +280,7 @@ function asService({ name, openedAt, job }: MapSetup): ServiceSetup {
   return {
     ...{ name, openedAt, generation: 1 },
     // A map has many jobs, whose ends are no news.
-    job: { ...job, command: COMMAND, notify: [] },
+    job: { ...job, command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND), notify: [] },
     port: PORT,
     health: '/health',
     loadMs: LOAD_MS,

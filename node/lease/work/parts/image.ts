@@ -10,6 +10,8 @@ import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
+import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
+import { layOut } from '../../image/own-files.ts'
 import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { Inside } from '../../sandbox/spec.ts'
@@ -30,6 +32,10 @@ export interface LeaseImageOptions
   workDir: string
   /** How many GPUs the lease has. */
   gpuCount: number
+  /** Resolves once the folders of the job's data sets exist. */
+  dataReady?: () => Promise<void>
+  /** Called with a line for the program's log. */
+  onNote?: (line: string) => void
 }
 
 /** The image of one lease, or its packages. */
@@ -37,9 +43,15 @@ export class LeaseImage {
   readonly #options: LeaseImageOptions
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
+  #workdir: string | undefined
 
   constructor(options: LeaseImageOptions) {
     this.#options = options
+  }
+
+  /** The WORKDIR of the image, once that is in the sandbox. */
+  get workdir(): string | undefined {
+    return this.#workdir
   }
 
   /**
@@ -65,7 +77,7 @@ export class LeaseImage {
 
   async #attachImage(): Promise<ImageSettings | undefined> {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
-    const { image: asked, command = [] } = info() ?? {}
+    const { image: asked, command = [], data = [] } = info() ?? {}
     if (asked === undefined) return undefined
     if (layers === undefined || privileged.attachImage === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host runs no images')
@@ -73,17 +85,24 @@ export class LeaseImage {
       (await layers.find(asked.manifest.sha256, lease)) ??
       (await timeStep('image', () => this.#fetchImage(layers, asked)))
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
-    const { settings, files } = readSettings(stored.config, folders)
+    const { settings: own, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
     await work()
     signal.throwIfAborted()
     // As with Docker, a program without files of its own starts where its image says.
-    if ((await readdir(workDir)).length > 0) settings.folder = Inside.work
-    await timeStep('image root', async () => {
-      await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files })
+    const hasFiles = (await readdir(workDir)).length > 0
+    const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
+    const { settings, workdir, hidden, ...places } = layOut(own, folders, job)
+    for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
+    // Each data set is then mounted by itself.
+    if (Inside.data in places.kept) await this.#options.dataReady?.()
+    return await timeStep('image root', async () => {
+      await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files, ...places })
+      this.#workdir = workdir
+      if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       await this.#checkProgram(settings, command)
+      return settings
     })
-    return settings
   }
 
   /** Fetches the layers, and unpacks each as soon as it is here. */
@@ -145,18 +164,28 @@ export class LeaseImage {
 
   /** A program that is not there should cost nothing. */
   async #checkProgram(settings: ImageSettings, command: string[]): Promise<void> {
-    const { privileged, name } = this.#options
-    const spec = imageProgram(
-      settings,
-      { argv: command, env: {}, headAddress: '', logFile: 'pipe' },
-      { hasGpus: false }
-    )
-    const [program = ''] = spec.argv
-    const search = await privileged.exec(name, { ...spec, task: 'find' })
-    search.stdin.end()
-    const { code } = await search.exited
+    const code = await this.#search(settings, command)
     if (code === 0) return
+    const [program = ''] = [...settings.entrypoint, ...command]
     const why = code === 127 ? `has no program ${program}` : `cannot execute ${program}`
     throw new ImageUseError(ImageUseErrorCode.noProgram, `the image ${why}`)
+  }
+
+  async #findPython(settings: ImageSettings): Promise<string> {
+    for (const python of WORKER_PYTHONS)
+      if ((await this.#search({ ...settings, entrypoint: [] }, [python])) === 0) return python
+    throw new ImageUseError(
+      ImageUseErrorCode.noProgram,
+      'the image has no program python3, which a map needs to run its pieces: install it in the Dockerfile'
+    )
+  }
+
+  /** Looks for the program as a shell does, and resolves with a shell's exit code. */
+  async #search(settings: ImageSettings, argv: string[]): Promise<number | null> {
+    const { privileged, name } = this.#options
+    const spec = imageProgram(settings, { argv, env: {}, headAddress: '', logFile: 'pipe' }, { hasGpus: false })
+    const search = await privileged.exec(name, { ...spec, task: 'find' })
+    search.stdin.end()
+    return (await search.exited).code
   }
 }

@@ -105,6 +105,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   })
   const saving = new LeaseSaving({
     ...context,
+    workdir: () => image.workdir,
     maxBytes: options.saved?.maxBytes ?? 0,
     onRestored: (text) => files.notes.push(`swarm: ${text}`),
     onProblem: (text) => program.say(text)
@@ -114,6 +115,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     layers: images?.layers,
     fetch: (wanted) => data?.beginImage(wanted),
     workDir: files.workDir,
+    dataReady: async () => await data?.ready(context.onPreparing),
+    onNote: (line) => files.notes.push(line),
     gpuCount: effect.units.filter(isGpu).length
   })
   const program = new LeaseProgram({
@@ -145,6 +148,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     }),
     results: new LeaseResults({
       ...{ ...context, files, reports },
+      workdir: () => image.workdir,
       maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
     }),
     usage: new LeaseUsage({

@@ -24,6 +24,8 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   privileged: Pick<Privileged, 'oomKills'>
   /** The largest output that is kept. */
   maxOutputBytes: () => number
+  /** The WORKDIR of the job's image. */
+  workdir?: () => string | undefined
   reports: LeaseReports
   /** @default 30 s */
   roomMs?: number
@@ -102,7 +104,7 @@ export class LeaseResults {
   }
 
   async #pack(withoutWork: string): Promise<Blob> {
-    const { ray, files, maxOutputBytes, reports } = this.#options
+    const { ray, files, maxOutputBytes, reports, workdir } = this.#options
     return await reports.timeStep('pack', async () => {
       let toldMs = performance.now()
       const onBytes = (bytes: number): void => {
@@ -110,7 +112,7 @@ export class LeaseResults {
         toldMs = performance.now()
         reports.packing(`packing the result: ${(bytes / 1e9).toFixed(1)} GB so far`)
       }
-      const limits = { file: files.outputFile, maxBytes: maxOutputBytes(), withoutWork, onBytes }
+      const limits = { file: files.outputFile, maxBytes: maxOutputBytes(), withoutWork, onBytes, workdir: workdir?.() }
       return await files.keepOutput(await ray.packOutput(limits))
     })
   }

@@ -4,6 +4,7 @@
  */
 import { addAbortListener } from 'node:events'
 import { createInterface } from 'node:readline'
+import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import { whileSaying } from './reports.ts'
@@ -16,14 +17,19 @@ import { fieldsIn } from '../../../core/text/json.ts'
  */
 const START_AFTER_MS = 2_000
 
+/** How long the stop of a program waits for the saver to take its latest files. */
+const FLUSH_MS = 6_000
+
 /** The program's log names so many problems. */
 const MAX_PROBLEMS = 20
 
 export interface LeaseSavingOptions
-  extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'emit' | 'onPreparing'> {
+  extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'ended' | 'emit' | 'onPreparing'> {
   ray: Pick<RayNode, 'startSaver'>
   /** The most that may be saved for one job. */
   maxBytes: number
+  /** The WORKDIR of the job's image. */
+  workdir: () => string | undefined
   /** Called at the lead before the program starts, with what it goes on with. */
   onRestored: (text: string) => void
   /** Called with what could not be saved or brought back. */
@@ -34,9 +40,14 @@ export class LeaseSaving {
   readonly #options: LeaseSavingOptions
   /** What was brought back, '' if nothing had been saved. Undefined if the saver failed before it could tell. */
   readonly #restored = Promise.withResolvers<string | undefined>()
+  readonly #flushed = Promise.withResolvers<void>()
   #saver: Promise<SandboxProcess> | undefined
   #starting: NodeJS.Timeout | undefined
   #hasBegun = false
+  /** Set once the saver is told to begin. */
+  #watching: Promise<void> | undefined
+  #isOver = false
+  #hasFailed = false
   #problems = 0
 
   constructor(options: LeaseSavingOptions) {
@@ -63,15 +74,40 @@ export class LeaseSaving {
   begin(): void {
     if (this.#hasBegun || !this.#isWanted) return
     this.#hasBegun = true
-    const begin = async (): Promise<void> => void (await this.#start()).stdin.write('begin\n')
-    const start = (): void => void begin().catch((error: unknown) => this.#fail((error as Error).message))
-    if (this.#saver !== undefined) return start()
-    this.#starting = setTimeout(start, START_AFTER_MS)
+    if (this.#saver !== undefined) return void this.#watch()
+    this.#starting = setTimeout(() => void this.#watch(), START_AFTER_MS)
+  }
+
+  #watch(): Promise<void> {
+    this.#watching ??= this.#start().then(
+      (saver) => void saver.stdin.write('begin\n'),
+      (error: unknown) => this.#fail((error as Error).message)
+    )
+    return this.#watching
+  }
+
+  /** Called when the program has ended. One that a signal ended may have left half a file. */
+  async programEnded({ signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>): Promise<void> {
+    this.#isOver = true
+    this.#hasFailed = exitCode !== 0
+    if (signal !== '') await this.end()
+  }
+
+  /** Saves the latest files of a program that is about to be stopped, while it can still be seen which are whole. */
+  async flush(graceMs: number, over: AbortSignal): Promise<void> {
+    if (!this.#hasBegun || this.#isOver) return
+    clearTimeout(this.#starting)
+    using _ = setTimeout(this.#flushed.resolve, Math.min(FLUSH_MS, graceMs))
+    using _over = addAbortListener(over, () => this.#flushed.resolve())
+    await Promise.race([this.#watch(), this.#flushed.promise])
+    void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(() => this.#flushed.resolve())
+    await this.#flushed.promise
   }
 
   /** Ends the saver. It must not take files for complete that a killed program was writing. */
   async end(): Promise<void> {
     clearTimeout(this.#starting)
+    this.#flushed.resolve()
     ;(await this.#saver?.catch(() => undefined))?.kill('SIGKILL')
   }
 
@@ -81,7 +117,7 @@ export class LeaseSaving {
     const saver = await this.#saver?.catch(() => undefined)
     if (saver === undefined) return
     using _ = addAbortListener(over, () => saver.kill('SIGKILL'))
-    saver.stdin.write('finish\n')
+    saver.stdin.write(this.#hasFailed ? 'failed\n' : 'finish\n')
     await saver.exited
   }
 
@@ -91,8 +127,8 @@ export class LeaseSaving {
   }
 
   async #startSaver(): Promise<SandboxProcess> {
-    const { attempt, self, ray, info, maxBytes, signal } = this.#options
-    signal.throwIfAborted()
+    const { attempt, self, ray, info, maxBytes, ended, workdir } = this.#options
+    ended.throwIfAborted()
     const { members = [], driver } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
@@ -101,7 +137,8 @@ export class LeaseSaving {
       member: members.indexOf(self),
       is_lead: driver === self,
       members: members.length,
-      max_bytes: maxBytes
+      max_bytes: maxBytes,
+      workdir: workdir() ?? ''
     }
     saver.stdin.write(`${JSON.stringify(settings)}\n`)
     if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))
@@ -109,6 +146,7 @@ export class LeaseSaving {
       if (code !== null && code !== 0)
         this.#fail(`files are not saved for another attempt: the saver ended with ${code}`)
       this.#restored.resolve(undefined)
+      this.#flushed.resolve()
     })
     return saver
   }
@@ -119,13 +157,14 @@ export class LeaseSaving {
    * can come.
    */
   #onLine(line: string): void {
-    const { restored, saved, copies, problem } = fieldsIn(line) ?? {}
+    const { restored, saved, copies, problem, flushed } = fieldsIn(line) ?? {}
     if (typeof restored === 'string') {
       this.#restored.resolve(restored)
       this.#options.emit('saving:restored', { what: restored })
     }
     if (restored === null) this.#restored.resolve(undefined)
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
+    if (flushed === true) this.#flushed.resolve()
     if (typeof problem === 'string') this.#fail(problem)
   }
 

@@ -26,10 +26,10 @@ CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PRIVATE = 1 << 18
 END_WITH_PARENT = 1
 
-# Otherwise results would lack data: a renamed folder would be empty in the upper folder, and a file whose mode was
-# changed would have no content there.
-COMPLETE_UPPER = {"redirect_dir": "off", "metacopy": "off", "index": "off"}
-# The same for the root folder of an image. Whoever unpacks its layers has no right to other marks than those of users.
+# With `metacopy`, a file whose mode was changed would have no content in the upper folder. Without `redirect_dir`, renaming
+# an uploaded folder would fail with EXDEV; `changes.py` finds the files of such a folder.
+WORK_OPTIONS = {"redirect_dir": "on", "metacopy": "off", "index": "off"}
+# For the root folder of an image. Whoever unpacks its layers has no right to other marks than those of users.
 # Many kernels take `redirect_dir=off` for `follow`, and refuse that beside `userxattr`.
 IMAGE_OPTIONS = "redirect_dir=nofollow,metacopy=off,index=off,userxattr"
 # The kernel cuts off longer options of a mount without an error.
@@ -111,13 +111,20 @@ def prepare_overlay(folder, names, lower, uid):
 def make_overlay(folder, lower, uid):
     """Mounts an overlay whose files all belong to the user. What changes goes to `changes` in the folder."""
     prepare_overlay(folder, ("changes", "scratch", "lower"), lower, uid)
+    return work_overlay("lower", "changes", "scratch", uid)
+
+
+def work_overlay(lower, upper, scratch, uid):
     # The root of the overlay has the owner and the mode of this folder.
-    os.chown("changes", uid, uid)
-    os.chmod("changes", 0o755)
+    os.chown(upper, uid, uid)
+    os.chmod(upper, 0o755)
+    return overlay(lowerdir=lower, upperdir=upper, workdir=scratch, **WORK_OPTIONS)
+
+
+def overlay(**options):
+    """Relative names of layers keep the host's paths out of the job's /proc/mounts."""
     system = call("fsopen", FSOPEN, b"overlay", CLOSE_ON_EXEC)
-    # Relative names keep the host's paths out of the job's /proc/mounts.
-    layers = {"lowerdir": "lower", "upperdir": "changes", "workdir": "scratch"}
-    for key, value in {**layers, **COMPLETE_UPPER}.items():
+    for key, value in options.items():
         call(f"overlay {key}", FSCONFIG, system, SET_STRING, key.encode(), value.encode(), 0)
     call("overlay", FSCONFIG, system, CREATE, None, None, 0)
     return call("fsmount", FSMOUNT, system, CLOSE_ON_EXEC, NO_SUID | NO_DEVICES)
@@ -142,14 +149,40 @@ def make_image(folder, store, layers, uid, places, files):
         for path in (parent, *(os.path.join(parent, name) for name in names)):
             os.chown(path, uid, uid)
     os.chmod("root/tmp", 0o1777)
-    lower = ":".join(f"root-layers/{name}" for name in layers)
-    options = f"lowerdir={lower},upperdir=root,workdir=root-scratch,{IMAGE_OPTIONS}"
+    mount_layers("root-image", layers, "upperdir=root,workdir=root-scratch,")
+    return clone("root-image")
+
+
+def mount_layers(target, layers, upper=""):
+    # Without an upper folder an overlay needs two lower ones.
+    lower = ":".join([f"root-layers/{name}" for name in layers] + ([] if upper else ["root-empty"]))
+    options = f"lowerdir={lower},{upper}{IMAGE_OPTIONS}"
     if len(options) > MAX_OPTION_BYTES:
         raise ValueError(f"Linux cannot mount an image of {len(layers)} layers")
     # `fsconfig` takes no more than 256 characters.
     flags = ctypes.c_ulong(NO_SUID | NO_DEVICES)
-    check("overlay", libc.mount(b"overlay", b"root-image", b"overlay", flags, options.encode()))
-    return clone("root-image")
+    check("overlay", libc.mount(b"overlay", target.encode(), b"overlay", flags, options.encode()))
+
+
+def make_work_over_image(layers, uid, sent, folders):
+    """Mounts /work, /sent and /changes anew, with these folders of the image below the upload. Call it after `make_image`."""
+    for name in ("root-empty", "root-original", "over-changes", "over-scratch"):
+        os.makedirs(name, 0o755, exist_ok=True)
+    mount_layers("root-original", layers)
+    trees = [clone_read_only(sent, MAPPED_IDS, root_as(uid))]
+    for path in folders:
+        place = open_below("root-original", path)
+        trees.append(call("open_tree", OPEN_TREE, place, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH))
+    names = [f"over-{number}" for number in range(len(trees))]
+    for name, tree in zip(names, trees):
+        os.makedirs(name, 0o755, exist_ok=True)
+        move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
+    lower = ":".join(names)
+    return {
+        "/work": work_overlay(lower, "over-changes", "over-scratch", uid),
+        "/sent": overlay(lowerdir=lower),
+        "/changes": clone_read_only("over-changes"),
+    }
 
 
 def start_time(pid):
@@ -179,8 +212,8 @@ def attach(sandbox, source, target):
 
 def attach_work(sandbox, folder, lower, uid):
     """Gives the job a /work of its own, which begins with the files of `lower`, and shows at /changes what it changes."""
-    overlay = make_overlay(folder, lower, uid)
-    move_into(sandbox, {"/work": overlay, "/changes": clone_read_only("changes")})
+    work = make_overlay(folder, lower, uid)
+    move_into(sandbox, {"/work": work, "/changes": clone_read_only("changes")})
 
 
 def open_below(root, path):
@@ -202,13 +235,17 @@ def folders_below(root, path):
         return []
 
 
-def attach_image(sandbox, folder, store, layers, uid, shared, files):
+def attach_image(sandbox, folder, store, layers, uid, shared, files, sent, below_work):
     """Shows the root folder of an image at /image.
 
-    `shared` is what it has of the sandbox: the path there, that in the image, and whether it is a folder.
+    `shared` is what it has of the sandbox: the path there, that in the image, and whether it is a folder. `below_work` are
+    folders of the image whose files /work gets too. No program has used /work yet.
     """
     tree = make_image(folder, store, layers, uid, [place for _, *place in shared], files)
-    move_into(sandbox, {"/image": tree})
+    work = make_work_over_image(layers, uid, sent, below_work) if below_work else {}
+    move_into(sandbox, {"/image": tree, "/image-changes": clone_read_only("root")})
+    for target, mount in work.items():
+        move_mount(mount, open_below("/", target))
     for source, target, _ in shared:
         move_mount(clone(source, AT_RECURSIVE), open_below("/image", target))
 
@@ -224,10 +261,9 @@ def make_system(store, layer):
     """Mounts the host's /usr with what a layer adds to it. If both have a file, the host's counts."""
     # A relative name keeps the host's paths out of the job's /proc/mounts.
     os.chdir(store)
-    system = call("fsopen", FSOPEN, b"overlay", CLOSE_ON_EXEC)
-    call("overlay lowerdir", FSCONFIG, system, SET_STRING, b"lowerdir", f"/usr:{layer}/usr".encode(), 0)
-    call("overlay", FSCONFIG, system, CREATE, None, None, 0)
-    return call("fsmount", FSMOUNT, system, CLOSE_ON_EXEC, READ_ONLY | NO_SUID | NO_DEVICES)
+    system = overlay(lowerdir=f"/usr:{layer}/usr")
+    set_attributes(system, b"", AT_EMPTY_PATH, READ_ONLY)
+    return system
 
 
 def attach_packages(sandbox, store, layer):
@@ -263,9 +299,10 @@ def try_packages(folder):
 
 
 def wait_for_helper():
-    """Waits for the killed process of `root_as`, if there was one. The answer does not wait for it."""
+    """Waits for the killed processes of `root_as`, if there were any. The answer does not wait for them."""
     try:
-        os.wait()
+        while True:
+            os.wait()
     except ChildProcessError:
         pass
 

@@ -22,6 +22,8 @@ type AttachFunction = 'attach' | 'attach_work' | 'attach_image' | 'attach_packag
 
 /** Where the root folder of an image is in a sandbox. */
 export const IMAGE_ROOT = '/image'
+/** What the job has changed in that folder, read-only: the upper layer of its overlay. */
+export const IMAGE_CHANGES = '/image-changes'
 
 /**
  * Attaches folders to all sandboxes of a node through one program that is kept ready. To start Python for each folder

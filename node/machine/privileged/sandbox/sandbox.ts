@@ -5,7 +5,7 @@
  */
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { ATTACHABLE, IMAGE_ROOT } from '../mounts/attach.ts'
+import { ATTACHABLE, IMAGE_CHANGES, IMAGE_ROOT } from '../mounts/attach.ts'
 import type { Cgroups } from '../cgroup.ts'
 import { checkExists } from '../check.ts'
 import { asJobUser, sandboxProcess, shellText, start } from './child.ts'
@@ -114,7 +114,7 @@ function bwrapArguments(
     ...['--proc', '/proc', ...unnamedArguments(names), '--dev', '/dev'],
     ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
     ...inSys,
-    ...folderArguments(...ATTACHABLE, IMAGE_ROOT),
+    ...folderArguments(...ATTACHABLE, IMAGE_ROOT, IMAGE_CHANGES),
     ...binds.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside]),
     ...workArguments(names, spec.workDir),
     ...['--bind', makeRayFolder(names, uid), '/ray', '--chdir', '/']

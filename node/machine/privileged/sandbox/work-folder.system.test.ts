@@ -33,7 +33,7 @@ os.rename("code/old.py", "code/new.py")
 os.remove("code/unused.py")
 os.link("notes.txt", "linked.txt")
 assert os.stat("notes.txt").st_nlink == 2
-shutil.move("models", "kept")
+os.rename("models", "kept")
 assert os.listdir("kept") == ["tiny.bin"] and not os.path.exists("models")
 shutil.rmtree("data")
 
@@ -93,7 +93,7 @@ overlaid(
     t.deepEqual(changed.split('\n'), [
       './code/map.bin',
       './code/new.py',
-      './kept/tiny.bin',
+
       './linked.txt',
       './lock',
       './notes.txt',

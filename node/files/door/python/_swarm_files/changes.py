@@ -4,7 +4,7 @@
 that was written. On others it is a copy, which is compared with what was sent.
 """
 
-import filecmp
+import functools
 import os
 import stat
 
@@ -17,20 +17,21 @@ CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
 
 
-def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None):
+def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out caches, sockets and deletions, and files that have only got another mode. Folders are not named either: an
-    empty one says nothing. `onerror` gets the `OSError` of each folder that cannot be read.
+    It leaves out caches, sockets and deletions, folders, and files that have only got another mode. `onerror` gets the
+    `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest of what differs from `sent`,
+    except for deletions.
     """
     is_layer = _has_layer(layer)
-    top = layer if is_layer else work
-    # Folders below `top`, and whether one with this name was sent.
-    folders = [("", True)]
+    is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
+    # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.
+    folders = [("", _lstat(sent), is_layer)]
     while folders:
-        folder, was_sent = folders.pop()
+        folder, sent_folder, in_layer = folders.pop()
         try:
-            entries = _list(os.path.join(top, folder), os.path.join(work, folder))
+            entries = _list(os.path.join(layer if in_layer else work, folder), os.path.join(work, folder))
         except FileNotFoundError:
             continue
         except OSError as error:
@@ -41,16 +42,51 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None):
             path = folder + entry.name
             try:
                 info = entry.stat(follow_symlinks=False)
-                before = _lstat(os.path.join(sent, path)) if was_sent else None
+                before = _lstat(os.path.join(sent, path)) if sent_folder is not None else None
+                if before is not None and stat.S_IFMT(before.st_mode) != stat.S_IFMT(info.st_mode):
+                    before = None
                 if stat.S_ISDIR(info.st_mode):
-                    if entry.name not in CACHES and not _is_tagged(os.path.join(work, path)):
-                        folders.append((path + "/", before is not None and stat.S_ISDIR(before.st_mode)))
+                    if not is_cache(os.path.join(work, path)):
+                        is_moved = in_layer and is_mounted and _is_moved(os.path.join(work, path), before)
+                        folders.append((path + "/", before, in_layer and not is_moved))
                 elif stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
-                    if before is None or not _is_same(entry.path, info, os.path.join(sent, path), before, is_layer):
+                    if before is None or not _is_same(entry.path, info, os.path.join(sent, path), before):
                         yield path, info
+                        continue
+                elif stat.S_ISCHR(info.st_mode):
+                    # An overlay marks a deleted file in this way.
+                    continue
+                if onskip is not None and (before is None or _has_other_attributes(info, before)):
+                    onskip(path, info)
             except FileNotFoundError:
                 # The program has deleted it meanwhile.
                 continue
+
+
+def deleted(work=WORK, sent=SENT):
+    """Yields the uploaded paths that are gone. A folder stands for everything in it."""
+    folders = [""]
+    while folders:
+        folder = folders.pop()
+        for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
+            now = _lstat(os.path.join(work, folder, entry.name))
+            if now is None:
+                yield folder + entry.name
+            elif stat.S_ISDIR(now.st_mode) and entry.is_dir(follow_symlinks=False):
+                folders.append(f"{folder}{entry.name}/")
+
+
+def is_cache(folder):
+    return os.path.basename(folder) in CACHES or _is_tagged(folder)
+
+
+def _is_moved(folder, before):
+    """A renamed folder is empty in the layer: the overlay still takes its files from the upload."""
+    return before is None or os.lstat(folder).st_ino != before.st_ino
+
+
+def _has_other_attributes(info, before):
+    return info.st_mode != before.st_mode or (stat.S_ISREG(info.st_mode) and info.st_nlink > before.st_nlink)
 
 
 def _has_layer(layer):
@@ -63,12 +99,10 @@ def _has_layer(layer):
 
 
 def _list(folder, in_work):
-    try:
-        return list(os.scandir(folder))
-    except PermissionError:
-        # A program may have taken away its own right to read what it wrote.
+    # A program may have taken away its own right to read what it wrote.
+    if not os.access(folder, os.R_OK | os.X_OK):
         os.chmod(in_work, stat.S_IMODE(os.lstat(in_work).st_mode) | 0o500)
-        return list(os.scandir(folder))
+    return list(os.scandir(folder))
 
 
 def _lstat(path):
@@ -80,26 +114,28 @@ def _lstat(path):
 
 def _is_tagged(folder):
     try:
-        with open(os.path.join(folder, _TAG), "rb") as tag:
+        with open(os.open(os.path.join(folder, _TAG), os.O_RDONLY | os.O_NONBLOCK), "rb") as tag:
             return tag.read(len(_SIGNATURE)) == _SIGNATURE
     except OSError:
         return False
 
 
-def _is_same(path, info, path_before, before, is_layer):
+def _is_same(path, info, path_before, before):
     """A file that was written again counts as changed, even with the same content: it is a result of this run."""
-    if stat.S_IFMT(info.st_mode) != stat.S_IFMT(before.st_mode):
-        return False
     if stat.S_ISLNK(info.st_mode):
         return os.readlink(path) == os.readlink(path_before)
     if (info.st_size, info.st_mtime_ns) != (before.st_size, before.st_mtime_ns):
         return False
-    # A layer also has files of which only the mode was changed, or that were opened for writing.
-    return not is_layer or _have_same_content(path, path_before)
+    # Programs can set the time back, but not the ctime.
+    version = (info.st_ino, info.st_ctime_ns)
+    return version == (before.st_ino, before.st_ctime_ns) or _have_same_content(path, path_before, version)
 
 
-def _have_same_content(path, other):
+@functools.lru_cache(maxsize=None)
+def _have_same_content(path, other, _version):
+    """Not `filecmp`, whose cache takes a file with the same size and time for unchanged."""
     try:
-        return filecmp.cmp(path, other, shallow=False)
+        with open(path, "rb") as one, open(other, "rb") as two:
+            return all(block == two.read(len(block)) for block in iter(lambda: one.read(1 << 20), b""))
     except PermissionError:
         return False
