@@ -29,6 +29,21 @@ while signal.sigtimedwait({signal.SIGUSR1}, 0.05) is None:
     print('saved', step, flush=True)
 `
 
+/** Rewrites one small file twice a second, which is half written for a part of that time. */
+const REWRITER = `
+import os, time
+step = 0
+if os.path.exists('state.txt'):
+    print('found', repr(open('state.txt').read()), flush=True)
+    step = int(open('state.txt').read().split()[0])
+while True:
+    step += 1
+    with open('state.txt', 'w') as file:
+        file.write(f'{step} '); file.flush(); time.sleep(0.2); file.write('whole')
+    print('step', step, flush=True)
+    time.sleep(0.3)
+`
+
 /** An event of a node's log. */
 type Happening = Pick<LogEvent, 'event' | 'job'> & { files?: unknown; copies?: unknown }
 
@@ -43,6 +58,21 @@ test.afterEach.always(async () => {
 })
 test.after.always(async () => {
   await (stage as Stage | undefined)?.down()
+})
+
+it(`${NEEDS} a file that is rewritten twice a second is whole and recent after a provider is replaced`, async (t) => {
+  const { requester } = stage
+  const run = stage.start(requester, stage.program(REWRITER, ['--min-nodes', '1', '--ray', 'none']))
+  const job = await run.job()
+  const { lead } = await stage.waitForProgram(requester, job)
+  await run.waitFor('stdout', /step 8\n/)
+  const replaced = await stage.swarm(requester, 'job', 'replace', job, lead.name, '--now')
+  t.is(replaced.code, 0, replaced.stderr)
+  await run.waitFor('stdout', /found '.*'|from the beginning/)
+  const [, step] = /found '(\d+) whole'/.exec(run.stdout) ?? []
+  t.true(Number(step) >= 8, run.stdout)
+  await stage.swarm(requester, 'job', 'stop', job)
+  await run.ended
 })
 
 for (const [title, flags, files] of [

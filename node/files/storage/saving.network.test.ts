@@ -180,6 +180,103 @@ print(two.read("model.pt"))
   t.deepEqual(lines, ['whole'])
 })
 
+/** Rewrites `model` and then `state` with the number of its step, for ever. Each is half written for a while. */
+const REWRITER = `
+import itertools, os, sys, time
+os.chdir(sys.argv[1])
+metrics = open("metrics.csv", "w")
+for step in itertools.count(1):
+    for name in ("model", "state"):
+        with open(name, "w") as file:
+            file.write(f"{step} "); file.flush(); time.sleep(0.05); file.write("whole")
+        time.sleep(0.02)
+    print(step, file=metrics, flush=True)
+    if step == 1: print(flush=True)
+    time.sleep(0.3)
+`
+
+test('files that are rewritten twice a second are saved whole and of one step, again and again', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+import subprocess, time
+from _swarm_saving import index
+index.is_copied = lambda changes: True
+one = Member("one")
+writer = subprocess.Popen([sys.executable, "-c", ${JSON.stringify(REWRITER)}, one.places["work"]], stdout=subprocess.PIPE)
+try:
+    writer.stdout.readline()
+    seen = []
+    for _ in range(60):
+        time.sleep(0.5)
+        one.after(4)
+        if "work/state" in one.saved:
+            two = Member("two", attempt=2)
+            two.restore()
+            seen.append(f'{two.read("model")},{two.read("state")}')
+        if len(set(seen)) == 2: break
+    print(*dict.fromkeys(seen), sep="\\n")
+finally:
+    writer.kill()
+`
+  const lines = await run(t, member!, program)
+  t.is(lines.length, 2)
+  for (const line of lines) t.regex(line, /^(\d+) whole,\1 whole$/)
+})
+
+/** Keeps only its newest checkpoint, and makes three in a second. */
+const ROTATOR = `
+import itertools, os, shutil, sys, time
+os.chdir(sys.argv[1])
+for step in itertools.count(1):
+    os.mkdir(f"checkpoint-{step}")
+    for name in ("model", "state"):
+        with open(f"checkpoint-{step}/{name}", "w") as file: file.write(str(step))
+    shutil.rmtree(f"checkpoint-{step - 1}", ignore_errors=True)
+    time.sleep(0.3)
+`
+
+test('a program that replaces its numbered checkpoint three times a second has a whole one saved', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+import subprocess, time
+one = Member("one")
+writer = subprocess.Popen([sys.executable, "-c", ${JSON.stringify(ROTATOR)}, one.places["work"]])
+try:
+    for _ in range(60):
+        time.sleep(0.5)
+        one.after(0.5)
+        if one.saved: break
+finally:
+    writer.kill()
+print(*one.names())
+`
+  const [names = ''] = await run(t, member!, program)
+  t.regex(names, /^work\/(checkpoint-\d+)\/model work\/\1\/state/)
+})
+
+test('a rewrite with the same size and time is saved, and half a file that a failing program closed is not', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+import time
+from _swarm_saving import index
+index.is_copied = lambda changes: True
+one = Member("one")
+def restored():
+    two = Member("two", attempt=2)
+    two.restore()
+    return two.read("state")
+for step in "1234":
+    time.sleep(0.02)
+    one.write("state", step, mtime=1000)
+    one.rest()
+print(restored())
+one.write("state", "")
+one.look(one.now, is_last=True, has_failed=True)
+print(restored())
+`
+  t.deepEqual(await run(t, member!, program), ['4', '4'])
+})
+
 test('a checkpoint of the Trainer counts once its last file is there, and a log does not hold it up', async (t) => {
   const [member] = await openGang(t, ['a'])
   const lines = await run(

@@ -54,13 +54,13 @@ def _place(entry, target):
 
 def mark_of(info):
     """Tells a file from a changed one without reading it."""
-    return (info.st_size, info.st_mtime_ns, info.st_mode)
+    return (info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns)
 
 
 def shown(path):
     """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
     area, _, rest = path.partition("/")
-    return rest if area == "work" else f"$SWARM_OUTPUT/{rest}"
+    return f"$SWARM_OUTPUT/{rest}" if area == "output" else rest
 
 
 def describe(files):

@@ -1,29 +1,32 @@
 """Saves what the program of a job writes, and fetches it at the start of a later attempt.
 
 It runs beside the program as the job's user. Its input has one line with its settings, then one with `begin` when the
-program starts, and one with `finish` if the program has ended and there is time to save its last files. Each line of
-its output is a JSON object.
+program starts, one with `flush` before the program is stopped, and one with `finish` or `failed` if it has ended and there
+is time to save its last files. Each line of its output is a JSON object.
 
 A checkpoint counts once none of its files is open for writing, and it stayed as it was while it was copied. Until then
-the one before stays.
+the one before stays. Files that are rewritten all the time are uploaded from a snapshot.
 """
 
 import io
 import json
 import os
 import select
+import shutil
+import stat
 import sys
+import tempfile
 import time
 
 # Python itself adds nothing of the job's to its path (`-I`).
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from _swarm_files.changes import LAYER, SENT, WORK
-from _swarm_saving import index
-from _swarm_saving.groups import family_of, group_of, is_checkpoint, is_log
+from _swarm_saving import index, snapshot
+from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
-from _swarm_saving.watch import Watch
+from _swarm_saving.watch import SMALL_BYTES, Watch
 from swarm import storage
 
 _LOOK_EVERY_S = 0.5
@@ -39,15 +42,21 @@ _COMPARE_EVERY_S = 5
 _SLOW_START_S = 120
 # A copy to the requester may take long. After this time saving goes on all the same.
 _LATE_S = 1800
+# A snapshot takes at most this part of the free disk.
+_MOST_DISK = 0.25
+# Files that changed longer ago need no snapshot.
+_RECENT_NS = 10 * 10**9
+# After so many tries in vain the log says that a group is not saved.
+_MOST_MISSES = 10
 
 
 class Saver:
     """Saves the files of one member."""
 
-    def __init__(self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER):
+    def __init__(self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir=""):
         self.attempt, self.member, self.is_lead, self.members = attempt, member, is_lead, members
         self.max_bytes = max_bytes
-        self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer)
+        self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir)
         # What is saved, by path, and how these files looked on this disk when they were copied.
         self.saved, self.marks = {}, {}
         # What this member's list in the storage names. A later attempt begins with a list of what it got.
@@ -65,6 +74,9 @@ class Saver:
         self.has_unused = False
         self.has_cleaned = attempt == 1
         self.number = 0
+        self.sent_bytes = 0
+        # How often in a row each group has changed before it could be copied.
+        self.misses = {}
         self.problems = []
         # Called whenever there is a new list, with the number of its files, and of members that have them.
         self.on_listed = lambda files, copies: None
@@ -80,8 +92,12 @@ class Saver:
         here = {path: self.saved[path] for path in self.marks}
         return describe(here) if here or not self.saved else None
 
-    def look(self, now, is_last=False):
-        """Saves what is ready. With `is_last` the program has ended by itself."""
+    def look(self, now, is_last=False, is_urgent=False, has_failed=False):
+        """Saves what is ready, and returns whether that was all.
+
+        With `is_last` the program has ended by itself, and with `has_failed` its exit code was not 0. With `is_urgent` it is
+        about to be stopped.
+        """
         if not self.has_folder:
             # If the storage had nothing at all, the next attempt would ask for it again and again before it starts.
             storage.makedirs("index")
@@ -89,19 +105,37 @@ class Saver:
         self.begun_at = now if self.begun_at is None else self.begun_at
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
-        waiting, ready = self.watch.look(self._is_saved, now, is_last)
+        waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent)
+        self.problems += [
+            f"{shown(path)} is not saved for another attempt while the program keeps it open for writing"
+            for path in self.watch.lingering
+            if not is_log(path) and self.misses.get(path, 0) >= _MOST_MISSES
+        ]
+        asks_at = self.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
+            if group not in self.watch.groups:
+                continue
             # At the end it is the last chance, and the next attempt can still fetch it from this provider.
-            if not is_last and not self._is_copied() and not self._is_late():
-                break
-            if self._save(group):
+            if not (is_last or is_urgent) and self.sent_bytes >= asks_at:
+                if not self._is_copied() and not self._is_late():
+                    break
+                # Small groups go together, or one that always changes would never give way to the next.
+                asks_at = self.sent_bytes + SMALL_BYTES
+            # A program that an error or a signal handler has ended may have closed half a file.
+            if has_failed and all(map(self.watch.is_hot, self._new(self.watch.groups[group]))):
+                continue
+            if self._try(group):
                 waiting.remove(group)
                 self._list()
+        # A snapshot may have found that the program has replaced a checkpoint meanwhile.
+        waiting = [group for group in waiting if group in self.watch.groups]
+        self.misses = {path: count for path, count in self.misses.items() if count and self._mark_at(path)}
         if all(map(is_log, waiting)):
             self._forget_deleted(now)
         self._list()
         if self.has_unused and self._is_copied():
             self._clean()
+        return not waiting
 
     def _is_saved(self, group, files):
         return self.given_up.get(group) == files or all(self.marks.get(path) == mark for path, mark in files.items())
@@ -133,11 +167,70 @@ class Saver:
         self.has_unused = True
         self.on_listed(len(self.saved), copies)
 
-    def _save(self, group):
-        """Copies a group, but for files that are open. Returns whether it is saved now."""
-        opened = {} if is_log(group) else self.watch.opened
-        files = {path: mark for path, mark in self.watch.groups[group].items() if path not in opened}
-        new = {path: mark for path, mark in files.items() if self.marks.get(path) != mark}
+    def _new(self, files):
+        return {path: mark for path, mark in files.items() if self.marks.get(path) != mark}
+
+    def _try(self, group):
+        """Saves a group, but for files that are open. Returns whether it is saved now."""
+        files = self.watch.groups[group]
+        if group in self.watch.restless:
+            is_saved = self._save_snapshot(group)
+        else:
+            closed = {path: mark for path, mark in files.items() if is_log(group) or path not in self.watch.opened}
+            is_saved = self._save(group, closed, {})
+        for path, mark in files.items():
+            is_missed = path not in self.marks if is_saved else self.marks.get(path) != mark
+            self.misses[path] = self.misses.get(path, 0) + 1 if is_missed else 0
+        stuck = [path for path in files if self.misses[path] >= _MOST_MISSES and group not in self.given_up]
+        if stuck and not is_saved:
+            self.problems.append(f"{shown(min(stuck))} is not saved for another attempt: it changes before it can be copied")
+        return is_saved
+
+    def _save_snapshot(self, group):
+        watch, paths = self.watch, {}
+        beside = os.path.dirname(watch.places.get("output") or watch.places["work"])
+        most_bytes = shutil.disk_usage(beside).free * _MOST_DISK / len(watch.groups[group])
+
+        def find():
+            files = watch.find_again(group)
+            paths.update({watch.place_of(path): path for path in files})
+            return {watch.place_of(path): mark for path, mark in files.items()}
+
+        def needs_copy(place, mark):
+            size, _, mode, changed_ns = mark
+            path = paths[place]
+            if path in watch.opened or watch.is_hot(path):
+                return stat.S_ISREG(mode) and size <= max(most_bytes, SMALL_BYTES)
+            is_recent = self.marks.get(path) != mark and time.time_ns() - changed_ns < _RECENT_NS
+            return stat.S_ISREG(mode) and is_recent and size <= SMALL_BYTES
+
+        with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=beside) as folder:
+            began = time.process_time()
+            taken = snapshot.take(find, needs_copy, set(map(watch.place_of, watch.lingering)), folder)
+            watch.looked_s += (time.process_time() - began) / 10
+            if taken is None:
+                return False
+            files = {paths[place]: mark for place, mark in taken.marks.items()}
+            copies = {paths[place]: copy for place, copy in taken.copies.items()}
+            if not files or any(watch.is_torn(path) and not (taken.went_on and watch.is_hot(path)) for path in self._new(files)):
+                return False
+            # What was too large for a snapshot may have been opened since the last look.
+            if any(snapshot.is_open(watch.place_of(path)) for path in self._new(files) if path not in copies):
+                return False
+            groups = {}
+            for path, mark in files.items():
+                groups.setdefault(group_of(path), {})[path] = mark
+            family = family_of(group)
+            before = watch.groups.pop(group)
+            watch.groups = {other: each for other, each in watch.groups.items() if not family or family_of(other) != family}
+            kept_open = {path: mark for path, mark in before.items() if path in watch.lingering}
+            watch.groups.update({other: {**kept_open, **each} for other, each in groups.items()})
+            saved = [not is_begun(other, each) and self._save(other, each, copies) for other, each in groups.items()]
+            return all(saved)
+
+    def _save(self, group, files, copies):
+        """Uploads files of a group, from their `copies` where there are any. Returns whether they count."""
+        new = self._new(files)
         fitting, gone, problems = fit(group, new, self.saved, self.max_bytes)
         self.problems += problems
         for other in gone:
@@ -148,36 +241,43 @@ class Saver:
         # What is copied in vain is deleted later.
         self.has_unused = True
         try:
-            entries = {path: self._copy(path, mark) for path, mark in fitting.items()}
+            entries = {path: self._copy(path, mark, copies.get(path)) for path, mark in fitting.items()}
         except FileNotFoundError:
             return False
         except OSError as error:
             self.problems.append(f"{shown(min(fitting))} is not saved for another attempt: {error}")
             self.given_up[group] = self.watch.groups[group]
             return False
-        if not is_log(group) and any(self._mark_at(path) != mark for path, mark in files.items()):
+        # After a snapshot the program may also have deleted files that were saved before.
+        checked = [path for path in (fitting if copies else files) if path not in copies and not is_log(group)]
+        changed = [path for path in checked if self._mark_at(path) != files[path]]
+        for path in changed:
+            self.watch.heat(path)
+        if changed:
             return False
         if is_checkpoint(group) and fitting:
             self._drop([path for path in self.saved if group_of(path) == group and path not in files])
         self.saved.update(entries)
         self.marks.update(fitting)
-        self.watch.forget(files)
+        self.watch.forget(group, files)
         return True
 
-    def _copy(self, path, mark):
-        place = self.watch.place_of(path)
+    def _copy(self, path, mark, copy):
+        place = copy or self.watch.place_of(path)
         entry = {"by": [self.attempt, self.member], "size": 0, "mtime": mark[1]}
         if os.path.islink(place):
             return {**entry, "link": os.readlink(place)}
         key = f"files/{self.attempt}-{self.member}-{self.number}"
         self.number += 1
-        storage.upload(place, key)
+        with _Sized(place, mark[0]) as file:
+            storage.put(key, file)
+        self.sent_bytes += mark[0]
         return {**entry, "size": mark[0], "key": key, "mode": mark[2] & 0o777}
 
     def _mark_at(self, path):
         try:
             return mark_of(os.lstat(self.watch.place_of(path)))
-        except FileNotFoundError:
+        except (FileNotFoundError, NotADirectoryError):
             return None
 
     def _drop(self, paths):
@@ -218,6 +318,24 @@ class Saver:
             storage.remove(key)
 
 
+class _Sized(io.FileIO):
+    """Reads as many bytes as the upload announces. Otherwise the storage would wait for the rest of a file that has shrunk."""
+
+    def __init__(self, place, size):
+        super().__init__(place)
+        self._size = size
+
+    def seek(self, at, whence=os.SEEK_SET):
+        return super().seek(self._size + at) if whence == os.SEEK_END else super().seek(at, whence)
+
+    def read(self, most):
+        at = self.tell()
+        count = min(most, self._size - at)
+        data = super().read(count).ljust(count, b"\0")
+        super().seek(at + count)
+        return data
+
+
 def _urgency(group, files):
     """The newest checkpoint comes first, and the largest folder last: it may be a data set that the program has fetched."""
     if is_checkpoint(group):
@@ -250,10 +368,15 @@ def main():
     told = set()
     if source.readline() != b"begin\n":
         return
-    is_last = False
+    line = None
     while True:
+        is_last, is_urgent = line in (b"finish\n", b"failed\n"), line == b"flush\n"
         try:
-            saver.look(time.monotonic(), is_last)
+            is_all = saver.look(time.monotonic(), is_last, is_urgent, line == b"failed\n")
+            if is_urgent and not is_all:
+                # What was seen for the first time counts once it has stayed as it is.
+                time.sleep(_LOOK_EVERY_S)
+                saver.look(time.monotonic(), is_urgent=True)
         except OSError as error:
             saver.problems.append(f"files are not saved for another attempt: {error}")
         for problem in saver.problems:
@@ -263,10 +386,11 @@ def main():
         saver.problems.clear()
         if is_last:
             return say(finished=True)
+        if is_urgent:
+            say(flushed=True)
         line = next_line(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S))
         if line == b"":
             return
-        is_last = line is not None
 
 
 if __name__ == "__main__":

@@ -1,10 +1,12 @@
 """Watches the folders of a program, and tells which of its files can be saved now."""
 
 import os
+import stat
 import time
 
+from _swarm_files import image
 from _swarm_files.changes import changed
-from _swarm_saving.groups import group_of, is_begun, is_checkpoint, is_log
+from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log
 from _swarm_saving.restore import mark_of
 
 # Files have to stay as they are for this long. A program closes one file of a checkpoint before it opens the next.
@@ -14,14 +16,36 @@ _PATIENCE_S = 60
 # A larger file that stays open is no log but something that takes long to write.
 _LOG_MOST_BYTES = 64 << 20
 _LOG_EVERY_S = 30
+# A small file that has been open for this long is no part of a checkpoint that is being written.
+_LINGER_S = 10
+# A file is hot once it was rewritten so often, each time within so many seconds.
+_HOT_CHANGES, _HOT_S = 3, 5
+# A group that has not been calm for this long gets a snapshot, if only hot files and small ones change in it.
+_RESTLESS_S = 2
+SMALL_BYTES = 16 << 20
 _WRITES = os.O_WRONLY | os.O_RDWR
 
 
 class Watch:
-    """`places` has the folders by the names that they have in the storage. `sent` and `layer`: see `changed`."""
+    """`places` has the folders by the names that they have in the storage. `sent` and `layer`: see `changed`.
 
-    def __init__(self, places, sent, layer):
-        self.places, self.sent, self.layer = places, sent, layer
+    `workdir` is the WORKDIR of the job's image, if it has one.
+    """
+
+    def __init__(self, places, sent, layer, workdir=""):
+        self.places, self.sent, self.layer, self.workdir = places, sent, layer, workdir
+        if workdir:
+            self.places = {**places, "image": os.path.normpath(image.ROOT + workdir)}
+        # Groups that are ready only for a snapshot.
+        self.restless = set()
+        # Small files that their writers do not close.
+        self.lingering = set()
+        # Of each file: its mark, whether it was open, how often it was rewritten lately, and when it last changed.
+        self._history = {}
+        self._open_since = {}
+        # Of each family of numbered checkpoints: when the latest were deleted before they could be saved.
+        self._missed = {}
+        self._looked_ns = 0
         # All files that are worth saving, by group, each with its mark.
         self.groups = {}
         # Files that are open for writing, with the processes that write them.
@@ -37,64 +61,181 @@ class Watch:
         area, _, rest = path.partition("/")
         return os.path.join(self.places[area], rest)
 
-    def look(self, is_saved, now, is_last):
+    def look(self, is_saved, now, is_last, is_urgent=False):
         """Returns the groups that differ from what is saved, and those of them that can be saved now.
 
         `is_saved` is asked for each group with its files. With `is_last` the program has ended by itself, and nothing is
-        waited for.
+        waited for. With `is_urgent` it is about to be stopped.
         """
         began = time.process_time()
+        self._looked_ns = time.time_ns()
         self.groups = self._find()
         waiting = [group for group, files in self.groups.items() if not is_saved(group, files)]
+        self._note_missed(now)
         self._waiting = {group: self._waiting.get(group, now) for group in waiting}
+        self.opened = self._find_open() if waiting else {}
+        self._remember(now)
         self._calm = {group: self._since(group, now) for group in waiting}
-        self.opened = self._find_open() if waiting and not is_last else {}
-        self._writers.update(self.opened)
-        ready = [group for group in waiting if self._is_ready(group, now, is_last)]
+        self.restless = {group for group in waiting if not is_last and self._is_restless(group, now, is_urgent)}
+        fleeting = {family_of(group): group for group in waiting if not is_last and self._is_fleeting(group, now)}
+        self.restless |= set(fleeting.values())
+        ready = [group for group in waiting if group in self.restless or self._is_ready(group, now, is_last, is_urgent)]
         self.looked_s = time.process_time() - began
         return waiting, ready
 
-    def forget(self, files):
-        """Called when files were saved: who wrote them before does not matter any more."""
+    def forget(self, group, files):
+        """Called when a group was saved: who wrote its files before does not matter any more, unless they write again."""
+        self._waiting.pop(group, None)
         for path in files:
-            self._writers.pop(path, None)
+            if not self.is_hot(path) or self.is_torn(path):
+                self._writers.pop(path, None)
+
+    def is_hot(self, path):
+        return path in self._history and self._history[path][2] >= _HOT_CHANGES
+
+    def heat(self, path):
+        """Called for a file that changed while it was uploaded."""
+        if path in self._history:
+            mark, was_open, _, at = self._history[path]
+            self._history[path] = (mark, was_open, _HOT_CHANGES, at)
+
+    def is_torn(self, path):
+        """Whoever was killed while it wrote has left half a file."""
+        return path in self._writers and not any(map(_is_running, self._writers[path]))
+
+    def find_again(self, group):
+        """The files of a group as they are now. Quicker than `look`, since it reads only the group's folders.
+
+        For a numbered checkpoint these are all of its family, since the next one may have replaced it.
+        """
+        if family_of(group) is not None:
+            return self._find_family(group)
+        known, files = self.groups[group], {}
+        for folder in {path.rpartition("/")[0] for path in known}:
+            try:
+                names = os.listdir(self.place_of(folder))
+            except FileNotFoundError:
+                continue
+            for path in (f"{folder}/{name}" for name in names):
+                try:
+                    info = os.lstat(self.place_of(path))
+                except FileNotFoundError:
+                    continue
+                is_new = stat.S_ISREG(info.st_mode) and info.st_ctime_ns >= self._looked_ns
+                if path in known or (is_new and _is_text(path) and group_of(path) == group):
+                    files[path] = mark_of(info)
+        return files
+
+    def _find_family(self, group):
+        parent, family = group.rpartition("/")[0], family_of(group)
+        names = [f"{parent}/{name}" for name in os.listdir(self.place_of(parent))]
+        found = {
+            f"{other}/{path}": mark_of(info)
+            for other in names
+            if family_of(other) == family
+            for path, info in _all_below(self.place_of(other))
+            if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode)
+        }
+        return {
+            path: mark
+            for path, mark in found.items()
+            if _is_text(path) and not is_log(path) and (path in self._history or mark[3] >= self._looked_ns)
+        }
+
+    def _note_missed(self, now):
+        for group, since in self._waiting.items():
+            if group not in self.groups and now - since <= _HOT_S and family_of(group) is not None:
+                self._missed[family_of(group)] = [*self._missed.get(family_of(group), [])[1 - _HOT_CHANGES :], now]
+
+    def _is_fleeting(self, group, now):
+        """Whether this is one of many small checkpoints that the program deletes too soon for the usual way."""
+        missed = self._missed.get(family_of(group), [])
+        is_small = all(mark[0] <= SMALL_BYTES for mark in self.groups[group].values())
+        return len(missed) == _HOT_CHANGES and now - missed[-1] <= _PATIENCE_S and is_small
+
+    def _remember(self, now):
+        history = {}
+        for files in self.groups.values():
+            for path, mark in files.items():
+                is_open = path in self.opened
+                before, was_open, count, at = self._history.get(path, (mark, is_open, 0, now))
+                if mark != before:
+                    # A large file grows for a while, and is still written only once.
+                    count, at = count + (not is_open or mark[0] <= before[0]), now
+                    if not was_open and self.is_torn(path):
+                        # Another process has written it anew.
+                        del self._writers[path]
+                history[path] = (mark, is_open, count if now - at <= _HOT_S else 0, at)
+        self._history = history
+        self._writers.update(self.opened)
+        self._open_since = {path: self._open_since.get(path, now) for path in self.opened if path in history}
+        self.lingering = {
+            path
+            for path, since in self._open_since.items()
+            if now - since >= _LINGER_S and history[path][0][0] <= _LOG_MOST_BYTES and not is_checkpoint(group_of(path))
+        }
 
     def _find(self):
         groups = {}
         for area, place in self.places.items():
-            for path, info in changed(place, self.sent, self.layer) if area == "work" else _all_below(place):
+            for path, info in self._written(area, place):
                 path = f"{area}/{path}"
                 if _is_text(path):
                     groups.setdefault(group_of(path), {})[path] = mark_of(info)
         return groups
 
+    def _written(self, area, place):
+        if area == "image":
+            return image.changed(self.workdir)
+        return changed(place, self.sent, self.layer) if area == "work" else _all_below(place)
+
     def _since(self, group, now):
         looked, since = self._calm.get(group, (None, now))
-        return (looked, since) if looked == self.groups[group] else (self.groups[group], now)
+        files = {path: mark for path, mark in self.groups[group].items() if path not in self.lingering}
+        return (looked, since) if looked == files else (files, now)
 
     def _find_open(self):
-        found = _open_for_writing(self.places.values())
+        # Links in /proc name the files of programs in an image by their paths in the sandbox.
+        roots = ("", image.ROOT) if self.workdir else ("",)
+        folders = {root + place: area for area, place in self.places.items() for root in roots}
         return {
-            f"{area}/{os.path.relpath(file, place)}": processes
-            for file, processes in found.items()
-            for area, place in self.places.items()
-            if file.startswith(f"{place}/")
+            f"{area}/{os.path.relpath(file, folder)}": processes
+            for file, processes in _open_for_writing(folders).items()
+            for folder, area in folders.items()
+            if file.startswith(f"{folder}/")
         }
 
-    def _is_ready(self, group, now, is_last):
+    def _is_restless(self, group, now, is_urgent):
+        files = self.groups[group]
+        if is_log(group) or is_begun(group, files):
+            return False
+        moving = [path for path in files if path in self.opened or now - self._history[path][3] < _CALM_S]
+        cold = [path for path in moving if not self.is_hot(path)]
+        if not cold:
+            return any(map(self.is_hot, files))
+        if is_checkpoint(group) or not (is_urgent or now - self._waiting[group] >= _RESTLESS_S):
+            return False
+        if all(path in self.lingering for path in moving):
+            return any(map(self.is_hot, files))
+        # An open file that is not hot may be the beginning of a large one.
+        return all(
+            path in self.lingering or (files[path][0] <= SMALL_BYTES and (is_urgent or path not in self.opened))
+            for path in cold
+        )
+
+    def _is_ready(self, group, now, is_last, is_urgent):
         files = self.groups[group]
         waited_s = now - self._waiting[group]
         if is_log(group):
-            return is_last or waited_s >= _LOG_EVERY_S
-        if is_last:
-            return not is_begun(group, files)
+            return is_last or is_urgent or waited_s >= _LOG_EVERY_S
         busy = [path for path in files if path in self.opened]
+        if is_last:
+            return not is_begun(group, files) and not (busy and is_checkpoint(group))
         if waited_s >= _PATIENCE_S and all(files[path][0] <= _LOG_MOST_BYTES for path in busy):
             return not (busy and is_checkpoint(group))
-        # Whoever was killed while it wrote has left half a file.
-        is_torn = any(path in self._writers and not any(map(_is_running, self._writers[path])) for path in files)
         is_calm = now - self._calm[group][1] >= _CALM_S
-        return is_calm and not busy and not is_torn and not is_begun(group, files)
+        is_busy = any(path not in self.lingering for path in busy)
+        return is_calm and not is_busy and not any(map(self.is_torn, files)) and not is_begun(group, files)
 
 
 def _all_below(root):
