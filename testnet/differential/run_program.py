@@ -11,7 +11,8 @@ import os
 import shutil
 import stat
 import sys
-from typing import Callable, Sequence, TypeVar
+from collections.abc import Sequence
+from typing import Callable, TypeVar
 
 T = TypeVar("T")
 NAMES = [b"a", b"b", b"model.pt", b"out", b"work", b"two words", b"-rf", b".hidden", b"it's \"$x\"", b"back\\slash", b"*"]
@@ -96,7 +97,7 @@ STEPS: list[Callable[[], object]] = [
     lambda: os.mkfifo(free()),
     lambda: link(free()),
     lambda: remove(anything()),
-    lambda: pick([os.mkdir, link, lambda path: write(path, content())])(remove(anything())),  # type: ignore[operator]
+    lambda: pick([os.mkdir, link, lambda path: write(path, content())])(remove(anything())),
     rewrite_unnoticed,
     swap,
     move,

@@ -97,10 +97,12 @@ export class LeaseSaving {
   async flush(graceMs: number, over: AbortSignal): Promise<void> {
     if (!this.#hasBegun || this.#isOver) return
     clearTimeout(this.#starting)
-    using _ = setTimeout(this.#flushed.resolve, Math.min(FLUSH_MS, graceMs))
-    using _over = addAbortListener(over, () => this.#flushed.resolve())
+    const giveUp = (): void => this.#flushed.resolve()
+    using waits = new DisposableStack()
+    waits.use(setTimeout(giveUp, Math.min(FLUSH_MS, graceMs)))
+    waits.use(addAbortListener(over, giveUp))
     await Promise.race([this.#watch(), this.#flushed.promise])
-    void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(() => this.#flushed.resolve())
+    void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(giveUp)
     await this.#flushed.promise
   }
 

@@ -131,7 +131,7 @@ def _is_same(path, info, path_before, before):
     return version == (before.st_ino, before.st_ctime_ns) or _have_same_content(path, path_before, version)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.lru_cache(maxsize=None)  # noqa: UP033, since images may have Python 3.8
 def _have_same_content(path, other, _version):
     """Not `filecmp`, whose cache takes a file with the same size and time for unchanged."""
     try:
