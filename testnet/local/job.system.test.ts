@@ -180,6 +180,7 @@ it(`${NEEDS} what a program saves in its working directory comes back, and a dat
     'out',
     'out/checkpoint-1',
     'out/checkpoint-1/trainer_state.json',
+    'swarm-deleted.txt',
     'swarm-left-behind.txt'
   ])
   t.regex(stderr, /left behind: .*: data: \d of 11 files, \d0 MiB/)
