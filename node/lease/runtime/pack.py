@@ -85,6 +85,8 @@ def real_path(path):
 
 
 def write_note(out, name):
+    # The summary of a run shows only the first lines, and caches matter least.
+    notes[name].sort(key=lambda line: line.endswith(b": a cache\n"))
     if unnamed[name]:
         notes[name].append(b"and %d more\n" % unnamed[name])
     content = b"".join(notes[name])
