@@ -9,9 +9,9 @@ import { createRng, type Rng } from '../../protocol/rng.ts'
 import { NEEDS, Stage, test as it } from '../local/_stage.ts'
 import { seeds } from './_seeds.ts'
 
-const PROGRAM = readFileSync(new URL('map-program.py', import.meta.url), 'utf8')
-const IN_NAMES = [...'ab1 \'"$`\\*?[;&|<>()#~!%=é\n\t', '{}', '$(id)', '${HOME}', '$&', '😀']
-const IN_LINES = [...'ab1 ,"\t\v\f\x1c\x85\u2028é\u010a', '😀']
+const PROGRAM = readFileSync(new URL('map_program.py', import.meta.url), 'utf8')
+const IN_NAMES = [...Array.from('ab1 \'"$`\\*?[;&|<>()#~!%=é\n\t'), '{}', '$(id)', '${HOME}', '$&', '😀']
+const IN_LINES = [...Array.from('ab1 ,"\t\v\f\x1c\x85\u2028é\u010a'), '😀']
 /** How the program is typed, and what a person would write in a loop, where `$1` is the input. */
 const NAMED: ReadonlyArray<[typed: string[], inLoop: string]> = [
   [['python', 'main.py', 'once', '{}'], '"$1"'],

@@ -15,11 +15,15 @@ node asks over HTTP, through the port of the job:
 A program that asks for pieces itself (`swarm.pieces`) is started once, and gets them from `/next` and `/done`.
 """
 
+import os
+import sys
+
+# The program's own `tokenize.py` or `inspect.py` lies beside this file, and must not replace the standard library's.
+sys.path.sort(key=lambda path: os.path.realpath(path) == os.getcwd())
+
 import filecmp
 import json
-import os
 import shutil
-import sys
 import threading
 import time
 import uuid

@@ -126,3 +126,10 @@ collect(3)
   t.regex(stderr, /it wrote 3 files, and the limit is 2/)
   t.deepEqual(readdirSync(join(dir, 'output')), [])
 })
+
+test('files of the program that are named like modules of Python do not break the worker', async (t) => {
+  const { write, begin, ended } = setUp(t)
+  write({ 'inspect.py': 'raise SystemExit(1)', 'tokenize.py': 'raise SystemExit(1)' })
+  await begin(['a'], ['true'])
+  t.like(await ended(), { state: 'completed', done: 1 })
+})

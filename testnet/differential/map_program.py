@@ -12,12 +12,17 @@ import logging
 import os
 import random
 import sys
-from typing import IO
+from typing import IO, Any, Callable
 
 with open("plan.json") as plan_file:
     PLAN = json.load(plan_file)
 NAMES = ["out.txt", "a b.txt", "it's", "sub/deep/x", "é\n.bin", "-n", "sent.txt"]
-OPENERS = {"append": lambda: open("kept", "a"), "write": lambda: open("kept", "w"), "gzip": lambda: gzip.open("kept.gz", "wt")}
+OPENERS: dict[str, Callable[[], Any]] = {
+    "": contextlib.nullcontext,
+    "append": lambda: open("kept", "a"),
+    "write": lambda: open("kept", "w"),
+    "gzip": lambda: gzip.open("kept.gz", "wt"),
+}
 
 
 def work(name: str, data: bytes, lines: list[str], kept: IO[str] | None, noise: list[IO[str]]) -> bytes:
@@ -67,5 +72,5 @@ def loop(kept: IO[str] | None) -> None:
 
 if PLAN["logs"]:
     logging.basicConfig(filename="run.log", format="%(message)s")
-with OPENERS.get(PLAN["kept"], contextlib.nullcontext)() as kept_file:
+with OPENERS[PLAN["kept"]]() as kept_file:
     (loop if sys.argv[1] == "loop" else once)(kept_file)
