@@ -106,7 +106,7 @@ async function mapAfterEdits(t: ExecutionContext, seed: number): Promise<void> {
   const program = (): void => project.write('piece.py', pieceProgram(project.fresh(), isNumbered))
   const unused = (): void => project.write('evaluate.py', `print(${project.fresh()})`)
   const ofInputs: Edits = {
-    'new input': () => writeInput(`${pick(rng, [...'abcdef'])}.txt`),
+    'new input': () => writeInput(`${pick(rng, ['a', 'b', 'c', 'd', 'e', 'f'])}.txt`),
     'changed input': () => writeInput(pick(rng, inputs())),
     'removed input': () => inputs().length > 1 && rmSync(join(folder, pick(rng, inputs()))),
     'touched input': () => utimesSync(join(folder, pick(rng, inputs())), 2e9, 1e9 + rng.below(1e6))
