@@ -3,13 +3,14 @@
  * map, a pipeline and a batch on Olga's machine and has a project key; Olga has banned somebody. The folder `printed` has
  * what those nodes answered before they were stopped.
  */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
 import { readNetworkText } from '../../core/networks/invitation.ts'
 import { markOf } from '../../core/networks/networks.ts'
+import { isOfNode } from '../../files/archive/node-files.ts'
 import { startOld, unpackOld } from '../../jobs/_released.ts'
 import { answer, apiClient } from './client.ts'
 import type { ApiContext } from './context.ts'
@@ -54,6 +55,8 @@ test('a requester of 0.3.0 keeps its map and its pipeline, with their results', 
   const results = join(dir, 'project', 'swarm-results')
   t.is(readFileSync(join(results, 'count', 'results.txt'), 'utf8'), '1\n2\n3\n')
   t.is(readFileSync(join(results, 'steps', 'double', 'olga', 'twice.txt'), 'utf8'), '42')
+  const unknown = readdirSync(join(dir, 'ann')).filter((name) => !isOfNode(name))
+  t.deepEqual(unknown, [], 'archive/node-files.ts has to list these, so that they are never uploaded')
 })
 
 test('a requester of 0.3.0 keeps its batch, with the answers', async (t) => {
@@ -90,5 +93,6 @@ test('a project key of 0.3.0 lets a fresh node into the closed network and onto 
   const { node } = await startOld(t, '0.3.0', join(dir, 'ci'), olga.address, {
     projectKey: printed(dir, 'project.txt')
   })
-  t.like(await eventually(async () => node.projects.machines[0]), { peer: olga.node.peer })
+  await eventually(async () => !/no machine takes jobs/.test((await node.status()).warnings.join()) || undefined)
+  t.true(readFileSync(join(dir, 'olga', 'guests.json'), 'utf8').includes(node.peer))
 })
