@@ -55,9 +55,9 @@ export interface JobSubmission extends PartOf<'job'> {
   /**
    * Data sets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or folder.
    * Without a path, the node looks for a data set that it knows by this name. `hub` is the address of the hub that has it,
-   * if the user named one. Default: none.
+   * if the user named one. With `isResult`, a map has written the folder, so no file of it is left out. Default: none.
    */
-  data?: Array<{ name: string; path?: string | undefined; hub?: string | undefined }>
+  data?: Array<{ name: string; path?: string | undefined; hub?: string | undefined; isResult?: boolean }>
   /** Names or ids of jobs that have to end well before. The submission waits for them. Default: none */
   after?: string[] | undefined
   times?: JobTimes

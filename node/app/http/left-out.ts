@@ -2,6 +2,7 @@
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
 import { leftOutOfInputs } from '../../jobs/maps/inputs/sources.ts'
+import { resultPaths } from '../../jobs/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>
@@ -28,8 +29,9 @@ export async function beginWorkload<Asked extends Workload, View extends { leftO
   asked: Asked
 ): Promise<View> {
   const more: string[] = []
+  const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
-    more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, from)))
+    more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
   const view = await workloads.begin(asked)
   return more.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...more])] }
 }

@@ -36,7 +36,7 @@ export interface DataNode {
   /** Forgets the name. The files stay. */
   remove(name: string): Promise<void>
   /** Stands for the content of a file or folder, or of the set with this name. Rejects with `DataError`. */
-  digest(name: string, path?: string): Promise<Digest>
+  digest(name: string, path?: string, isResult?: boolean): Promise<Digest>
   /** One sentence for each credential file that is left out of these data sets. */
   leftOut(sets: readonly RequestedData[]): Promise<string[]>
   /** The address of a model with the commit that it means now. Rejects with `ModelError`. */
@@ -61,7 +61,7 @@ export function createDataNode(
     }),
     add: async (name, path) => await viewOf(library, await library.add(name, path, clock.wallMs())),
     remove: async (name) => await library.remove(name),
-    digest: async (name, path) => (await library.hash(path ?? library.path(name))).sealed.digest,
+    digest: async (name, path, isResult) => (await library.hash(path ?? library.path(name), isResult)).sealed.digest,
     leftOut: async (sets) => await leftOutOf(library, sets),
     pin: async (address, asking) => (await models.list(address, asking)).address,
     useToken: (token, hub) => models.useToken(token, hub),

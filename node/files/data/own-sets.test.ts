@@ -122,3 +122,17 @@ test('the result of an earlier job comes from its provider, and from this disk o
   const empty = sets.resolve([{ name: 'prep', from: JOB, path: join(dir, 'nothing') }])
   await t.throwsAsync(empty, { code: 'ERR_DATA_EMPTY', message: /SWARM_OUTPUT/ })
 })
+
+test('a folder that a map has written is whole, also with files that are named like credentials', async (t) => {
+  const store = await openStore({ dir: await scratch(t) })
+  t.teardown(async () => await store.close())
+  const path = await writeSet(await scratch(t), { 'results.txt': '1', 'files/credentials.json': '{}' })
+  const sets = await restarted(store.data).resolve([
+    { name: 'own', path },
+    { name: 'result', path, isResult: true }
+  ])
+  t.deepEqual(
+    sets.map(({ sizeBytes }) => sizeBytes),
+    [1, 3]
+  )
+})

@@ -21,6 +21,8 @@ export interface RequestedData {
   path?: string | undefined
   /** The address of the hub that the user named for it. */
   hub?: string | undefined
+  /** Whether providers have written the folder, so that no file of it is left out. */
+  isResult?: boolean
   /** The job whose result it is. `path` has it if it came here. */
   from?: JobId
   /** That result, if it has stayed with its provider. */
@@ -80,11 +82,11 @@ export class OwnSets {
       throw new DataError(DataErrorCode.name, `the data set ${twice.name} is named twice: give each set its own name`)
     const sets: JobData[] = []
     for (const each of asked) {
-      const { name, path, hub: named, from } = each
+      const { name, path, hub: named, from, isResult } = each
       checkName(name)
       const found =
         from === undefined
-          ? await this.#find(name, path ?? library.path(name), { command, hub: named })
+          ? await this.#find(name, path ?? library.path(name), { command, hub: named }, isResult)
           : await this.#findResult(each, from)
       const { root, sealed, holding, hub, keptBy } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }

@@ -14,7 +14,7 @@ import { digestOfCode, readsPieceNumber } from './reruns/code.ts'
 import { contentsOf, type IdentityNode, identityOf, pinJob } from './reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
-import { isDefaultFolder, ResultFolder } from './results/result-folder.ts'
+import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
 import { type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
 
@@ -39,8 +39,11 @@ export interface MapSubmission extends MapPlan {
   /** Absolute paths of folders whose files are packed too, as if they lay at the top of `dir`. */
   alsoFrom?: string[]
   env: Record<string, string>
-  /** For the map of a step: the digest of the files that its program can use, and where earlier results go. */
-  step?: { code: string | undefined; earlier: string }
+  /**
+   * For the map of a step: the digest of the files that its program can use, where earlier results go, and whether `from` is the
+   * result of another step.
+   */
+  step?: { code: string | undefined; earlier: string; readsStep: boolean }
 }
 
 export interface MapsOptions {
@@ -81,7 +84,13 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
       await this.#checkFolder(plan)
-      const sources = await findSources(plan.inputs, { from, chunk: plan.chunk, header: plan.header })
+      // The folder of a step lies in that of its pipeline.
+      const place = {
+        from,
+        isResult: step?.readsStep,
+        results: resultPaths(step === undefined ? output : dirname(output))
+      }
+      const sources = await findSources(plan.inputs, { ...place, chunk: plan.chunk, header: plan.header })
       await addDigests(sources, known?.sources)
       const contents = await contentsOf(node, job)
       const warnings = [...(await inputWarnings(sources, from)), ...commandWarnings(job.command)]

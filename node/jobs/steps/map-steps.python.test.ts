@@ -64,19 +64,19 @@ test('a map does a piece for each file of the step before, its results are data 
   const { node, output, begin, until } = setUp(t)
   const steps = {
     split: { run: 'true' },
-    count: { run: 'echo $1 $(cat $1)', map: ['job:split/*.txt'] },
+    count: { run: 'echo $1 $(cat $1)', map: ['job:split/*'] },
     sum: { run: 'true', reads: 'count' }
   }
   await begin(steps)
   await until('running waiting waiting')
   t.is(node.submitted[0]?.result, 'both')
   mkdirSync(join(output, 'split', 'amber'), { recursive: true })
-  for (const name of ['a', 'b']) writeFileSync(join(output, 'split', 'amber', `${name}.txt`), `in ${name}`)
+  for (const name of ['a.txt', 'credentials.json']) writeFileSync(join(output, 'split', 'amber', name), `in ${name[0]}`)
   node.end('j-1', 'succeeded')
   await until('done done running')
-  t.is(readFileSync(join(output, 'count', 'results.txt'), 'utf8'), 'a.txt in a\nb.txt in b\n')
+  t.is(readFileSync(join(output, 'count', 'results.txt'), 'utf8'), 'a.txt in a\ncredentials.json in c\n')
   const last = node.submitted.at(-1)
-  t.deepEqual([last?.name, last?.data], ['sum', [{ name: 'input', path: join(output, 'count') }]])
+  t.deepEqual([last?.name, last?.data], ['sum', [{ name: 'input', path: join(output, 'count'), isResult: true }]])
   mkdirSync(last?.output ?? '')
   node.end(`j-${node.submitted.length}`, 'succeeded')
   t.deepEqual((await until('done done done')).steps[1]?.pieces, { pieces: 2, done: 2, failed: 0 })

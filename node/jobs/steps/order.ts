@@ -3,6 +3,7 @@ import { circleIn } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import { EntryError } from '../entries/errors.ts'
 import { findSources, type Source } from '../maps/inputs/sources.ts'
+import { resultPaths } from '../maps/results/result-folder.ts'
 import type { StepSubmission } from './setup.ts'
 
 type Ordered = Pick<StepSubmission, 'name' | 'after' | 'job' | 'map'>
@@ -19,8 +20,9 @@ export function stepOfInputs({ map }: Pick<StepSubmission, 'map'>): string | und
 }
 
 /** The inputs of a map, as far as they are there before the steps begin. @throws EntryError INPUT */
-export async function sourcesOf({ map }: Pick<StepSubmission, 'map'>): Promise<Source[]> {
-  return map === undefined || stepOfInputs({ map }) !== undefined ? [] : await findSources(map.inputs, map)
+export async function sourcesOf({ map }: Pick<StepSubmission, 'map'>, output: string): Promise<Source[]> {
+  if (map === undefined || stepOfInputs({ map }) !== undefined) return []
+  return await findSources(map.inputs, { ...map, results: resultPaths(output) })
 }
 
 /** The names of steps or jobs whose results a step reads. */

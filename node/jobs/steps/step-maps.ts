@@ -58,7 +58,8 @@ export class StepMaps {
     try {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
-        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy, step: { code, earlier } },
+        ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy },
+        step: { code, earlier, readsStep: from !== undefined },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',

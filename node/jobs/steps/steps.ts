@@ -154,7 +154,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     try {
       for (const { dir, without = [], ...step } of steps) {
         const job = await pinJob(node, step.job, names)
-        const sources = await sourcesOf(step)
+        const sources = await sourcesOf(step, output)
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {
           maxBytes: this.#options.maxArchiveBytes(),

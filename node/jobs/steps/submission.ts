@@ -27,6 +27,6 @@ export function dataOf({ job }: SavedStep, steps: readonly SavedStep[]): NonNull
     const other = jobInAddress(set.path ?? '')
     if (other === undefined) return set
     const { map, output, jobId = other } = steps.find(({ name }) => name === other) ?? {}
-    return { ...set, path: map === undefined ? jobAddress(jobId) : output }
+    return map === undefined ? { ...set, path: jobAddress(jobId) } : { ...set, path: output, isResult: true }
   })
 }

@@ -1,10 +1,10 @@
 /** Finds the inputs of a map from the words that its user has typed. */
-import { glob, realpath, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
-import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { EntryError } from '../../entries/errors.ts'
+import { matches, PATTERN, type PatternPlace } from './patterns.ts'
 
 /** A file as it was when the map began. */
 export interface InputFile {
@@ -28,13 +28,10 @@ export type Source =
   | { type: 'lines'; file: InputFile; each: number; header?: true }
 
 const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
-const PATTERN = /[*?[{]/
 /** More would be a typing error. */
 const MAX_PIECES = 10_000_000
 
-export interface SourceOptions {
-  /** Absolute path of the folder in which the words were typed. */
-  from: string
+export interface SourceOptions extends PatternPlace {
   /** How many lines of a file are a piece. Default: a file is a piece */
   chunk?: number | undefined
   /** Whether each chunk begins with the first line of its file. */
@@ -74,7 +71,8 @@ export function filesOf(sources: readonly Source[]): string[] {
   })
 }
 
-async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> {
+async function sourceOf(word: string, place: PatternPlace): Promise<Source> {
+  const { from, isResult = false } = place
   const numbers = NUMBERS.exec(word)
   if (numbers !== null) return numbersIn(word, numbers[1] ?? '', numbers[2] ?? '')
   const path = resolve(from, word)
@@ -84,7 +82,7 @@ async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> 
     throw wrong(`'${word}' is a folder: name its files, like '${word.replace(/\/+$/, '')}/*'`)
   if (PATTERN.test(word)) {
     const files: InputFile[] = []
-    const { names, leftOut } = await matches(word, from)
+    const { names, leftOut } = await matches(word, place)
     for (const name of names) {
       const one = resolve(from, name)
       const info = await stat(one).catch((error: NodeJS.ErrnoException) => {
@@ -97,25 +95,16 @@ async function sourceOf(word: string, { from }: SourceOptions): Promise<Source> 
     if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the folder`)
     return { type: 'files', files }
   }
-  if (word.includes('/')) throw wrong(`there is no file ${path}: check its name`)
+  if (isResult || word.includes('/')) throw wrong(`there is no file ${path}: check its name`)
   return { type: 'words', words: [word] }
 }
 
-/** What a pattern matches, without credential files. `leftOut` has a sentence for each of those. */
-async function matches(pattern: string, from: string): Promise<{ names: string[]; leftOut: string[] }> {
-  const filter = await CredentialFilter.ofPattern(from, pattern)
-  const names: string[] = []
-  for (const name of (await Array.fromAsync(glob(pattern, { cwd: from }))).sort())
-    if (!(await filter.leavesOut(name, await realpath(resolve(from, name)).catch(() => undefined)))) names.push(name)
-  return { names, leftOut: filter.notes() }
-}
-
-/** One sentence for each credential file that `findSources` leaves out. */
-export async function leftOutOfInputs(words: readonly string[], from: string): Promise<string[]> {
+/** One sentence for each thing that `findSources` leaves out. */
+export async function leftOutOfInputs(words: readonly string[], place: PatternPlace): Promise<string[]> {
   const notes: string[] = []
   for (const word of words)
-    if (PATTERN.test(word) && (await stat(resolve(from, word)).catch(() => undefined)) === undefined)
-      notes.push(...(await matches(word, from)).leftOut)
+    if (PATTERN.test(word) && (await stat(resolve(place.from, word)).catch(() => undefined)) === undefined)
+      notes.push(...(await matches(word, place)).leftOut)
   return notes
 }
 

@@ -52,10 +52,10 @@ export async function contentsOf(
   { requirements, data = [] }: ProgramJob,
   steps: readonly string[] = []
 ): Promise<Contents> {
-  const sets = data.map(async ({ name, path }): Promise<[string, string]> => {
+  const sets = data.map(async ({ name, path, isResult }): Promise<[string, string]> => {
     if (path !== undefined && isHubAddress(path)) return [name, path]
     const job = jobInAddress(path ?? '')
-    if (job === undefined) return [name, await node.data.digest(name, path)]
+    if (job === undefined) return [name, await node.data.digest(name, path, isResult)]
     const digest = steps.includes(job) ? undefined : await digestOfResult(node, name, job)
     return [name, digest ?? jobAddress(job)]
   })
@@ -69,7 +69,7 @@ async function digestOfResult(node: IdentityNode, name: string, job: string): Pr
     const { providers, output } = await node.result(job)
     const [first, ...others] = providers
     if (first === undefined || first.folder === '' || first.keptUntilAt !== undefined) return undefined
-    return await node.data.digest(name, others.length === 0 ? first.folder : output)
+    return await node.data.digest(name, others.length === 0 ? first.folder : output, true)
   } catch {
     // The submission of the job that reads it waits for it, or reports what is wrong.
     return undefined

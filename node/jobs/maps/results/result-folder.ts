@@ -31,6 +31,11 @@ export function earlierResultsOf(folder: string): string {
   return isDefaultFolder(folder) ? `${folder}.earlier` : join(folder, 'earlier')
 }
 
+/** What the wildcards of inputs do not match. The files count by themselves if the inputs lie in the same folder. */
+export function resultPaths(folder: string): string[] {
+  return [folder, ...SUMMARIES.map((name) => join(folder, name))]
+}
+
 export class ResultFolder {
   readonly written: WrittenFiles
   readonly #dir: string

@@ -36,9 +36,9 @@ export class EarlierJobs {
   async before(submission: JobSubmission, signal?: AbortSignal): Promise<JobSubmission> {
     if (submission.dryRun !== true) for (const word of submission.after ?? []) await this.#untilDone(word, signal)
     const data: RequestedData[] = []
-    for (const { name, path, hub } of submission.data ?? []) {
-      const word = jobInAddress(path ?? '')
-      data.push(word === undefined ? { name, path, hub } : { name, ...(await this.#resultOf(word, signal)) })
+    for (const set of submission.data ?? []) {
+      const word = jobInAddress(set.path ?? '')
+      data.push(word === undefined ? set : { name: set.name, ...(await this.#resultOf(word, signal)) })
     }
     return { ...submission, data }
   }
