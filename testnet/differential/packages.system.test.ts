@@ -1,5 +1,5 @@
 /** A job gets the names, versions and origins that `uv sync --no-dev` installs, or names the package that it cannot have. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -14,6 +14,7 @@ import { packagesId } from '../../node/lease/environment/layer-names.ts'
 import { digestOfText, Layers } from '../../node/lease/environment/layers/layers.ts'
 import { whyNoUv } from '../../node/lease/environment/packages/uv.ts'
 import { findProject } from '../../node/lease/environment/project/packages.ts'
+import { lockedPackage } from '../../node/lease/environment/python-lock.ts'
 import { readOnlyPaths } from '../../node/lease/sandbox/spec.ts'
 import { ownerName, whyNot } from '../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../node/machine/privileged/privileged.ts'
@@ -158,4 +159,29 @@ async function compare(t: ExecutionContext, seed: number): Promise<void> {
 
 it(`${NEEDS} the installed names, versions and origins are those of uv sync, or a package is refused by name`, async (t) => {
   for (const seed of seeds(t, [1, 2, 3])) await compare(t, seed)
+})
+
+it(`${NEEDS} a rebuild of a package that providers have in the same version is installed, or refused by name`, async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'swarm-packages-'))
+  t.teardown(() => rmSync(root, { recursive: true, force: true }))
+  const { version = '' } = lockedPackage('six') ?? {}
+  const serve = async (origin: (typeof ORIGINS)[number]) => {
+    const wheels = makeWheels(join(root, origin), [{ name: 'six', version, sizeBytes: ORIGINS.indexOf(origin) }])
+    const { settings, close } = await serveIndex(wheels)
+    t.teardown(close)
+    return { settings, sha256: wheels[0]?.sha256 }
+  }
+  const [open, lab] = [await serve('public'), await serve('private')]
+  const dir = join(root, 'study')
+  mkdirSync(dir)
+  writeFileSync(join(dir, 'main.py'), 'import six\n')
+  const sets = { extras: [], groups: [] }
+  for (const text of [`six==${version} --hash=sha256:${lab.sha256}`, `-i ${lab.settings.PIP_INDEX_URL}\nsix`]) {
+    writeFileSync(join(dir, 'requirements.txt'), text)
+    await t.throwsAsync(swarmInstall(root, dir, sets, open.settings), { message: /needs six, / })
+    t.deepEqual(await swarmInstall(root, dir, sets, lab.settings), {
+      installed: { six: `${version} private` },
+      named: []
+    })
+  }
 })

@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
-import { type Base, entriesBeyondBase, entriesForPython, readBase } from '../packages/base.ts'
+import { type Base, entriesBeyondBase, entriesForPython, isInBase, readBase } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
@@ -186,7 +186,7 @@ export class Layers {
       await this.wheels.prune(maxBytes)
     }
     const buildMs = Math.max(0, wallMs() - startedAt)
-    const replacesRayPackages = lock.some(({ name, version }) => (base.get(name) ?? version) !== version)
+    const replacesRayPackages = lock.some((entry) => base.has(entry.name) && !isInBase(entry, base))
     const stamp = { key, lock: digestOfText(want.lock), sizeBytes, buildMs, replacesRayPackages }
     await this.#index.writeStamp(withoutRay ? { ...stamp, isAlone: true } : stamp)
     emit('environment:built', { sizeBytes, ms: buildMs })

@@ -1,6 +1,7 @@
 /** Reads which packages the managed environment has. The environment of every job has to fit them. */
 import { askPython, type PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { lockedPackage } from '../python-lock.ts'
 import { type LockEntry, normalName } from './requirements.ts'
 
 /**
@@ -66,6 +67,13 @@ export async function entriesForPython(
   return lock.filter(({ marker }) => trueMarkers.has(marker))
 }
 
+/** Whether the base has this package already. A rebuild has the same version, but none of the files of the base's lock. */
+export function isInBase({ name, version, hashes }: LockEntry, base: Base): boolean {
+  if (base.get(name) !== version) return false
+  const locked = lockedPackage(name)
+  return locked?.version !== version || hashes.some((hash) => locked.hashes.includes(hash))
+}
+
 /** Writes the base as a constraints file for pip's `-c`. */
 export function constraintsOf(base: Base): string {
   return [...base].map(([name, version]) => `${name}==${version}\n`).join('')
@@ -85,10 +93,16 @@ export async function entriesBeyondBase(
   { python }: Pick<PythonEnvironment, 'python'>,
   { isForeign = false, withoutRay = false }: { isForeign?: boolean; withoutRay?: boolean } = {}
 ): Promise<LockEntry[]> {
-  const added = lock.filter(({ name, version }) => base.get(name) !== version)
+  const added = lock.filter((entry) => !isInBase(entry, base))
   if (withoutRay) return added
   const replacing = added.filter(({ name }) => base.has(name))
   const ray = replacing.find(({ name }) => name === 'ray')
+  if (ray !== undefined && ray.version === base.get('ray'))
+    throw new LayerError(
+      LayerErrorCode.clash,
+      `requirements: ray==${ray.version} is another build than the provider's own Ray: leave it out, or use --ray none`,
+      { isFinal: !isForeign }
+    )
   if (ray !== undefined) throw clash(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base, isForeign)
   if (replacing.length === 0) return added
   const asked = replacing.map(({ name, version }) => `${name}==${version}`)

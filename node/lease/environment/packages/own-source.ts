@@ -10,6 +10,8 @@ export const PINNING_PROJECT = 'swarm-sources'
 /** A requirement, and the only index that may serve it. */
 export interface PinnedRequirement extends Requirement {
   index?: string
+  /** Whether the project names a source or a file for it. */
+  isBound?: true
 }
 
 /** Undefined if the provider lacks the source. `index` is set if the package has to be pinned to one of several. */

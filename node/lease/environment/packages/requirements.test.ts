@@ -1,6 +1,7 @@
 import test from 'ava'
 import { constraintsOf, entriesBeyondBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { lockedPackage } from '../python-lock.ts'
 import {
   formatLock,
   type LockEntry,
@@ -141,7 +142,11 @@ test('a lock must not have another version of Ray, and what the base has already
   const beyond = async (lock: LockEntry[], isForeign?: boolean) =>
     await entriesBeyondBase(lock, base, { python: '/nowhere' }, { isForeign })
   t.is(constraintsOf(base), 'numpy==2.4.6\nray==2.60.0\n')
-  t.deepEqual(await beyond([entry('numpy', '2.4.6'), entry('torch', '2')]), [entry('torch', '2')])
+  const numpy = { ...entry('numpy', '2.4.6'), hashes: lockedPackage('numpy')?.hashes.slice(0, 1) ?? [] }
+  t.deepEqual(await beyond([numpy, entry('torch', '2')]), [entry('torch', '2')])
+  const rebuilt = [entry('numpy', '2.4.6')]
+  t.deepEqual(await entriesBeyondBase(rebuilt, base, { python: '/nowhere' }, { withoutRay: true }), rebuilt)
+  await t.throwsAsync(beyond([entry('ray', '2.60.0')]), { message: /ray==2\.60\.0 is another build/ })
   const clash = await t.throwsAsync(beyond([entry('ray', '2.50.0')]), { instanceOf: LayerError })
   t.is(clash?.code, LayerErrorCode.clash)
   t.true(clash?.isFinal)

@@ -4,7 +4,7 @@
  */
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Base, constraintsOf } from './base.ts'
+import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from './explain.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
@@ -122,17 +122,25 @@ class Resolver {
     const host = { ask, findSource: sourceFinder(env, mirrors), installed: this.#base }
     const found = await resolveWish(host, requirements, wish)
     onChanged?.(found.changes)
-    return { ...found, lock: this.#beyondBase(found.lock) }
+    return { ...found, lock: this.#beyondBase(found.lock, found.requirements) }
   }
 
   /** @param pins versions to which uv has to keep */
   async #askUv(requirements: readonly Requirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
     const end = await this.#compile(requirements, flags, pins)
-    return 'result' in end ? { result: this.#beyondBase(end.result) } : end
+    return 'result' in end ? { result: this.#beyondBase(end.result, requirements) } : end
   }
 
-  #beyondBase(lock: readonly LockEntry[]): LockEntry[] {
-    return lock.filter(({ name, version }) => this.#base.get(name) !== version)
+  /** Any build of the base's version will do, unless a line names its source or its files. */
+  #beyondBase(lock: readonly LockEntry[], requirements: readonly PinnedRequirement[]): LockEntry[] {
+    const bound = new Set(
+      requirements.flatMap(({ name, hashes, isBound }) => (isBound || hashes.length > 0 ? name : []))
+    )
+    return lock.filter((entry) =>
+      bound.has(entry.name)
+        ? !isInBase(withListedFiles(entry, requirements), this.#base)
+        : this.#base.get(entry.name) !== entry.version
+    )
   }
 
   async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {

@@ -1,7 +1,8 @@
 /**
  * How the packages of a project are written into a job's requirements file. What providers have to know beyond the lines
  * stands in comments. A provider of 0.3.0 ignores them and is still safe: it changes no line before `start`, and finds no file
- * with the hash `NO_FILE`.
+ * with the hash `NO_FILE`. It checks no hash of a package that it has already, so a constraint that nothing meets stands beside
+ * such a line, which newer providers drop.
  */
 import * as z from 'zod'
 import { valueIn } from '../../../core/text/json.ts'

@@ -22,8 +22,6 @@ const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)
 interface Line extends PinnedRequirement {
   /** `named`: by the user. `exact`: only this file or build. `open`: any version of its source. */
   kind: 'named' | 'exact' | 'open'
-  /** Whether the project names a source or a file for it. */
-  isBound?: true
 }
 
 /** What was found, and what differs from the project, for people. */
@@ -63,9 +61,11 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
 function linesOf(all: readonly Requirement[], wish: Wish, findSource: FindSource): Line[] {
   let end = wish.first
   const sources = (wish.sources ?? []).map((source) => ({ end: (end += source.lines), found: findSource(source) }))
-  return all.map((each) => {
+  return all.flatMap((each): Line | Line[] => {
     if (each.file !== undefined || each.line >= wish.start) return { ...each, kind: 'open' }
     if (each.line < wish.first) return { ...each, kind: 'named' }
+    // It is there for providers of 0.3.0.
+    if (each.isConstraint === true) return []
     const found = sources.find((source) => each.line < source.end)?.found
     if (found === undefined) return { ...each, kind: 'exact', isBound: true }
     return { ...each, ...found, kind: 'open', isBound: true, hashes: each.hashes.filter((hash) => hash !== NO_FILE) }
@@ -120,11 +120,10 @@ class WishSearch {
 
   /** Gives up packages of which the index has none of the files that their hashes name. Returns whether there were any. */
   dropOtherFiles(lock: readonly LockEntry[]): boolean {
-    const wrong = lock.flatMap(({ name, version, hashes }) => {
+    const wrong = lock.flatMap(({ name, hashes }) => {
       const lines = this.lines.filter((each) => each.name === name && each.kind !== 'named')
       const listed = lines.flatMap((each) => each.hashes)
-      const isThere = this.#installed.get(name) === version && !lines.some(({ isBound }) => isBound)
-      return isThere || listed.length === 0 || hashes.some((hash) => listed.includes(hash)) ? [] : lines.slice(0, 1)
+      return listed.length === 0 || hashes.some((hash) => listed.includes(hash)) ? [] : lines.slice(0, 1)
     })
     const why = 'this provider’s index has another file than the hash says'
     for (const line of wrong) this.giveUp({ ...line, isBound: true }, why)

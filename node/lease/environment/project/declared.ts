@@ -65,6 +65,26 @@ export function isPypi(url: string): boolean {
   return PYPI.test(url)
 }
 
+/** Public indexes and pages of vendors, and the packages that they add to PyPI. */
+const VENDORS: ReadonlyArray<readonly [url: RegExp, packages: RegExp]> = [
+  // Lines name the builds of these pages with a `+`.
+  [/^https:\/\/download\.pytorch\.org\/(.*\.html|whl\/?(torch\w*\/?)?)$/, /^$/],
+  [
+    /^https:\/\/download\.pytorch\.org\//,
+    /^(torch(vision|audio|ao|codec|tune|rec)?|(pytorch-)?triton.*|xformers|fbgemm.*)$/
+  ],
+  [/^https:\/\/pypi\.(ngc\.)?nvidia\.com(\/|$)/, /^(nv|tensorrt|cu[a-z]*$)|-(cu|cuda)\d+$/],
+  [/^https:\/\/storage\.googleapis\.com\/(jax|libtpu)-releases\//, /^libtpu/],
+  [/^https:\/\/(data\.pyg\.org|pytorch-geometric\.com)\//, /^(torch-(scatter|sparse|cluster|spline-conv)|pyg-lib)$/]
+]
+
+/** The indexes that count for a package. Undefined if it comes from the provider's index. */
+export function indexesFor(name: string, all: Required<Omit<Indexes, 'pinned'>>): Indexes | undefined {
+  const serves = (url: string): boolean => VENDORS.find(([vendor]) => vendor.test(url))?.[1].test(name) ?? true
+  const [main, extra] = [all.main.filter(serves), all.extra.filter(serves)]
+  return main.length + extra.length > 0 ? { main, extra } : undefined
+}
+
 /** The line that makes providers add an index, if it is one of PyTorch's. Owners allow those by default. */
 export function pytorchOptions(url: string | undefined): string[] {
   return url !== undefined && allowedIndex([PYTORCH], url) ? [`--extra-index-url ${url.replace(/\/$/, '')}`] : []

@@ -1,17 +1,17 @@
 /** Turns what a project declares into what providers get, or refuses a package that the program needs by its name. */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { parseRequirements } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
-import { LOCK_FILE } from '../python-lock.ts'
+import { lockedPackage } from '../python-lock.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { provides } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
+const OWN_RAY = 'it is a build of its own, and jobs run with the Ray of their provider'
 const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
 /** The packages of a job. */
@@ -34,7 +34,9 @@ export function jobPackages(
   needs: ProgramNeeds,
   wantsAll: boolean
 ): JobPackages | undefined {
-  const declared = file.packages.filter(({ name }) => name !== OWN_PACKAGE)
+  const declared = file.packages.flatMap((each) =>
+    each.name === OWN_PACKAGE ? [] : isOwnRay(each, file.packages) ? { ...each, problem: OWN_RAY } : each
+  )
   const uploaded = namesOf(declared.filter((each) => isUploaded(each, dir, needs)))
   const foreign = declared.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
   const barred = new Set([...namesOf(foreign), ...uploaded])
@@ -44,16 +46,20 @@ export function jobPackages(
   const used = declared.filter((each) => (needs.importsByName && each.isMention !== true) || isUsed(each))
   const needed = withDependencies(namesOf(used), declared)
   refuse(foreign.filter(({ name }) => needed.has(name)))
-  const installable = declared.filter(({ name }) => !barred.has(name) && name !== 'ray')
+  // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
+  const installable = declared.flatMap((each) => {
+    if (barred.has(each.name)) return []
+    if (each.name !== 'ray') return each
+    const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
+    return each.line.includes('--hash') ? [] : { ...each, line, indexes: needed.has('ray') ? each.indexes : undefined }
+  })
   const isCommand = ({ name }: Declared): boolean => [...needs.commands].some((use) => provides(name, use))
   const isAll = wantsAll || declared.some(isCommand)
   // Otherwise the program imports only packages that providers have, perhaps in another version.
   const some = withDependencies(namesOf(installable.filter((each) => isUsed(each) && !isInBase(each))), declared)
   const taken = installable.filter(({ name }) => isAll || some.has(name))
   if (!isAll && taken.length === 0) return undefined
-  // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
-  const rays = declared.filter(({ name }) => isAll && name === 'ray' && !barred.has(name))
-  const anyRay = rays.flatMap(({ line }) => (line.includes('--hash') ? [] : line.replace(/\s*[(=<>~!;].*$/, '')))
+  const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
   const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
   const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
   const absent = missing.filter((name) => NAME.test(name))
@@ -64,22 +70,21 @@ export function jobPackages(
     needed: [...namesOf(taken)].filter((name) => needed.has(name)),
     ...(absent.length === 0 ? {} : { absent }),
     ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
-    ...(rays[0] === undefined ? {} : { ray: rangeIn(rays[0].line).slice(0, 100) }),
+    ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
-    sources: bound.map(([, lines]) => sourceOf(lines[0]?.indexes ?? {}, lines.length))
+    sources: bound.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
   }
   const lines = [
     termsLine(terms),
-    ...bound.flatMap(([, group]) => group.map(boundLine)),
+    ...bound.flatMap(([, group]) => group.flatMap(boundLines)),
     ...new Set([
       ...file.options.filter((line) => !/^-c ray(?![\w.-])/i.test(line)),
       ...taken.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
-      ...anyRay,
       // No version is below 0, so no other package can bring these in from an index.
       ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : []))
     ])
   ]
-  const count = namesOf(taken).size + Math.min(1, anyRay.length)
+  const count = namesOf(taken).size
   return { text: `${lines.join('\n')}\n`, count, leftOut: [...(file.programs ?? []), ...missing] }
 }
 
@@ -126,23 +131,29 @@ function isUploaded(declared: Declared, dir: string, { roots, changesPath }: Pro
   const inside = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
   const isFound = (root: string): boolean => root === resolve(dir) || roots.includes(root)
   // A package that providers have would be found instead, if the program's own path does not lead to it after all.
-  return (
-    inside.some(isFound) || (changesPath && inside.length > 0 && !baseLock().some(({ name }) => name === declared.name))
-  )
-}
-
-let base: ReturnType<typeof parseRequirements> | undefined
-
-/** The packages that every provider has. */
-function baseLock(): ReturnType<typeof parseRequirements> {
-  return (base ??= parseRequirements(readFileSync(LOCK_FILE, 'utf8')))
+  return inside.some(isFound) || (changesPath && inside.length > 0 && lockedPackage(declared.name) === undefined)
 }
 
 /** Whether providers have a package just as the project asks for it. */
 function isInBase({ name, line, indexes }: Declared): boolean {
-  const own = baseLock().filter((each) => each.name === name)
-  if (indexes !== undefined) return own.some(({ hashes }) => hashes.some((hash) => line.includes(hash)))
-  return own.every(({ version }) => satisfies(version, rangeIn(line)))
+  const own = lockedPackage(name)
+  if (indexes !== undefined) return own?.hashes.some((hash) => line.includes(hash)) === true
+  return own === undefined || satisfies(own.version, rangeIn(line))
+}
+
+/** Whether providers have a version that fits, but perhaps not from the package's source. */
+function mayBeRebuild(declared: Declared): boolean {
+  const own = lockedPackage(declared.name)
+  return own !== undefined && satisfies(own.version, rangeIn(declared.line)) && !isInBase(declared)
+}
+
+/** Whether a package is a Ray that is not PyPI's. An index that also serves Ray's dependencies is taken for a mirror. */
+function isOwnRay(ray: Declared, all: readonly Declared[]): boolean {
+  const { name, line, indexes, needs = [] } = ray
+  if (name !== 'ray' || indexes === undefined || isInBase(ray)) return false
+  if (rangeIn(line).includes('+') || (line.includes('--hash') && mayBeRebuild(ray))) return true
+  const isMirror = all.some((each) => needs.includes(each.name) && each.indexes?.pinned === indexes.pinned)
+  return indexes.pinned !== undefined && !isMirror
 }
 
 /** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
@@ -156,8 +167,12 @@ function sourceOf({ pinned, main = [], extra = [] }: Indexes, lines: number): So
 }
 
 /** Without a hash, nothing proves that a file is from the line's index. PyTorch's index goes with the job. */
-function boundLine({ line, indexes = {} }: Declared): string {
+function boundLines(declared: Declared): string[] {
+  const { name, line, indexes = {} } = declared
   const isProved =
     line.includes('--hash=') || Object.keys(indexes).length === 0 || pytorchOptions(indexes.pinned).length > 0
-  return isProved ? line : `${line} --hash=sha256:${NO_FILE}`
+  const own = isProved ? line : `${line} --hash=sha256:${NO_FILE}`
+  // A provider of 0.3.0 would take its own copy.
+  const isAtRisk = mayBeRebuild(declared) && pytorchOptions(indexes.pinned).length === 0
+  return isAtRisk ? [own, `-c ${name}<0`] : [own]
 }

@@ -8,7 +8,7 @@ import {
   type Declared,
   FROM_GIT,
   FROM_URL,
-  type Indexes,
+  indexesFor,
   isPypi,
   local,
   type ProjectFile,
@@ -21,6 +21,7 @@ import { holds, MACHINES } from './machines.ts'
 const PLACE = /^(?:-c )?(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/
 const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
+const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
 const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
 
@@ -31,7 +32,7 @@ export async function readRequirementsTxt(path: string, wanted: Wanted): Promise
 /** @param dir the folder that paths start from */
 export async function readPipLines(text: string, dir: string, wanted: Wanted): Promise<ProjectFile> {
   const lines = logicalLines(text).map((each) => each.text.replace(EDITABLE, ''))
-  const { indexes, options, linked } = placesIn(lines, dir)
+  const { options, linked, ...indexes } = placesIn(lines, dir)
   const file: ProjectFile = { packages: [], options }
   for (const line of lines) {
     const isConstraint = line.startsWith('-c ')
@@ -48,8 +49,14 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
       file.packages.push(...declaredBy(line.slice(3), dir).map((each) => ({ ...each, isMention: true as const })))
     else file.packages.push(...declaredBy(line, dir))
   }
-  const placed = file.packages.map((each) => ({ ...each, indexes: indexes ?? each.indexes }))
+  const placed = file.packages.map((each) => ({ ...each, indexes: indexesFor(each.name, indexes) ?? each.indexes }))
   const mentioned = linked.map((each) => ({ ...each, isMention: true as const }))
+  // `pip freeze` names PyTorch's builds, but not the index that has them.
+  const builds = placed.flatMap(
+    ({ line, indexes: own }) => (own?.main === undefined && TORCH_BUILD.exec(line)?.[1]) || []
+  )
+  if (options.length === 0)
+    options.push(...builds.flatMap((build) => pytorchOptions(`https://download.pytorch.org/whl/${build}`)))
   return { ...file, packages: [...placed, ...mentioned] }
 }
 
@@ -76,7 +83,7 @@ function requirementOf(line: string): Requirement | undefined {
 function placesIn(
   lines: readonly string[],
   dir: string
-): { indexes: Indexes | undefined; options: string[]; linked: Declared[] } {
+): { main: string[]; extra: string[]; options: string[]; linked: Declared[] } {
   const places = lines.flatMap((line) => {
     const [, option, place = ''] = PLACE.exec(line) ?? []
     return option === undefined ? [] : [{ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }]
@@ -91,12 +98,10 @@ function placesIn(
     const isLinks = option === '-f' || option === '--find-links'
     if (isLinks && statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true)
       linked.push(...readdirSync(folder).flatMap((file) => (ARCHIVE.test(file) ? linkedFile(file, place) : [])))
-    // PyTorch's other pages add builds that lines name with a `+`.
-    else if (place.startsWith('https://download.pytorch.org/') && isLinks) continue
     else if (pytorchOptions(place).length > 0) options.push(`--${isMain ? '' : 'extra-'}index-url ${place}`)
     else (isMain ? main : extra).push(place)
   }
-  return { indexes: main.length + extra.length > 0 ? { main, extra } : undefined, options, linked }
+  return { main, extra, options, linked }
 }
 
 function linkedFile(file: string, folder: string): Declared {

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { sourceFinder, withoutExplicit } from '../packages/own-source.ts'
 import { indexId, NO_FILE, wishIn, withWish } from '../packages/wish-format.ts'
+import { lockedPackage } from '../python-lock.ts'
 import { linesIn, projectFolder } from './_project.ts'
 import { findProject } from './packages.ts'
 
@@ -133,4 +134,46 @@ test('an explicit index of PyTorch serves its packages alone, through the owner�
   const [pip, mirrors] = [{ PIP_EXTRA_INDEX_URL: mirror }, new Map([[url, mirror]])]
   t.deepEqual(sources.map(sourceFinder(pip, mirrors)), [{ index: mirror }])
   t.deepEqual(withoutExplicit(pip, explicit, mirrors), {})
+})
+
+test('a Ray of the project’s own is refused by name, and one from a mirror is not', async (t) => {
+  const { version = '', hashes: [real = ''] = [] } = lockedPackage('ray') ?? {}
+  const other = 'a'.repeat(64)
+  const row = (name: string, at: string, index: string, hash: string): string =>
+    `[[package]]\nname = "${name}"\nversion = "${at}"\nsource = { registry = "${index}" }
+wheels = [{ url = "${name}-${at}-py3-none-any.whl", hash = "sha256:${hash}" }]\n`
+  const lock = (at: string, hash: string, others: string) => ({
+    'uv.lock': `${row('ray', at, LAB, hash)}dependencies = [{ name = "tqdm" }]\n${row('tqdm', '1', others, other)}
+[[package]]\nname = "study"\nsource = { virtual = "." }\ndependencies = [{ name = "ray" }]`
+  })
+  const find = async (files: Record<string, string>) =>
+    await findProject(projectFolder(t, { ...files, 'a.py': 'import ray, tqdm' }), RUN)
+  const pinned = `[[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\nexplicit = true\n[tool.uv.sources]\nray = { index = "lab" }`
+  for (const files of [
+    lock(version, other, LAB),
+    lock('2.40.0', other, 'https://pypi.org/simple'),
+    withTqdm(`ray==${version}+lab`),
+    withTqdm(`ray==${version} --hash=sha256:${other}`),
+    { 'pyproject.toml': project('"ray", "tqdm"', pinned) }
+  ])
+    await t.throwsAsync(find(files), { message: /needs ray \(/ }, JSON.stringify(files))
+  for (const files of [lock(version, real, LAB), lock('2.40.0', other, LAB)])
+    t.deepEqual(linesIn(await find(files)), [`tqdm==1 --hash=sha256:${other}`])
+  t.true(linesIn(await find(withTqdm(`-i ${LAB}\nray>=2`))).includes(`ray --hash=sha256:${NO_FILE}`))
+})
+
+test('the public index of a vendor counts only for the vendor’s packages', async (t) => {
+  const lines = async (text: string) =>
+    linesIn(await findProject(projectFolder(t, { ...withTqdm(text), 'a.py': 'import tqdm' }), RUN))
+  const bound = (name: string): string[] => [`${name} --hash=sha256:${NO_FILE}`, 'tqdm']
+  t.deepEqual(await lines('--extra-index-url https://download.pytorch.org/whl/nightly/cu128\ntorch'), bound('torch'))
+  t.deepEqual(await lines('--extra-index-url https://pypi.nvidia.com\ncudf-cu12'), bound('cudf-cu12'))
+  t.deepEqual(await lines('-f https://data.pyg.org/whl/torch-2.5.0+cpu.html\npyg_lib'), bound('pyg_lib'))
+  t.deepEqual(await lines('-f https://storage.googleapis.com/jax-releases/jax_releases.html\njax'), ['tqdm', 'jax'])
+  for (const links of ['', '-f https://download.pytorch.org/whl/torch_stable.html\n'])
+    t.deepEqual(await lines(`${links}torch==2.5.1+cu121`), [
+      'torch==2.5.1+cu121',
+      '--extra-index-url https://download.pytorch.org/whl/cu121',
+      'tqdm'
+    ])
 })

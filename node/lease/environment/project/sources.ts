@@ -5,7 +5,7 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { type Declared, FROM_GIT, FROM_URL, type Indexes, isPypi, local, pytorchOptions } from './declared.ts'
+import { type Declared, FROM_GIT, FROM_URL, indexesFor, isPypi, local, pytorchOptions } from './declared.ts'
 import { holds, MACHINES } from './machines.ts'
 
 const Index = z.looseObject({
@@ -100,11 +100,10 @@ export class Sources {
     )
     const foreign = fitting.flatMap((source) => this.#foreign(name, source) ?? [])
     if (foreign.length > 0) return foreign.slice(0, 1)
-    const { main, extra } = this.#common
     // Providers take the newest version of all indexes, which could be that of PyPI.
     const [torch] = TORCH.test(name) ? this.searched : []
     const usual = torch === undefined ? declared.indexes : { pinned: torch }
-    const common: Indexes | undefined = main.length + extra.length > 0 ? this.#common : usual
+    const common = indexesFor(name, this.#common) ?? usual
     const pinned = fitting.flatMap(({ index, source, marker }) => {
       const called = index ?? source
       if (called === undefined) return []
@@ -157,7 +156,7 @@ export class Sources {
     }
     // uv takes a package from the first index that has it, and asks the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
-    for (const url of settings['find-links']) if (!url.startsWith('https://download.pytorch.org/')) add('extra', url)
+    for (const url of settings['find-links']) add('extra', url)
   }
 }
 
