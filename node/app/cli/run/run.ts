@@ -9,10 +9,11 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { printDetail, printJson, processOutput, type Sink } from '../terminal/output.ts'
+import { printDetail, printJson, processOutput, type Sink, warn } from '../terminal/output.ts'
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
+import { inputWarning, timesWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
 import { printApt, printHubs, printImage, withHubNews } from './submission/hub-news.ts'
 import type { LabelOf } from './submission/needs.ts'
@@ -32,6 +33,10 @@ const ID_TIMEOUT_MS = 500
 /** @throws UsageError, CliError, and the node's errors */
 export async function run(given: Invocation<RunFlags>): Promise<number> {
   const { invocation, file } = await withJobFile(given)
+  const { flags, args, output } = invocation
+  // Cron gives every command a pipe as input, and mails all that it prints.
+  if (flags.quiet !== true || output.err.isTerminal)
+    for (const warning of [inputWarning(), timesWarning(args)]) if (warning !== undefined) warn(output.err, warning)
   return await submitAndFollow(invocation, file)
 }
 

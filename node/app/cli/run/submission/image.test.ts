@@ -29,6 +29,10 @@ test('programs and files of the image may be named, and a file that should be in
   t.deepEqual(commandOf('python3', `${here}/image.ts`), ['python3', '/work/image.ts'])
   t.deepEqual(commandOf('nvidia-smi && ls'), ['sh', '-c', 'nvidia-smi && ls'])
   t.throws(() => commandOf('python3', 'missing.py'), { message: /missing\.py is not in the working directory/ })
+  t.like(
+    t.throws(() => commandOf('python3', 'main.py')),
+    { hint: 'name a file of the image by its absolute path, as in /app/main.py' }
+  )
 })
 
 test('what providers have besides is refused beside an image, with what to do instead', (t) => {

@@ -49,7 +49,8 @@ export function entryPoint(command: readonly string[], folder: string, hasImage 
     const found = existsSync(resolve(file))
       ? `; it is in ${resolve('.')}: leave --working-dir out, or name that folder`
       : ''
-    throw new UsageError(`${file} is not in the working directory ${folder}${found}`)
+    const next = hasImage ? `name a file of the image by its absolute path, as in ${join('/app', inside)}` : undefined
+    throw new UsageError(`${file} is not in the working directory ${folder}${found}`, next)
   }
   if (isFile && extname(program) === '.py')
     throw new UsageError(
