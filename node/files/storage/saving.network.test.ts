@@ -83,7 +83,7 @@ print(two.read("out/last/model.pt"), os.path.getmtime(os.path.join(two.places["w
 print(oct(os.stat(os.path.join(two.places["work"], "train.sh")).st_mode & 0o777))
 print(open(os.path.join(two.places["output"], "result.txt")).read())
 two.rest()
-print(two.number, storage.ls("index", deep=True)[-1]["name"])
+print(two.uploads.count, storage.ls("index", deep=True)[-1]["name"])
 `
   )
   t.regex(lines[0]!, /^train\.sh and 3 more files, as of |^\$SWARM_OUTPUT\/result\.txt and 3 more files, as of /)
@@ -447,7 +447,7 @@ test('the last files of a program are saved although it ended while its saver st
   const places = { places: { work: join(root, 'work') }, sent: join(root, 'sent'), layer: join(root, 'none') }
   const settings = { attempt: 1, member: 0, is_lead: true, members: 1, max_bytes: 1e9, ...places }
   const env = { ...process.env, SWARM_STORAGE: member!.url, PYTHONDONTWRITEBYTECODE: '1' }
-  const saver = promisify(execFile)('python3', ['-I', '-S', join(PACKAGES, '_swarm_saving/saver.py')], { env })
+  const saver = promisify(execFile)('python3', ['-I', '-S', join(PACKAGES, '_swarm_saving/main.py')], { env })
   // Its input stays open, as in a lease.
   saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nfinish\n`)
   t.deepEqual((await saver).stdout.trim().split('\n'), ['{"saved": 1, "copies": 1}', '{"finished": true}'])

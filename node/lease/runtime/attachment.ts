@@ -53,7 +53,7 @@ export function imageAttachmentSpec(
 export function saverSpec(python: string, logFile: string): ExecSpec {
   return {
     // Without the packages of the environment, Python starts in half the time.
-    argv: [python, '-I', '-S', `${Inside.swarm}/_swarm_saving/saver.py`],
+    argv: [python, '-I', '-S', `${Inside.swarm}/_swarm_saving/main.py`],
     env: {
       LANG: 'C.UTF-8',
       PATH: '/usr/bin:/bin',

@@ -1,4 +1,4 @@
 """Saves what a program writes while its job runs, so that a later attempt of the job finds it again.
 
-`saver.py` runs beside the program, on every member of a job that may start again (`--min-nodes`).
+`main.py` runs beside the program, on every member of a job that may start again (`--min-nodes`).
 """

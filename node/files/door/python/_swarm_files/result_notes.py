@@ -1,0 +1,57 @@
+"""The notes at the end of a job's result, which name everything that is missing from it.
+
+swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. For
+the working directory there is swarm-left-behind.txt: a program may leave anything there, such as a data set that it has
+fetched. swarm-deleted.txt names the uploaded files that are gone.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+
+LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
+DELETED = "swarm-deleted.txt"
+_ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED)
+_MAX_LINES = 1000
+_MAX_LINE_BYTES = 780
+
+
+class Notes:
+    def __init__(self) -> None:
+        # Whether the working directory is being packed.
+        self.is_work = False
+        self._lines: dict[str, list[bytes]] = {note: [] for note in _ALL}
+        self._unnamed = dict.fromkeys(_ALL, 0)
+
+    def leave_out(self, name: str, reason: str, note: str = LEFT_OUT) -> None:
+        # In the working directory a link to a data set is no result, and neither is a socket.
+        self.add(LEFT_BEHIND if self.is_work else note, f"{shown(name or '$SWARM_OUTPUT')}: {reason}")
+
+    def add(self, note: str, line: str) -> None:
+        if len(self._lines[note]) == _MAX_LINES:
+            self._unnamed[note] += 1
+        else:
+            self._lines[note].append(line.encode()[:_MAX_LINE_BYTES].decode("utf-8", "ignore").encode() + b"\n")
+
+    def files(self) -> Iterator[tuple[str, bytes]]:
+        """The name and content of each note that says something."""
+        for note, lines in self._lines.items():
+            # The summary of a run shows only the first lines, and caches matter least.
+            content = b"".join(sorted(lines, key=lambda line: line.endswith(b": a cache\n")))
+            if self._unnamed[note]:
+                content += b"and %d more\n" % self._unnamed[note]
+            if content:
+                yield note, content
+
+
+def shown(name: str) -> str:
+    r"""A name as one line of UTF-8, such as Mu\xf1oz.txt."""
+    text = os.fsencode(name).decode("utf-8", "backslashreplace")
+    return re.sub(r"[\x00-\x1f\x7f]", lambda match: repr(match[0])[1:-1], text)
+
+
+def own_name(name: str) -> str:
+    """The name of a program's file in the result. Copies of earlier results have notes of their own."""
+    return f"program-{name}" if name.partition("/")[0] in _ALL else name
