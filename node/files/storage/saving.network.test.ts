@@ -180,6 +180,39 @@ print(two.read("model.pt"))
   t.deepEqual(lines, ['whole'])
 })
 
+test('a file that is never closed is named, also a large one, one in a checkpoint, and one that was saved before', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+import subprocess
+from _swarm_saving import index
+index.is_copied = lambda changes: True
+one = Member("one")
+one.write("again.csv")
+one.rest()
+for path in "state", "data/state", "checkpoint-1/state": one.write(path)
+keeper = """
+files = [open(name, "a") for name in ("again.csv", "rows.csv", "train.log", "data/large.h5", "checkpoint-1/model")]
+for file in files: print("row", file=file, flush=True)
+files[3].truncate(65 << 20)
+print(flush=True); input()
+"""
+writer = subprocess.Popen([sys.executable, "-c", keeper], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+writer.stdout.readline()
+one.rest()
+print(one.problems)
+for _ in range(7): one.after(10)
+print(*one.names())
+print(*sorted(set(one.problems)), sep="\\n")
+writer.communicate(b"\\n")
+`
+  const named = ['again.csv', 'rows.csv', 'the folder of checkpoint-1/model', 'the folder of data/large.h5']
+  t.deepEqual(await run(t, member!, program), [
+    '[]',
+    'work/again.csv work/state work/train.log',
+    ...named.map((what) => `${what} is not saved for another attempt while that file is open for writing`)
+  ])
+})
+
 /** Rewrites `model` and then `state` with the number of its step, for ever. Each is half written for a while. */
 const REWRITER = `
 import itertools, os, sys, time

@@ -78,11 +78,6 @@ class Saver:
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
         waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent)
-        self.problems += [
-            f"{shown(path)} is not saved for another attempt while the program keeps it open for writing"
-            for path in self.watch.lingering
-            if not is_log(path) and self.misses.get(path, 0) >= _MOST_MISSES
-        ]
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
             if group not in self.watch.groups:
@@ -101,12 +96,19 @@ class Saver:
                 self._list()
         # A snapshot may have found that the program has replaced a checkpoint meanwhile.
         waiting = [group for group in waiting if group in self.watch.groups]
+        self._name_open(now, is_urgent)
         self.misses = {path: count for path, count in self.misses.items() if count and self._mark_at(path)}
         if all(map(is_log, waiting)):
             self._forget_deleted(now)
         self._list()
         self.uploads.clean()
         return not waiting
+
+    def _name_open(self, now, is_urgent):
+        for path, mark in self.watch.kept_open(now, is_urgent).items():
+            if self.marks.get(path) != mark:
+                whose = "the folder of " if self.watch.holds_up_group(path) else ""
+                self.problems.append(f"{whose}{shown(path)} is not saved for another attempt while that file is open for writing")
 
     def _is_saved(self, group, files):
         return self.given_up.get(group) == files or all(self.marks.get(path) == mark for path, mark in files.items())
@@ -137,10 +139,10 @@ class Saver:
             closed = {path: mark for path, mark in files.items() if is_log(group) or path not in self.watch.opened}
             is_saved = self._save(group, closed, {})
         for path, mark in files.items():
-            is_missed = path not in self.marks if is_saved else self.marks.get(path) != mark
+            is_missed = not is_saved and self.marks.get(path) != mark
             self.misses[path] = self.misses.get(path, 0) + 1 if is_missed else 0
         stuck = [path for path in files if self.misses[path] >= _MOST_MISSES and group not in self.given_up]
-        if stuck and not is_saved:
+        if stuck:
             self.problems.append(f"{shown(min(stuck))} is not saved for another attempt: it changes before it can be copied")
         return is_saved
 

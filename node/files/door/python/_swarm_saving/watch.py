@@ -87,8 +87,21 @@ class Watch:
         """Called when a group was saved: who wrote its files before does not matter any more, unless they write again."""
         self._waiting.pop(group, None)
         for path in files:
+            self._open_since.pop(path, None)
             if not self.is_hot(path) or self.is_torn(path):
                 self._writers.pop(path, None)
+
+    def kept_open(self, now, is_urgent):
+        """The files that have been open for writing for long, with their marks. Logs are saved all the same."""
+        return {
+            path: self._history[path][0]
+            for path, since in self._open_since.items()
+            if not is_log(path) and (path in self.lingering or now - since >= (_LINGER_S if is_urgent else _PATIENCE_S))
+        }
+
+    def holds_up_group(self, path):
+        """Whether the files beside an open one wait for it, because it may be a part of their checkpoint."""
+        return self._history[path][0][0] > _LOG_MOST_BYTES or is_checkpoint(group_of(path))
 
     def is_hot(self, path):
         return path in self._history and self._history[path][2] >= _HOT_CHANGES
@@ -170,9 +183,7 @@ class Watch:
         self._writers.update(self.opened)
         self._open_since = {path: self._open_since.get(path, now) for path in self.opened if path in history}
         self.lingering = {
-            path
-            for path, since in self._open_since.items()
-            if now - since >= _LINGER_S and history[path][0][0] <= _LOG_MOST_BYTES and not is_checkpoint(group_of(path))
+            path for path, since in self._open_since.items() if now - since >= _LINGER_S and not self.holds_up_group(path)
         }
 
     def _find(self):
