@@ -285,7 +285,7 @@ export class MachineNode {
         this.#writing.push({ writtenAt: this.#lastWriteAt, records, message: this.#message })
       },
       world: (effect) => this.#run(effect),
-      // Every turn takes a random number, so dropping one would change the traces of released scenarios.
+      // Dropping them would change the traces of released scenarios, which published results rely on.
       passesStaleTimers: true
     })
   }
