@@ -8,6 +8,7 @@ import type { Dataset } from '../../../../protocol/messages/messages.ts'
 import { contentOf } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { CALL_FOLDER, inPlaceOfPython, isWrapper } from '../../image/calls.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
@@ -90,15 +91,20 @@ export class LeaseImage {
     await work()
     signal.throwIfAborted()
     // As with Docker, a program without files of its own starts where its image says.
-    const hasFiles = (await readdir(workDir)).length > 0
+    const names = await readdir(workDir)
+    const hasFiles = names.length > 0
+    const startsPython = names.includes(CALL_FOLDER) && !isWrapper(own, folders)
+    if (startsPython && own.entrypoint.length > 0)
+      this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a program of its own")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
-    const { settings, workdir, hidden, ...places } = layOut(own, folders, job)
+    const { settings: laidOut, workdir, hidden, ...places } = layOut(own, folders, job)
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
     // Each data set is then mounted by itself.
     if (Inside.data in places.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage?.(name, { store: layers.folder, layers: stored.layers, files, ...places })
       this.#workdir = workdir
+      const settings = startsPython ? await this.#forCall(laidOut) : laidOut
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       await this.#checkProgram(settings, command)
       return settings
@@ -171,12 +177,18 @@ export class LeaseImage {
     throw new ImageUseError(ImageUseErrorCode.noProgram, `the image ${why}`)
   }
 
+  async #forCall(settings: ImageSettings): Promise<ImageSettings> {
+    const bare = { ...settings, entrypoint: [] }
+    if ((await this.#search(bare, ['python'])) === 0) return bare
+    return { ...settings, entrypoint: inPlaceOfPython(await this.#findPython(settings)) }
+  }
+
   async #findPython(settings: ImageSettings): Promise<string> {
     for (const python of WORKER_PYTHONS)
       if ((await this.#search({ ...settings, entrypoint: [] }, [python])) === 0) return python
     throw new ImageUseError(
       ImageUseErrorCode.noProgram,
-      'the image has no program python3, which a map needs to run its pieces: install it in the Dockerfile'
+      'the image has no program python3, which maps and functions need: install it in the Dockerfile'
     )
   }
 
