@@ -7,7 +7,7 @@ import { isStopping } from '../entries/errors.ts'
 import { filesBeside } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
-import { filesOf, findSources, type Source } from './inputs/sources.ts'
+import { filesOfPieces, findSources, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { digestOfCode, readsPieceNumber } from './reruns/code.ts'
@@ -90,15 +90,17 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         isResult: step?.readsStep,
         results: resultPaths(step === undefined ? output : dirname(output))
       }
-      const sources = await findSources(plan.inputs, { ...place, chunk: plan.chunk, header: plan.header })
+      const warnings: string[] = []
+      const warn = (warning: string): void => void warnings.push(warning)
+      const sources = await findSources(plan.inputs, { ...place, warn, chunk: plan.chunk, header: plan.header })
       await addDigests(sources, known?.sources)
       const contents = await contentsOf(node, job)
-      const warnings = [...(await inputWarnings(sources, from)), ...commandWarnings(job.command)]
+      warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(job.command))
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#ownFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.
-        without: [...without, ...(await filesBeside(job)), output, ...filesOf(sources)]
+        without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, env)]
       }
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
         const program = { dir, command: job.command, given: [...Object.values(env), ...plan.inputs] }

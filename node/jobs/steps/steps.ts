@@ -5,7 +5,7 @@ import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { filesBeside } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
-import { filesOf } from '../maps/inputs/sources.ts'
+import { filesOfPieces } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { digestOfCode } from '../maps/reruns/code.ts'
 import { contentsOf, digestOf, identityOf, pinJob } from '../maps/reruns/identity.ts'
@@ -159,7 +159,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const limits = {
           maxBytes: this.#options.maxArchiveBytes(),
           // Each provider gets only the files of its own pieces.
-          without: [...without, ...(await filesBeside(job)), output, ...filesOf(sources)]
+          without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, step.env)]
         }
         const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
         await makeFolder(join(this.root, name, 'programs'), 0o700)

@@ -78,12 +78,13 @@ async function partOf(source: Source): Promise<Part> {
   if (source.type === 'files') {
     const { files } = source
     const at = (index: number): InputFile => files[index] as InputFile
+    const wordAt = (index: number): string => at(index).word ?? at(index).name
     return {
       count: files.length,
       keyOf: (index) =>
-        keyOf(JSON.stringify([at(index).name, at(index).bytes, at(index).content?.digest ?? at(index).changedAt])),
+        keyOf(JSON.stringify([wordAt(index), at(index).bytes, at(index).content?.digest ?? at(index).changedAt])),
       nameOf: (index) => at(index).name,
-      read: async (index) => ({ word: at(index).name, file: at(index) })
+      read: async (index) => ({ word: wordAt(index), file: at(index) })
     }
   }
   const wordOf =

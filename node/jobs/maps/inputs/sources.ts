@@ -1,4 +1,5 @@
 /** Finds the inputs of a map from the words that its user has typed. */
+import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
@@ -12,6 +13,8 @@ export interface InputFile {
   path: string
   /** Where programs find it, in their working directory. */
   name: string
+  /** What stands for `{}`, if that is not `name`. */
+  word?: string
   bytes: number
   changedAt: number
   /** Its SHA-256, and the file's stamp when that was computed. Absent in maps of 0.3.0. */
@@ -30,12 +33,25 @@ export type Source =
 const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
 /** More would be a typing error. */
 const MAX_PIECES = 10_000_000
+/** How the files begin in which tables and lines often come, in hexadecimal. */
+const BINARY_FORMATS: Record<string, RegExp> = {
+  gzip: /^1f8b/,
+  bzip2: /^425a683.314159/,
+  xz: /^fd377a585a00/,
+  zstd: /^28b52ffd/,
+  'ZIP or Excel': /^504b0304/,
+  Parquet: /^5041523115/,
+  NumPy: /^934e554d5059/,
+  SQLite: /^53514c69746520666f726d6174203300/
+}
 
 export interface SourceOptions extends PatternPlace {
   /** How many lines of a file are a piece. Default: a file is a piece */
   chunk?: number | undefined
   /** Whether each chunk begins with the first line of its file. */
   header?: boolean | undefined
+  /** Called for each pattern that also matches folders, which are no pieces. */
+  warn?: (warning: string) => void
 }
 
 /** @throws EntryError INPUT */
@@ -53,6 +69,7 @@ export async function findSources(words: readonly string[], options: SourceOptio
     if (options.chunk === undefined) continue
     if (source.type !== 'files')
       throw wrong(`'${word}' is no file, and --chunk cuts files into pieces: name a file, or leave --chunk out`)
+    for (const file of source.files) await checkLines(file)
     const each = options.chunk
     sources.splice(-1, 1, ...source.files.map((file) => ({ type: 'lines' as const, file, each, ...header })))
   }
@@ -63,25 +80,47 @@ export function isTable({ name }: InputFile): boolean {
   return /\.[ct]sv$/i.test(name)
 }
 
-/** The paths of all input files. */
-export function filesOf(sources: readonly Source[]): string[] {
-  return sources.flatMap((source) => {
-    if (source.type === 'files') return source.files.map(({ path }) => path)
-    return source.type === 'lines' ? [source.file.path] : []
-  })
+export function inputFiles(sources: readonly Source[]): InputFile[] {
+  return sources.flatMap((source) => (source.type === 'files' ? source.files : 'file' in source ? [source.file] : []))
 }
 
-async function sourceOf(word: string, place: PatternPlace): Promise<Source> {
+/** The paths of all input files. */
+export function filesOf(sources: readonly Source[]): string[] {
+  return inputFiles(sources).map(({ path }) => path)
+}
+
+/**
+ * The paths of the input files that only their own piece gets. One that the command or a variable names, as in
+ * `diff {} in/first.txt`, is part of the program too.
+ */
+export function filesOfPieces(
+  sources: readonly Source[],
+  command: readonly string[],
+  env: Record<string, string>
+): string[] {
+  const text = [...command, ...Object.values(env)].join('\n')
+  const isNamed = ({ name }: InputFile): boolean => {
+    for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1))
+      if (!/[\w.-]/.test(text.charAt(at - 1)) && !/[\w./-]/.test(text.charAt(at + name.length))) return true
+    return false
+  }
+  return inputFiles(sources)
+    .filter((file) => !isNamed(file))
+    .map(({ path }) => path)
+}
+
+async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
   const { from, isResult = false } = place
   const numbers = NUMBERS.exec(word)
   if (numbers !== null) return numbersIn(word, numbers[1] ?? '', numbers[2] ?? '')
   const path = resolve(from, word)
   const found = await stat(path).catch(() => undefined)
-  if (found?.isFile() === true) return { type: 'files', files: [await inputFile(path, from)] }
+  if (found?.isFile() === true) return { type: 'files', files: [await inputFile(word, from)] }
   if (found?.isDirectory() === true)
     throw wrong(`'${word}' is a folder: name its files, like '${word.replace(/\/+$/, '')}/*'`)
   if (PATTERN.test(word)) {
     const files: InputFile[] = []
+    const folders: string[] = []
     const { names, leftOut } = await matches(word, place)
     for (const name of names) {
       const one = resolve(from, name)
@@ -89,7 +128,15 @@ async function sourceOf(word: string, place: PatternPlace): Promise<Source> {
         const why = name.includes('\ufffd') ? 'its name is not UTF-8' : `it cannot be read (${error.code})`
         throw wrong(`'${word}' matches ${shownName(name)}, but ${why}: rename or remove it, or narrow the pattern`)
       })
-      if (info.isFile()) files.push(await inputFile(one, from))
+      // Matches come without the ./ of their pattern.
+      if (info.isFile()) files.push(await inputFile(word.startsWith('./') ? `./${name}` : name, from))
+      else if (info.isDirectory()) folders.push(name)
+    }
+    if (folders.length > 0 && !word.includes('**')) {
+      const which = folders.length === 1 ? 'the folder' : `${folders.length} folders, such as`
+      const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, and only files are pieces: for the files in folders, use '${word.replace(/\/+$/, '')}/**/*'`
+      if (files.length === 0 && leftOut.length === 0) throw wrong(problem)
+      place.warn?.(problem)
     }
     if (files.length === 0 && leftOut.length > 0) throw wrong(`all that '${word}' matches is left out: ${leftOut[0]}`)
     if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the folder`)
@@ -116,11 +163,24 @@ function numbersIn(word: string, from: string, to: string): Source {
 }
 
 /** The file of a piece, which has a place of its own in the working directory of the program. */
-async function inputFile(path: string, from: string): Promise<InputFile> {
+async function inputFile(typed: string, from: string): Promise<InputFile> {
+  const path = resolve(from, typed)
   const { size, mtimeMs } = await stat(path)
   // From outside of the folder, such as ../data/a.wav.
-  const name = relative(from, path).replace(/^(\.\.\/)+/, '')
-  return { path, name: pathProblem(name) === undefined ? name : basename(path), bytes: size, changedAt: mtimeMs }
+  const inside = relative(from, path).replace(/^(\.\.\/)+/, '')
+  const name = pathProblem(inside) === undefined ? inside : basename(path)
+  // ./-a.mp4 is typed so that programs do not take it for a flag.
+  const word = name.startsWith('-') && !typed.startsWith('-') ? { word: `./${name}` } : {}
+  return { path, name, ...word, bytes: size, changedAt: mtimeMs }
+}
+
+/** Bytes that look like line ends occur in any file, and pieces cut at them would be garbage. */
+async function checkLines({ path, name }: InputFile): Promise<void> {
+  const chunks = createReadStream(path, { end: 15 }) as AsyncIterable<Buffer>
+  const start = Buffer.concat(await Array.fromAsync(chunks)).toString('hex')
+  const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start))
+  if (format !== undefined)
+    throw wrong(`${name} is a ${format} file, and --chunk cuts lines of text: unpack it first, or leave --chunk out`)
 }
 
 export function wrong(message: string): EntryError {

@@ -5,11 +5,7 @@ import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import { stampOf } from '../../../files/data/scan.ts'
 import type { ProgramJob } from '../../entries/program-job.ts'
-import type { InputFile, Source } from '../inputs/sources.ts'
-
-function inputFiles(sources: readonly Source[]): InputFile[] {
-  return sources.flatMap((source) => (source.type === 'files' ? source.files : 'file' in source ? [source.file] : []))
-}
+import { type InputFile, inputFiles, type Source } from '../inputs/sources.ts'
 
 /** Adds the digest of each file. One that has not been touched since `earlier` is not read again. */
 export async function addDigests(sources: readonly Source[], earlier: readonly Source[] = []): Promise<void> {

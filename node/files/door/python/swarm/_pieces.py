@@ -11,12 +11,15 @@ import http.client
 import json
 import os
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
 _RETRY_S = 0.5
+# Another thread can call done() while the loop ends the piece without a result.
+_ending = threading.RLock()
 
 
 class Piece:
@@ -75,14 +78,15 @@ class Piece:
         self._end(1, f"{reason}\n".encode())
 
     def _end(self, status: int, data: bytes) -> None:
-        if self._on_late is not None:
-            # A thread pool can swallow the exception.
-            self._on_late()
-            raise RuntimeError(f"piece {self.number} is over: call done() before the loop takes the next piece")
-        if self.is_done:
-            raise RuntimeError(f"piece {self.number} is done already")
-        self._finish(status, data)
-        self.is_done = True
+        with _ending:
+            if self._on_late is not None:
+                # A thread pool can swallow the exception.
+                self._on_late()
+                raise RuntimeError(f"piece {self.number} is over: call done() before the loop takes the next piece")
+            if self.is_done:
+                raise RuntimeError(f"piece {self.number} is done already")
+            self._finish(status, data)
+            self.is_done = True
 
 
 def pieces() -> Iterator[Piece]:
@@ -113,9 +117,10 @@ def pieces() -> Iterator[Piece]:
 
         piece = Piece(given["number"], given["word"], given["path"], given["source"], finish)
         yield piece
-        if not piece.is_done:
-            piece.done()
-            piece._on_late = lambda: _ask(url, "/late", b"")
+        with _ending:
+            if not piece.is_done:
+                piece.done()
+                piece._on_late = lambda: _ask(url, "/late", b"")
 
 
 def _log_files() -> list[str]:
