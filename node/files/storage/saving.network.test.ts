@@ -180,6 +180,23 @@ print(two.read("model.pt"))
   t.deepEqual(lines, ['whole'])
 })
 
+test('a file of results has all rows up to the checkpoint that is saved', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+from _swarm_saving import index
+index.is_copied = lambda changes: True
+one = Member("one")
+for step in "1", "12":
+    one.write("out/rows.jsonl", step)
+    one.write("state", step)
+    one.rest()
+two = Member("two", attempt=2)
+two.restore()
+print(two.read("state"), two.read("out/rows.jsonl"))
+`
+  t.deepEqual(await run(t, member!, program), ['12 12'])
+})
+
 test('a file that is never closed is named, also a large one, one in a checkpoint, and one that was saved before', async (t) => {
   const [member] = await openGang(t, ['a'])
   const program = `
@@ -328,7 +345,7 @@ one.rest()
 print(len(one.names()))
 `
   )
-  t.deepEqual(lines, ["['work/notes.txt']", '5'])
+  t.deepEqual(lines, ["['work/notes.txt', 'work/train.log']", '6'])
 })
 
 test('the files of all members reach each of them, and a checkpoint that one of them lacks yet is left out', async (t) => {

@@ -80,7 +80,7 @@ class Saver:
         waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent)
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
-            if group not in self.watch.groups:
+            if group not in self.watch.groups or group not in waiting:
                 continue
             # At the end it is the last chance, and the next attempt can still fetch it from this provider.
             if not (is_last or is_urgent) and self.uploads.sent_bytes >= asks_at:
@@ -91,8 +91,11 @@ class Saver:
             # A program that an error or a signal handler has ended may have closed half a file.
             if has_failed and all(map(self.watch.is_hot, self._new(self.watch.groups[group]))):
                 continue
+            marks = dict(self.marks)
             if self._try(group):
                 waiting.remove(group)
+                if not is_log(group) and self.marks != marks:
+                    waiting = self._save_logs(waiting, is_urgent)
                 self._list()
         # A snapshot may have found that the program has replaced a checkpoint meanwhile.
         waiting = [group for group in waiting if group in self.watch.groups]
@@ -103,6 +106,21 @@ class Saver:
         self._list()
         self.uploads.clean()
         return not waiting
+
+    def _save_logs(self, waiting: list[str], is_urgent: bool) -> list[str]:
+        """Saves logs as they are now, and returns the groups that still wait.
+
+        With a log that is older than its checkpoint, the next attempt would never write the lines in between.
+        """
+        for log in [group for group, files in self.watch.groups.items() if is_log(group) and group in files]:
+            mark = self._mark_at(log)
+            if mark is None or log in self.given_up or self.marks.get(log) == mark:
+                continue
+            if is_urgent or mark[0] <= SMALL_BYTES:
+                self.watch.groups[log] = {log: mark}
+                if self._save(log, {log: mark}, {}):
+                    waiting = [group for group in waiting if group != log]
+        return waiting
 
     def _name_open(self, now, is_urgent):
         for path, mark in self.watch.kept_open(now, is_urgent).items():
