@@ -11,6 +11,8 @@ all = ["kit[serve,plots]", "deepspeed", "tqdm"]\nserve = ["vllm", "uvicorn"]\npl
     'import importlib\nif is_vllm_available():\n\n    from . import fast\ntry: import deepspeed\nexcept ImportError: pass\nimportlib.import_module(name)',
   'kit/fast.py': 'import vllm',
   'kit/draw.py': 'def draw():\n    import matplotlib',
+  'kit/train.py': 'from . import parallel',
+  'kit/parallel.py': 'def prepare(\n    model,\n):\n    import deepspeed',
   'tests/test_it.py': 'import pytest'
 }
 
@@ -19,6 +21,7 @@ test('an extra or group is installed if it is asked for, or is the smallest that
     linesIn(await findProject(projectFolder(t, { ...FILES, 'a.py': code }), ['python', 'a.py'], options)).join(' ')
   t.is(await taken('import tqdm, kit, subprocess'), 'tqdm')
   t.is(await taken('from kit import draw'), 'tqdm matplotlib')
+  t.is(await taken('import tqdm, kit.train\nif TYPE_CHECKING:\n    import vllm'), 'tqdm')
   t.is(await taken('import kit.fast'), 'tqdm vllm uvicorn')
   t.is(await taken('import subprocess\nsubprocess.run(["python", "tests/test_it.py"])'), 'tqdm pytest')
   t.is(await taken('', { extras: ['Plots'], groups: ['dev'] }), 'tqdm matplotlib pytest ruff')
@@ -44,4 +47,20 @@ ${builds.map((build) => `[[package]]\nname = "torch"\n${torch(build).replace(', 
     '--extra-index-url https://download.pytorch.org/whl/cu126',
     'timm==1'
   ])
+})
+
+test('extras and groups of a lock of Poetry 2 are installed, though its markers name them', async (t) => {
+  const dir = projectFolder(t, {
+    'pyproject.toml': `[project.optional-dependencies]\nMy_Tables = ["tabulate"]
+[tool.poetry.group.test.dependencies]\ncolorama = "*"`,
+    'poetry.lock': `[[package]]\nname = "tabulate"\nversion = "1"\noptional = true\nmarkers = 'extra == "my-tables"'
+[[package]]\nname = "colorama"\nversion = "1"\ngroups = ["main", "test"]\nmarkers = { main = 'os_name == "nt"' }`
+  })
+  t.deepEqual(linesIn(await findProject(dir, ['python'], { extras: ['my-tables'] })), ['tabulate==1'])
+  t.deepEqual(linesIn(await findProject(dir, ['python'], { groups: ['test'] })), ['colorama==1'])
+})
+
+test('a word of the command may be longer than a file name', async (t) => {
+  const command = ['python', '-c', 'import tqdm\n'.repeat(30), '--prompt', 'word '.repeat(1000)]
+  t.deepEqual(linesIn(await findProject(projectFolder(t, FILES), command)), ['tqdm'])
 })

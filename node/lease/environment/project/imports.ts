@@ -2,7 +2,7 @@
  * Finds out which modules a program imports that providers do not have. A program that needs none of them should not wait
  * for packages that only lie beside it. In doubt it needs them.
  */
-import { readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
 import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS } from './python-modules.ts'
 
@@ -42,8 +42,9 @@ const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system
 const IMPORT =
   /^[ \t]*(?:(?:try|else|finally|if [^:\n]*)[ \t]*:[ \t]*)?(?:from[ \t]+([.\w]+)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)|import[ \t]+([^\n#;]+))/gm
 const NAMED_IMPORT = /\b(?:import_module|__import__)\(\s*(?:["']([\w.]+)["']\s*[,)])?/g
-/** A block whose imports are optional, or only for type checkers. */
-const GUARD = /^\s*(try\s*:|(el)?if\b.*(TYPE_CHECKING|available|installed|find_spec))/i
+const FOR_TYPES = /^\s*if\b.*TYPE_CHECKING/
+const GUARD = /^\s*(try\s*:|(el)?if\b.*(available|installed|find_spec))/i
+const FUNCTION = /^\s*(async\s+)?def\s/
 const TEXTS = /("""|''')[\s\S]*?\1/g
 
 /**
@@ -70,8 +71,11 @@ export async function programNeeds(
   return search
 }
 
-/** How surely code runs: the command starts it, imports it, imports it if it can, or only has it in its folder. */
-const REACHES = ['started', 'imported', 'optional', 'beside'] as const
+/**
+ * How surely code runs: the command starts it, that file imports it by name, another module imports it, one imports it if
+ * it can, or it only lies in the folder.
+ */
+const REACHES = ['started', 'named', 'imported', 'optional', 'beside'] as const
 type Reach = (typeof REACHES)[number]
 
 class Search implements ProgramNeeds {
@@ -119,8 +123,7 @@ class Search implements ProgramNeeds {
     if (before !== undefined && REACHES.indexOf(before) <= REACHES.indexOf(this.reach)) return
     this.#reaches.set(path, this.reach)
     this.files.add(path)
-    const found = statSync(path, { throwIfNoEntry: false })
-    if (found?.isFile() !== true || found.size > MAX_FILE_BYTES) return
+    if (!isFile(path) || statSync(path).size > MAX_FILE_BYTES) return
     const ending = extname(path)
     if (ending !== '.py' && ending !== '.sh' && ending !== '' && !isScript) return
     const text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
@@ -141,8 +144,11 @@ class Search implements ProgramNeeds {
     const bare = text.replaceAll(TEXTS, '""').replaceAll(';', '\n')
     const isStarted = this.reach === 'started'
     if (/\bsys\.path\b/.test(bare) && this.reach !== 'beside') this.changesPath = true
+    // A library imports the packages of its extras in functions that most programs never call.
+    const guards = [FOR_TYPES, ...(isStarted ? [] : [GUARD]), ...(this.reach === 'imported' ? [FUNCTION] : [])]
+    const firm = isStarted ? 'named' : 'imported'
     for (const { 1: from, 2: members = '', 3: plain, index } of bare.matchAll(IMPORT))
-      this.#within(!isStarted && isGuarded(bare, index) ? 'optional' : 'imported', () => {
+      this.#within(isGuarded(bare, index, guards) ? 'optional' : firm, () => {
         if (from === undefined) for (const name of namesIn(plain ?? '')) this.#module(name, folder)
         else if (from.startsWith('.')) this.#relative(from, members, folder)
         else this.#module(from, folder, namesIn(members))
@@ -151,8 +157,7 @@ class Search implements ProgramNeeds {
     this.loadsMore = true
     for (const [, name] of bare.matchAll(NAMED_IMPORT)) {
       if (name === undefined) this.importsByName ||= isStarted
-      else if (!name.startsWith('.'))
-        this.#within(isStarted ? 'imported' : 'optional', () => this.#module(name, folder))
+      else if (!name.startsWith('.')) this.#within(isStarted ? 'named' : 'optional', () => this.#module(name, folder))
     }
     // Programs that it starts by their names are its own code too.
     if (isStarted)
@@ -169,7 +174,7 @@ class Search implements ProgramNeeds {
 
   #note(module: string): void {
     if (this.reach !== 'beside') this.imports.add(module)
-    if (this.reach === 'started' || this.reach === 'imported') this.firmImports.add(module)
+    if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
   }
 
   /** @param members what is taken of the module, which can be modules too */
@@ -198,15 +203,15 @@ class Search implements ProgramNeeds {
   }
 }
 
-/** Whether the line at an offset lies in a block that `GUARD` describes. */
-function isGuarded(code: string, offset: number): boolean {
+/** Whether the line at an offset lies in a block whose first line matches one of `guards`. */
+function isGuarded(code: string, offset: number, guards: readonly RegExp[]): boolean {
   let depth = Infinity
   for (let start = offset; depth > 0; start = code.lastIndexOf('\n', start - 2) + 1) {
     const end = code.indexOf('\n', start)
     const line = code.slice(start, end < 0 ? undefined : end)
     const indent = line.search(/\S/)
-    if (indent >= 0 && indent < depth && line[indent] !== '#') {
-      if (GUARD.test(line)) return true
+    if (indent >= 0 && indent < depth && !/[#)]/.test(line[indent] ?? '')) {
+      if (guards.some((guard) => guard.test(line))) return true
       depth = indent
     }
     if (start < 2) break
@@ -232,6 +237,7 @@ function isInFolder(root: string, path: string): boolean {
   return path.includes('/') && isModule(join(root, path))
 }
 
+/** Any word of a command is tried, and `stat` throws for one that is too long for a file name. */
 function isFile(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isFile() === true
+  return existsSync(path) && statSync(path).isFile()
 }

@@ -53,7 +53,7 @@ export interface Lock {
 /** An extra or a group. */
 export interface LockedSet extends Pick<PackageSet, 'kind' | 'name'> {
   needs: readonly Need[]
-  /** What markers call it, if it conflicts with others. */
+  /** What the lock's markers call it. */
   inMarkers?: string
 }
 
@@ -90,6 +90,21 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
     options: rows.flatMap(([{ index }]) => pytorchOptions(index)),
     chosen: chosen.map(setLabel),
     python: pythons.size === 1 ? [...pythons][0] : undefined
+  }
+}
+
+/**
+ * Refuses a lock that lacks what `pyproject.toml` asks for. uv would renew it, and Poetry refuses it too.
+ * @param renew the command that writes the lock
+ */
+export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], renew: string): void {
+  for (const { name, marker, accepts = '' } of needs) {
+    if (marker !== undefined && !MACHINES.every((machine) => holds(marker, machine))) continue
+    // `satisfies` sees only numbers, and 2.0.post1 is above 2.0.
+    const fits = ({ version, from }: LockedPackage): boolean =>
+      from !== undefined || /[^\d.]/.test(version) || /[a-z]/i.test(accepts) || satisfies(version, accepts)
+    if (!packages.some((each) => normalName(each.name) === normalName(name) && fits(each)))
+      throw new Error(`it lacks ${name}${accepts.trim()}, which pyproject.toml asks for. Run \`${renew}\``)
   }
 }
 

@@ -16,6 +16,7 @@ import {
 } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { holds, MACHINES } from './machines.ts'
+import { hasSources, Sources } from './sources.ts'
 
 /** An option that says where packages come from. In a constraints file it stands behind `-c`. */
 const PLACE = /^(?:-c )?(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/
@@ -24,14 +25,29 @@ const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
 const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
+/** `pip freeze` writes the name of an editable package in a comment above its path. */
+const FROZEN_EDITABLE = /^# Editable .*\(([\w.-]+)==.*\)\r?\n(?:#.*\n)*-e +/gm
+/** For a package of conda, it writes the folder in which conda-forge or Anaconda has built it. */
+const CONDA_BUILD =
+  /^([\w.-]+) @ file:\/\/\S*\/(?:feedstock_root|croot|80754af9|ci_py\d+\w*|runner\/\w+\/conda-bld|[A-Z]:\/(?:bld|ci\w*|b\/abs_\w+))\/\S*$/
 
 export async function readRequirementsTxt(path: string, wanted: Wanted): Promise<ProjectFile> {
-  return await readPipLines(await readRequirementsFile(path), dirname(path), wanted)
+  const dir = dirname(path)
+  const file = await readPipLines(await readRequirementsFile(path), dir, wanted)
+  if (!hasSources(dir)) return file
+  // `uv export` and `uv pip compile` write no indexes, which stay in the project's settings.
+  const sources = new Sources(dir)
+  const packages = file.packages.flatMap((each) =>
+    each.indexes === undefined ? sources.place(each, []).map((placed) => ({ ...each, ...placed })) : each
+  )
+  return { ...file, packages, options: [...file.options, ...sources.options], searched: sources.searched }
 }
 
 /** @param dir the folder that paths start from */
 export async function readPipLines(text: string, dir: string, wanted: Wanted): Promise<ProjectFile> {
-  const lines = logicalLines(text).map((each) => each.text.replace(EDITABLE, ''))
+  const lines = logicalLines(text.replaceAll(FROZEN_EDITABLE, '$1 @ ')).map((each) =>
+    each.text.replace(EDITABLE, '').replace(CONDA_BUILD, '$1')
+  )
   const { options, linked, ...indexes } = placesIn(lines, dir)
   const file: ProjectFile = { packages: [], options }
   for (const line of lines) {

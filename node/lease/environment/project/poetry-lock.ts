@@ -7,7 +7,7 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { type LockedPackage, type Need, packagesOf } from './lock-graph.ts'
+import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { projectNeeds } from './pyproject.ts'
 
@@ -43,7 +43,9 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
       .map(({ name }) => ({ name }))
   const packages = rows.map((row) => lockedOf(row, row.files ?? metadata?.files[row.name] ?? []))
   const python = rangeOf(metadata?.['python-versions'] ?? '*')
-  const file = packagesOf({ packages, needs, sets: own?.sets ?? [], python }, wanted)
+  const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
+  refuseStale(packages, needs, 'poetry lock')
+  const file = packagesOf({ packages, needs, sets, python }, wanted)
   return { ...file, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
 }
 
@@ -54,7 +56,9 @@ function fromOf({ name, source }: z.infer<typeof Package>): LockedPackage['from'
 }
 
 function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {
-  const { name, version, markers, source, 'python-versions': python } = row
+  const { name, version, groups, source, 'python-versions': python } = row
+  // A table of markers leaves out the groups that need the package everywhere.
+  const markers = groups.map((group) => (typeof row.markers === 'string' ? row.markers : row.markers?.[group]))
   return {
     name,
     version,
@@ -62,7 +66,7 @@ function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typ
     files: files.map(({ file, hash }) => ({ name: file, sha256: /^sha256:([0-9a-f]{64})$/.exec(hash)?.[1] ?? '' })),
     from: fromOf(row),
     index: source?.type === 'legacy' ? source.url : undefined,
-    markers: typeof markers === 'string' ? [markers] : markers && Object.values(markers),
+    markers: markers.every((marker) => marker !== undefined) ? markers : undefined,
     python: rangeOf(python)
   }
 }

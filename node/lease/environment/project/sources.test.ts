@@ -28,6 +28,9 @@ test('a package from a folder, a URL or git is refused if the program imports it
     withTqdm('https://files.example/lab/archive/refs/heads/main.zip'),
     withTqdm('./wheels/lab-1.0-py3-none-any.whl'),
     withTqdm('lab-1.0.tar.gz'),
+    withTqdm('# Editable Git install with no remote (lab==1.0)\r\n-e /home/me/checkout'),
+    withTqdm('lab @ file:///home/me/miniconda3/conda-bld/lab_17/work'),
+    { ...withTqdm('lab==1'), 'pyproject.toml': sourced('path = "../lab"') },
     { ...withTqdm('-e ./vendor/x'), 'vendor/x/setup.py': 'setup(\n  name="lab")' },
     { ...withTqdm('-f wheels\nlab'), 'wheels/lab-1.0-py3-none-any.whl': '' },
     { ...withTqdm('lab\n-c pins.txt'), 'pins.txt': 'lab @ git+https://git.example/lab' },
@@ -72,6 +75,14 @@ test('a package of a private index keeps its index, whose address providers do n
       { 'pyproject.toml': project('"lab"', `${index}explicit = true\n[tool.uv.sources]\nLab = { index = "lab" }`) },
       pinned
     ],
+    [
+      {
+        ...withTqdm('lab==1'),
+        'pyproject.toml': project('"lab"', `${index}explicit = true\n[tool.uv.sources]\nlab = { index = "lab" }`)
+      },
+      pinned
+    ],
+    [{ ...withTqdm('lab==1'), 'uv.toml': `index-url = "${LAB}"` }, main],
     [{ 'uv.lock': uvLock(`registry = "${LAB}"`) }, pinned],
     [{ 'pyproject.toml': poetry('"*"', source) }, main],
     [{ 'pyproject.toml': poetry('{ source = "lab" }', `${source}priority = "explicit"`) }, pinned],
@@ -176,4 +187,27 @@ test('the public index of a vendor counts only for the vendor’s packages', asy
       '--extra-index-url https://download.pytorch.org/whl/cu121',
       'tqdm'
     ])
+})
+
+test('packages of public conda channels in the output of pip freeze come from the provider’s index', async (t) => {
+  const frozen = `pandas @ file:///home/conda/feedstock_root/build_artifacts/pandas_1726878398774/work
+numpy @ file:///croot/numpy_and_numpy_base_1708638617955/work/dist/numpy-1.26.4-cp311-cp311-linux_x86_64.whl#sha256=ab
+six @ file:///tmp/build/80754af9/six_1644875935023/work
+certifi @ file:///C:/b/abs_35d7n66oz9/certifi_1707229248467/work/certifi`
+  const found = await findProject(projectFolder(t, { ...withTqdm(frozen), 'a.py': 'import pandas' }), RUN)
+  t.deepEqual([linesIn(found), found.leftOut], [['tqdm', 'pandas', 'numpy', 'six', 'certifi'], []])
+})
+
+test('a lock that lacks what pyproject.toml asks for is refused', async (t) => {
+  const locks = {
+    'uv.lock': uvLock('registry = "https://pypi.org/simple"'),
+    'poetry.lock': poetryLock('type = "pypi"')
+  }
+  for (const [name, lock] of Object.entries(locks)) {
+    const find = async (needs: string) =>
+      await findProject(projectFolder(t, { [name]: lock, 'pyproject.toml': project(needs), 'a.py': 'import lab' }), RUN)
+    await t.throwsAsync(find('"lab>=2"'), { message: /it lacks lab>=2, .* Run `(uv|poetry) lock`/ })
+    await t.throwsAsync(find('"lab", "rich"'), { message: /it lacks rich, / })
+    await t.notThrowsAsync(find(`"Lab (>=1,<2)", "pywin32; os_name == 'nt'"`))
+  }
 })

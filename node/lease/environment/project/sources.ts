@@ -160,8 +160,17 @@ export class Sources {
   }
 }
 
+/** Whether the files of a folder can give packages a source. Many have a `pyproject.toml` only for their linters. */
+export function hasSources(dir: string): boolean {
+  const file = join(dir, 'pyproject.toml')
+  return (
+    existsSync(join(dir, 'uv.toml')) || (existsSync(file) && /^\[+tool\.(uv|poetry|pdm)\b/m.test(readTextFile(file)))
+  )
+}
+
 function settingsOf(folder: string): Settings {
-  return Settings.parse(parseToml(readTextFile(join(folder, 'pyproject.toml'))))
+  const file = join(folder, 'pyproject.toml')
+  return Settings.parse(existsSync(file) ? parseToml(readTextFile(file)) : {})
 }
 
 /** The root of the uv workspace of which a folder is a member. uv, too, looks no further than the next project above. */

@@ -7,8 +7,8 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { Wanted } from './extras.ts'
-import { type LockedPackage, type LockedSet, type Need, packagesOf } from './lock-graph.ts'
-import { defaultGroups } from './pyproject.ts'
+import { type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
+import { defaultGroups, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 
 const Dependency = z.looseObject({
@@ -42,6 +42,8 @@ const UvLock = z.looseObject({
   manifest: z
     .looseObject({
       members: z.array(z.string()).default([]),
+      overrides: z.array(z.looseObject({ name: z.string().optional() })).default([]),
+      excludes: z.array(z.unknown()).default([]),
       'dependency-groups': z
         .record(z.string(), z.array(Dependency.extend({ extras: Dependency.shape.extra })))
         .default({})
@@ -68,9 +70,13 @@ export async function readUvLock(path: string, wanted: Wanted): Promise<ProjectF
   const project = join(dirname(path), 'pyproject.toml')
   const hasProject = existsSync(project)
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
+  const locked = lock.package.map(lockedOf)
+  const overruled = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
+  const asked = hasProject ? projectNeeds(project).needs.filter(({ name }) => !overruled.includes(name)) : []
+  refuseStale(locked, asked, 'uv lock')
   const file = packagesOf(
     {
-      packages: lock.package.map(lockedOf),
+      packages: locked,
       needs:
         top.length > 0 ? top.flatMap((each) => each.dependencies.map(needOf)) : roots.map(({ name }) => ({ name })),
       sets,
