@@ -39,16 +39,16 @@ export interface Stage {
   ended: () => Promise<MapView>
 }
 
-/** @param stranger answers instead of the worker of the first job */
-export function setUp(t: ExecutionContext, stranger?: RequestListener): Stage {
+/** @param strangers answer instead of the workers of the first jobs */
+export function setUp(t: ExecutionContext, ...strangers: RequestListener[]): Stage {
   const top = mkdtempSync(join(tmpdir(), 'swarm-maps-'))
   const [dir, dataDir, output] = [join(top, 'program'), join(top, 'data'), join(top, 'results')]
   mkdirSync(dir)
   const ended = new AbortController()
-  const node = new FakeNode((job, submission) =>
-    stranger !== undefined && job === 'j-1'
-      ? stranger
-      : proxyTo(async () => await startWorker(join(top, job), submission, ended.signal))
+  const node = new FakeNode(
+    (job, submission) =>
+      strangers[Number(job.slice('j-'.length)) - 1] ??
+      proxyTo(async () => await startWorker(join(top, job), submission, ended.signal))
   )
   node.room = PROVIDERS
   t.teardown(() => {

@@ -54,6 +54,7 @@ export class MapRun implements Run<MapView> {
   readonly #left = Promise.withResolvers<void>()
   readonly #timer: NodeJS.Timeout
   readonly #warnings: Set<string>
+  #loopProblem: string | undefined
   #isEnding = false
   /** Answers to checks that are being compared. Until then, the map is not over. */
   #comparing = 0
@@ -69,6 +70,7 @@ export class MapRun implements Run<MapView> {
     this.#options = options
     this.#collector = collector
     this.#warnings = new Set(setup.warnings)
+    this.#loopProblem = setup.loopProblem
     this.left = this.#left.promise
     this.#spentMicro = collector.outcomes.spentMicro
     this.#countedAt = this.#savedAt = now()
@@ -94,6 +96,11 @@ export class MapRun implements Run<MapView> {
       onLost: (piece, provider, reason) => this.#setAside(piece, provider, reason),
       onWarning: (warning) => {
         if (this.#warnings.size < MAX_WARNINGS) this.#warnings.add(warning)
+      },
+      onLoopProblem: (problem) => {
+        this.#loopProblem ??= problem
+        // Its worker is gone after a restart of the node.
+        void this.#state.settle((saved) => ({ ...saved, loopProblem: this.#loopProblem }))
       },
       onChange: () => this.#onChange(),
       // The end waits for the job that is just being submitted, and that one for this call.
@@ -162,11 +169,13 @@ export class MapRun implements Run<MapView> {
     this.#isEnding = true
     clearInterval(this.#timer)
     const isComplete = state === MapState.completed
-    const loopProblem = this.setup.loopProblem ?? (isComplete ? await this.#workers.endLoops() : undefined)
+    if (isComplete) await this.#workers.endLoops()
     this.#countCost()
     // Jobs cost until they end, and a full disk can delay the rest for long.
     const ended = this.#workers.end()
     await this.#collector.finish()
+    for (const warning of await this.#workers.packageWarnings()) this.#warnings.add(warning)
+    const loopProblem = this.#loopProblem
     const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders, warnings } = this.view
     const checks = { checked, redone, wrongProviders }
     const outcome =

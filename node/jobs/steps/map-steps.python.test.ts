@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
+import { CHANGES_NOTE } from '../../lease/environment/layer-names.ts'
 import { setUp as setUpMaps } from '../maps/_maps.ts'
 import type { StepsView } from './setup.ts'
 import { Steps, type StepsOptions } from './steps.ts'
@@ -15,6 +16,7 @@ function setUp(t: ExecutionContext) {
   const output = join(dir, '..', 'steps')
   const more = {
     events: async function* () {},
+    logs: (job: string) => (job === 'j-1' ? [{ bytes: Buffer.from(`${CHANGES_NOTE}six 2 instead of 1\n`) }] : []),
     findNamed: async () => undefined,
     // A job has a folder for each provider.
     result: async (job: string) => ({
@@ -73,7 +75,9 @@ test('a map does a piece for each file of the step before, its results are data 
   mkdirSync(join(output, 'split', 'amber'), { recursive: true })
   for (const name of ['a.txt', 'credentials.json']) writeFileSync(join(output, 'split', 'amber', name), `in ${name[0]}`)
   node.end('j-1', 'succeeded')
-  await until('done done running')
+  t.deepEqual((await until('done done running')).warnings, [
+    'split: packages differ from those of the project: six 2 instead of 1'
+  ])
   t.is(readFileSync(join(output, 'count', 'results.txt'), 'utf8'), 'a.txt in a\ncredentials.json in c\n')
   const last = node.submitted.at(-1)
   t.deepEqual([last?.name, last?.data], ['sum', [{ name: 'input', path: join(output, 'count'), isResult: true }]])

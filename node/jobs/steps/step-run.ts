@@ -5,6 +5,7 @@ import { Queue } from '../../core/turns.ts'
 import { ResultGoneError } from '../../files/data/errors.ts'
 import type { EntryFolder } from '../entries/entry-folder.ts'
 import { isStopping } from '../entries/errors.ts'
+import { packageWarnings } from '../entries/package-changes.ts'
 import { knownJob } from '../entries/program-job.ts'
 import type { Run } from '../entries/runs.ts'
 import { SavedState } from '../entries/saved-state.ts'
@@ -21,7 +22,7 @@ import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 
 export interface StepRunOptions {
-  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events'> & IdentityNode
+  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs'> & IdentityNode
   maps: StepMaps
   folders: StepFolders
   folder: EntryFolder<StepsSetup>
@@ -179,6 +180,7 @@ export class StepRun implements Run<StepsView> {
       const result = await this.#options.node.result(job)
       // Without a record, as on a full disk, the next run moves the result aside and does not delete it.
       await this.#options.folders.record(name, result).catch(() => {})
+      await this.#warn((await packageWarnings(this.#options.node, [job])).map((warning) => `${name}: ${warning}`))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {
       if (signal.aborted || isStopping(error)) return

@@ -3,7 +3,6 @@ import { asking } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'
-import { warn } from '../terminal/output.ts'
 import { summary } from './text.ts'
 
 export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }, output) => {
@@ -17,11 +16,8 @@ export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }
   ])
 })
 
-export const showMap = asking((client, map) => client.maps[':map'].$get({ param: { map } })).telling(
-  (view, { out, err }) => {
-    out.line(summary(out, view))
-    for (const warning of view.warnings ?? []) warn(err, plain(warning))
-  }
+export const showMap = asking((client, map) => client.maps[':map'].$get({ param: { map } })).telling((view, { out }) =>
+  out.line(summary(out, view))
 )
 
 export const stopMap = asking((client, map) => client.maps[':map'].stop.$post({ param: { map } })).telling(

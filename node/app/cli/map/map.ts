@@ -105,8 +105,9 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
   const steps = createSteps(err, first.openedAt)
   let told = ''
   const warned = new Set<string>()
-  const warnOfNew = ({ warnings = [] }: MapView): void => {
-    for (const warning of warnings.filter((one) => !warned.has(one))) {
+  const newWarnings = ({ warnings = [] }: MapView): string[] => warnings.filter((one) => !warned.has(one))
+  const warnOfNew = (view: MapView): void => {
+    for (const warning of newWarnings(view)) {
       steps.clear()
       warn(err, plain(warning))
       warned.add(warning)
@@ -126,8 +127,8 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
       return await answer(client.maps[':map'].wait.$get(asked, { init: { signal } }))
     },
     show(view) {
-      warnOfNew(view)
       if (view.state !== MapState.running) return
+      warnOfNew(view)
       steps.now(progressText(view))
       // Not every second, but whenever another tenth is done, or something else is wrong.
       const news = `${Math.floor((NEWS * view.done) / view.pieces)} ${view.note}`
@@ -136,8 +137,10 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
     },
     close: steps.close,
     async end(view) {
-      if (output.json) printJson(output, view)
-      else err.line(summary(err, view))
+      if (output.json) {
+        warnOfNew(view)
+        printJson(output, view)
+      } else err.line(summary(err, { ...view, warnings: newWarnings(view) }))
       // A terminal would not want a thousand of them.
       if (!output.json && !output.out.isTerminal) await printResults(output, view)
       return exitCodeOf(view)

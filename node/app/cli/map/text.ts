@@ -61,6 +61,7 @@ export function summary(sink: Sink, view: MapView): string {
       : [`cost     ${credits(rounded(view.spentMicro))} credits`])
   ]
   if (view.checked > 0) lines.push(`checks   ${checksText(view)}`)
+  for (const warning of view.warnings ?? []) lines.push(`${colors.yellow('warning')}  ${plain(warning)}`)
   if (workers.length > 0)
     lines.push(
       '',

@@ -274,6 +274,9 @@ class Door(BaseHTTPRequestHandler):
         elif path == "/next":
             return self.answer(json.dumps(worker.runner.next(int(self.asked["start"]), **json.loads(body))).encode())
         elif path == "/end":
+            # The files of a piece that started now would seem to be written after the loop.
+            with worker.news:
+                worker.waiting.clear()
             return self.answer(json.dumps(worker.runner.end()).encode())
         else:
             return self.answer(status=404)

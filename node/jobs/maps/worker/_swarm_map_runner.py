@@ -20,8 +20,12 @@ from _swarm_map_program import JobLog, Program
 BACKGROUND_S = 5
 # How long a program may take to close its files and exit after its loop.
 CLOSING_S = 300
-# The same at the end of the map, when all results are stored.
+# The same when this worker is no longer needed, and all its results are stored.
 ENDING_S = 15
+ONLY_PRINTED = (
+    "the program has printed text, and a piece has no result: with swarm.pieces(), print() goes to "
+    "`swarm job logs`, and the result is what piece.done() is given"
+)
 
 
 @dataclass
@@ -51,6 +55,7 @@ class Runner:
         # The files of Python's `logging`, which writes whole records.
         self._logs: list[str] = []
         self._has_late_result = False
+        self._has_results = False
 
     def run(self, piece: dict[str, Any], folder: str) -> dict[str, Any]:
         """Does a piece, and leaves its output and its files in `folder`."""
@@ -63,11 +68,13 @@ class Runner:
             except OSError as error:
                 status, log, files = status or 1, f"{log}the files of this piece cannot be collected: {error}\n", []
         finally:
+            self._workspace.remove_inputs()
             with self._changed:
                 self._turn = None
-            self._workspace.remove_inputs()
+                self._changed.notify_all()
         out = os.path.join(folder, "out")
         size = os.path.getsize(out) if os.path.exists(out) else 0
+        self._has_results = self._has_results or size > 0 or bool(files)
         warnings = turn.warnings[:3]
         return {"exit": status, "bytes": size, "files": files, "log": log if status else "", "warnings": warnings}
 
@@ -80,12 +87,24 @@ class Runner:
     def end(self) -> dict[str, Any]:
         """Ends the program's loop for good, and reports what it does then, since that belongs to no piece."""
         with self._changed:
+            # It may still be at a piece that another worker has done.
+            if self._program is not None and self._program.loops:
+                self._changed.wait_for(lambda: self._turn is None, ENDING_S)
             program, logs = self._program, self._logs
             if program is None or not program.loops or self._turn is not None:
                 return {"late": self._has_late_result}
-        self._end_loop(program, ENDING_S)
+        warnings = []
+        if not self._end_loop(program, ENDING_S):
+            warnings.append(
+                f"the program was killed {ENDING_S} s after its loop over swarm.pieces(): "
+                "what it does after the loop belongs to no piece and is not returned"
+            )
         files = [file.name for file in self._workspace.written() if file.path not in logs]
-        return {"late": self._has_late_result, "files": files[:10], "exit": program.status, "log": program.take_log()}
+        log = program.take_log()
+        if program.has_printed and not self._has_results:
+            warnings.append(ONLY_PRINTED)
+        after = {"files": files[:10], "exit": program.status, "log": log, "warnings": warnings}
+        return {"late": self._has_late_result, **after}
 
     def _place_inputs(self, turn: Turn) -> None:
         for at, name in enumerate(turn.piece["files"]):
@@ -120,10 +139,7 @@ class Runner:
         elif program.loops and turn.status is None and exited == 0:
             problem = "the program ended and has not called done() for this piece\n"
         if program.has_printed and turn.status == 0 and not os.path.getsize(os.path.join(turn.folder, "out")):
-            turn.warnings.append(
-                "a piece has printed text and has no result: in a loop over swarm.pieces(), print() goes to "
-                "`swarm job logs`, and the result is what piece.done() is given"
-            )
+            turn.warnings.append(ONLY_PRINTED)
         program.has_printed = False
         return exited or turn.status or int(bool(problem)), log + problem
 

@@ -2,9 +2,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { basename, join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { execa } from 'execa'
+import { CHANGES_NOTE } from '../../../lease/environment/layer-names.ts'
 import { setUp } from '../_maps.ts'
 
 const PYTHON = ['python3', 'main.py']
@@ -75,6 +77,63 @@ for (const [what, program, reason] of [
     }
   })
 
+test('a file written after the loop fails the map, also if its worker leaves before the others', async (t) => {
+  let isFirstHeld = true
+  // Its pieces take so long that no other worker starts one a second time.
+  const worker = (): RequestListener => {
+    const given: string[] = []
+    const answerTo = (url: string): object => {
+      if (url === '/end') return { files: given[0]?.startsWith('0-') ? [] : ['skipped.json'] }
+      const all = given.map((piece, at) => ({ piece, number: at + 1, exit: 0, ms: 1e9 }))
+      const isHeld = isFirstHeld && given[0]?.startsWith('0-') === true
+      return { worker: 'w', waiting: [], running: null, results: isHeld ? [] : all.slice(Number(/\d+/.exec(url))) }
+    }
+    return (req, res) =>
+      void text(req).then((body) => {
+        given.push(...(body.match(/(?<="piece":")[\d-]+/g) ?? []))
+        setTimeout(() => res.end(`${JSON.stringify(answerTo(req.url ?? ''))}\n`), 50)
+      })
+  }
+  const { node, begin, until, ended } = setUp(t, worker(), worker())
+  await begin(['1..3'], ['true'])
+  await until(({ done }) => done === 2 && node.running.length === 1)
+  isFirstHeld = false
+  t.regex((await ended()).reason, /wrote skipped.json after its loop/)
+})
+
+test('a file written after the loop fails the map, also if its worker is overtaken at the last piece', async (t) => {
+  const { dir, write, begin, ended } = setUp(t)
+  write({
+    'main.py': `
+import os, time, swarm
+flag, is_slow = '${join(dir, '..', 'flag')}', False
+for piece in swarm.pieces():
+    if piece.number == 1 and os.path.exists(flag):
+        os.remove(flag)
+    elif piece.number == 1:
+        is_slow = True
+        os.mknod(flag)
+        while os.path.exists(flag): time.sleep(0.02)
+        time.sleep(2)
+    piece.done(1)
+if is_slow: open('skipped.json', 'w')
+`
+  })
+  await begin(['1..3'], PYTHON)
+  t.regex((await ended()).reason, /wrote skipped.json after its loop/)
+})
+
+test('the end of a map names changed packages, and a result that was only printed after the loop', async (t) => {
+  const { node, write, begin, ended } = setUp(t)
+  const bytes = Buffer.from(`${CHANGES_NOTE}six 1.17.0 instead of 1.16.0\nloaded\n`)
+  Object.assign(node, { logs: () => [{ offset: 0, bytes }] })
+  write({ 'main.py': 'import swarm\nprint(sum(int(piece.word) for piece in swarm.pieces()))' })
+  await begin(['1..2'], PYTHON)
+  const { warnings = [] } = await ended()
+  t.regex(warnings[0] ?? '', /has printed text, and a piece has no result/)
+  t.deepEqual(warnings.slice(1), ['packages differ from those of the project: six 1.17.0 instead of 1.16.0'])
+})
+
 test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose nothing', async (t) => {
   const { begin, ended, output } = setUp(t)
   const line = `echo a; echo b > /dev/stdout; echo 1 > "$SWARM_OUTPUT/same"; echo 2 > same; ln -s same link; ln -s gone dangling
@@ -86,19 +145,34 @@ test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose n
   t.is(names.map((name) => readFileSync(join(output, 'files', name), 'utf8')).join(''), '1\n2\n2\n3\n4\n5\n')
 })
 
-test('a worker whose results cannot be collected is given up with the reason, and another does its pieces', async (t) => {
+/** Answers each piece with a file that is longer than announced. */
+function brokenWorker(): RequestListener {
   const results: object[] = []
-  const broken: RequestListener = (req, res) => {
+  return (req, res) => {
     const { url = '' } = req
     if (url.startsWith('/content')) res.end('longer than announced')
     else if (url.startsWith('/results'))
       res.end(`${JSON.stringify({ worker: 'w', waiting: [], running: null, results })}\n`)
-    else {
-      if (url === '/pieces') results.push({ piece: '0-1', number: 1, exit: 0, files: [{ path: 'a', bytes: 1 }] })
-      req.resume().on('end', () => res.end())
-    }
+    else
+      void text(req).then((body) => {
+        const piece = /"piece":"([\d-]+)"/.exec(body)?.[1]
+        if (url === '/pieces') results.push({ piece, number: 1, exit: 0, files: [{ path: 'a', bytes: 1 }] })
+        res.end()
+      })
   }
-  const { node, begin, ended, output } = setUp(t, broken)
+}
+
+test('after three workers in a row whose results cannot be collected, the map ends with the reason', async (t) => {
+  const { node, begin, ended } = setUp(t, brokenWorker(), brokenWorker(), brokenWorker())
+  node.room = 3
+  await begin(['1..6'], ['echo', '{}'])
+  const view = await ended()
+  t.like(view, { state: 'failed', done: 0 })
+  t.regex(view.reason, /^3 workers in a row were given up, .* cannot be collected: the worker sends more/)
+})
+
+test('a worker whose results cannot be collected is given up with the reason, and another does its pieces', async (t) => {
+  const { node, begin, ended, output } = setUp(t, brokenWorker())
   node.room = 1
   await begin(['7..7'], ['echo', '{}'])
   const view = await ended()

@@ -61,9 +61,13 @@ export async function bodyOf(answer: IncomingMessage, maxBytes = MAX_BYTES): Pro
   throw new Error(`the worker answered with ${answer.statusCode}${reason}`)
 }
 
-/** What a program did after its loop over `swarm.pieces()` that makes the results incomplete. Undefined if nothing. */
-export function problemAfterLoop(body: Buffer): string | undefined {
-  const { late, files, exit, log } = fieldsIn(body) ?? {}
+/** What a program did after its loop over `swarm.pieces()`. With a `problem`, the results are incomplete. */
+export function afterLoop(body: Buffer): { problem: string | undefined; warnings: string[] } {
+  const fields: Record<string, unknown> = fieldsIn(body) ?? {}
+  return { problem: problemAfterLoop(fields), warnings: textsIn(fields['warnings']) }
+}
+
+function problemAfterLoop({ late, files, exit, log }: Record<string, unknown>): string | undefined {
   if (late === true)
     return 'the program called done() after its loop had taken the next piece, so results are missing: finish each piece inside the loop'
   const names = textsIn(files)

@@ -12,7 +12,7 @@ import { EntryError } from '../../entries/errors.ts'
 import { hasChanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
 import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
-import { type Answer, bodyOf, problemAfterLoop, stateIn, type WrittenFile } from './answers.ts'
+import { type Answer, afterLoop, bodyOf, stateIn, type WrittenFile } from './answers.ts'
 import { Failures } from './failures.ts'
 
 /** Parts of input files, and of batches of pieces. */
@@ -51,6 +51,8 @@ export interface WorkerLinkOptions {
   /** A piece cannot be sent, for example because its file is gone. */
   onNoInput: (piece: number, reason: string) => void
   onWarning: (warning: string) => void
+  /** What a program did after its loop over `swarm.pieces()` makes the results incomplete. */
+  onLoopProblem: (problem: string) => void
   /** The worker can be reached, but requests to it keep failing. */
   onBroken: (reason: string) => void
   signal: AbortSignal
@@ -62,6 +64,7 @@ export class WorkerLink {
   readonly #collecting: Failures
   readonly #delivering: Failures
   #worker = ''
+  #loopEnd: Promise<void> | undefined
   /** Tells apart the times when a piece was given, also after a restart of this node. */
   #gives = Date.now()
 
@@ -115,10 +118,18 @@ export class WorkerLink {
     }
   }
 
-  /** Ends the loop of a program over `swarm.pieces()`. @returns what it did then that makes the results incomplete */
-  async endLoop(): Promise<string | undefined> {
-    // The worker of a map from release 0.3.0 does not know this request.
-    return await this.#ask('POST', '/end').then(problemAfterLoop, () => undefined)
+  /** Ends the loop of a program over `swarm.pieces()`, and reports what it does then. Never rejects. */
+  async endLoop(): Promise<void> {
+    const { onLoopProblem, onWarning } = this.#options
+    this.#loopEnd ??= this.#ask('POST', '/end')
+      .then(afterLoop)
+      .then(({ problem, warnings }) => {
+        if (problem !== undefined) onLoopProblem(problem)
+        else for (const warning of warnings) onWarning(warning)
+      })
+      // The worker of a map from release 0.3.0 does not know this request.
+      .catch(() => {})
+    await this.#loopEnd
   }
 
   /** Sends pieces, after all that were sent before. */

@@ -2,6 +2,7 @@
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { EntryFolder } from '../../entries/entry-folder.ts'
+import { packageWarnings } from '../../entries/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
 import type { PinningNode } from '../../entries/program-job.ts'
@@ -33,10 +34,10 @@ export interface Origin {
 }
 
 /** The part of a node that maps use. */
-export type MapNode = ServingNode & Pick<SwarmNode, 'peers' | 'foundWrong'> & PinningNode
+export type MapNode = ServingNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs'> & PinningNode
 
 export interface WorkersOptions
-  extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning'> {
+  extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
   node: MapNode
   folder: EntryFolder<MapSetup>
   /** Folder with a folder for the log of each job. */
@@ -75,6 +76,8 @@ export class Workers {
   readonly #linked = new Map<JobId, Linked>()
   /** Jobs of an earlier life of this node that have not said yet which pieces they have. */
   readonly #earlier = new Set<JobId>()
+  /** All jobs whose workers have run. */
+  readonly #started = new Set<JobId>()
   /** How many workers were given up since the last answer. */
   #broken = 0
 
@@ -84,7 +87,8 @@ export class Workers {
     const setup = asService(options.setup)
     this.#replicas = new ReplicaSet({
       ...{ node, folder, results: logs, wanted, now, onChange, giveUp },
-      setup: () => setup
+      setup: () => setup,
+      beforeStop: async (job) => await this.#linked.get(job)?.link.endLoop()
     })
   }
 
@@ -162,10 +166,13 @@ export class Workers {
     for (const linked of this.#linked.values()) this.#keep(linked)
   }
 
-  /** Ends the loops of programs over `swarm.pieces()`. @returns what one did then that makes the results incomplete */
-  async endLoops(): Promise<string | undefined> {
-    const problems = await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
-    return problems.find((problem) => problem !== undefined)
+  /** Ends the loops of programs over `swarm.pieces()`. That of a worker which leaves earlier is ended before its job. */
+  async endLoops(): Promise<void> {
+    await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
+  }
+
+  async packageWarnings(): Promise<string[]> {
+    return await packageWarnings(this.#options.node, this.#started)
   }
 
   /** No longer looks after the jobs, which go on. */
@@ -189,6 +196,7 @@ export class Workers {
       ...{ replica, list, arriving, isWanted, onNoInput, signal: over.signal },
       command: setup.job.command,
       onWarning: this.#options.onWarning,
+      onLoopProblem: this.#options.onLoopProblem,
       onBroken: (reason) => this.#giveUp(linked, reason),
       onHello: (has) => {
         // Any other one can only have what it was given. It could claim all pieces.
@@ -211,6 +219,7 @@ export class Workers {
     })
     const linked: Linked = { link, replica, provider, over, done: 0, turn: undefined }
     this.#linked.set(replica.id, linked)
+    this.#started.add(replica.id)
     void link.follow()
   }
 
@@ -255,8 +264,7 @@ export class Workers {
   #keep(linked: Linked): void {
     const isBusy = this.#options.dispatcher.has(linked.replica.id).length > 0
     if (isBusy) linked.turn ??= linked.replica.load.begin()
-    // The worker with the last piece stays for `endLoops`.
-    else if (this.#options.wanted() > 0) {
+    else {
       linked.turn?.end()
       linked.turn = undefined
     }

@@ -8,7 +8,7 @@ import type { EntryFolder } from '../../entries/entry-folder.ts'
 import { isStopping } from '../../entries/errors.ts'
 import { endDetail, jobEnd } from '../../tune/job-end.ts'
 import { type Cost, priceLimit, spent } from './budget.ts'
-import { Replica, type ReplicaEnd, type ServingNode } from './replica.ts'
+import { Replica, type ReplicaEnd, type ReplicaOptions, type ServingNode } from './replica.ts'
 import { ReplicaState, type ServiceSetup } from '../setup.ts'
 
 /** How long a job searches by itself while all providers are busy. */
@@ -25,7 +25,7 @@ const HAS_LOG: readonly EndCause[] = [EndCause.failed, EndCause.outOfMemory, End
 /** Logs and results of so many ended replicas are kept. */
 const KEPT_RESULTS = 20
 
-export interface ReplicaSetOptions {
+export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   node: ServingNode
   folder: Pick<EntryFolder<ServiceSetup>, 'env' | 'archive'>
   /** Folder with a folder for the log and the results of each replica: GENERATION-TIME, the time when it was submitted. */
@@ -226,10 +226,10 @@ export class ReplicaSet {
   }
 
   #follow(job: string, generation: number, known: { isResumed: boolean; mostMicro: number }): void {
-    const { node, now, setup, onChange } = this.#options
+    const { node, now, setup, onChange, beforeStop } = this.#options
     const plans = [setup(), ...(setup().earlier ?? [])]
     const plan = plans.find((one) => one.generation === generation) ?? setup()
-    const replica = new Replica({ node, job, generation, plan, now, onChange, ...known })
+    const replica = new Replica({ node, job, generation, plan, now, onChange, beforeStop, ...known })
     this.#replicas.set(job, replica)
     void replica
       .run(this.#left.signal)

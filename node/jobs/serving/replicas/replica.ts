@@ -45,6 +45,8 @@ export interface ReplicaOptions {
   now: () => number
   /** Its state, its providers or its models have changed. */
   onChange: () => void
+  /** Awaited before the job of a replica is stopped that has no fault. Never rejects. */
+  beforeStop?: ((job: JobId) => Promise<void>) | undefined
 }
 
 /** How a replica ended. */
@@ -209,6 +211,7 @@ export class Replica implements Backend {
     const until = this.#options.now() + MAX_WORKING_MS
     while (this.load.underWay > 0 && this.#options.now() < until && !this.#over.signal.aborted)
       await delay(LOADING_CHECK_MS)
+    if (reason === '' && this.#options.beforeStop !== undefined) await this.#options.beforeStop(this.id)
     // Fails if the job ends by itself at this moment.
     if (!this.#over.signal.aborted) await this.#options.node.stop(this.id).catch(() => {})
   }

@@ -1,17 +1,13 @@
-/** Reads how a job's packages differ from those of its project. The lead writes that at the start of the log. */
+/** Reads how a job's packages differ from those of its project, from its downloaded log. */
 import { closeSync, openSync, readSync } from 'node:fs'
-import { CHANGES_NOTE } from '../../../../lease/environment/layer-names.ts'
+import { packageChangesIn } from '../../../../jobs/entries/package-changes.ts'
 import { plain } from '../../format/text.ts'
 
 const HEAD_BYTES = 64 * 1024
 
 /** One line for each package. Empty if nothing differs, or the log is not on this machine. */
 export function packageChanges(log: string): string {
-  const note = headOf(log)
-    .split('\n')
-    .find((line) => line.startsWith(CHANGES_NOTE))
-  // A marker follows ` ; `.
-  return (note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []).map(plain).join('\n')
+  return packageChangesIn(headOf(log)).map(plain).join('\n')
 }
 
 function headOf(file: string): string {
