@@ -31,6 +31,8 @@ export type Source =
   | { type: 'lines'; file: InputFile; each: number; header?: true }
 
 const NUMBERS = /^(-?\d{1,15})\.\.(-?\d{1,15})$/
+/** Standard input, and what a shell makes of `<(…)`. The node would open a file descriptor of its own. */
+const STREAM = /^(?:\/dev\/(?:stdin$|fd\/)|\/proc\/self\/)/
 /** More would be a typing error. */
 const MAX_PIECES = 10_000_000
 /** How the files begin in which tables and lines often come, in hexadecimal. */
@@ -113,6 +115,8 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
   const { from, isResult = false } = place
   const numbers = NUMBERS.exec(word)
   if (numbers !== null) return numbersIn(word, numbers[1] ?? '', numbers[2] ?? '')
+  if (STREAM.test(word))
+    throw wrong(`a map cannot read its inputs from a pipe ('${word}'): save them in a file, and name that`)
   const path = resolve(from, word)
   const found = await stat(path).catch(() => undefined)
   if (found?.isFile() === true) return { type: 'files', files: [await inputFile(word, from)] }

@@ -53,3 +53,10 @@ test('a pattern does not skip a file that it cannot open', async (t) => {
   writeFileSync(Buffer.from(`${from}/Mu\xf1oz.txt`, 'latin1'), '')
   await t.throwsAsync(findSources(['*.txt'], { from }), { message: /its name is not UTF-8/ })
 })
+
+test('a pipe is refused as an input, and a dash gets a warning', async (t) => {
+  const from = import.meta.dirname
+  for (const word of ['/dev/stdin', '/dev/fd/63', '/proc/self/fd/11'])
+    await t.throwsAsync(findSources([word], { from }), { message: /from a pipe/ })
+  t.regex(String(await inputWarnings(await findSources(['-'], { from }), from)), /gets it as a word/)
+})

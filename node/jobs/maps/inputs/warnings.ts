@@ -3,8 +3,8 @@ import { readdir } from 'node:fs/promises'
 import { editDistance } from '../../../core/config/errors.ts'
 import { isTable, type Source } from './sources.ts'
 
-/** `lines.jsnl`, `song.mp3`, `data\a`, `1...9`; not `0.5` or `v1.2`. */
-const LIKE_A_FILE = /\.\d?[a-z][a-z\d]{0,10}$|\\|\.\./i
+/** `lines.jsnl`, `song.mp3`, `data\a`, `1...9`, `-` for standard input; not `0.5` or `v1.2`. */
+const LIKE_A_FILE = /\.\d?[a-z][a-z\d]{0,10}$|\\|\.\.|^-$/i
 /** Short words differ from many names by one letter. */
 const MIN_SIMILAR = 5
 /** So many words are compared with the names in the folder, and so many are named. */
