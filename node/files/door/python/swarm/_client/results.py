@@ -31,14 +31,23 @@ _FUNCTIONS = {
     "types": "SimpleNamespace",
     "uuid": "UUID SafeUUID",
     "zoneinfo": "ZoneInfo",
+    "pytz": "_p _UTC FixedOffset",
+    "dateutil.tz.tz": "tzoffset tzutc",
+    "pydantic_core._pydantic_core": "TzInfo",
+    "time": "struct_time",
     "argparse": "Namespace",
     "array": "array _array_reconstructor",
     "pathlib": "PurePosixPath PureWindowsPath",
-    "numpy": "dtype ndarray matrix recarray record",
+    "numpy": "dtype ndarray matrix recarray record poly1d",
+    "numpy.polynomial.polynomial": "Polynomial",
+    **dict.fromkeys(("numpy.linalg._linalg", "numpy.linalg.linalg"), "EigResult EighResult QRResult SlogdetResult SVDResult"),
     "numpy.rec": "recarray",
     **dict.fromkeys(("numpy.ma", "numpy.ma.core"), "MaskedArray MaskedConstant _mareconstruct"),
     **dict.fromkeys(("numpy._core.multiarray", "numpy.core.multiarray"), "_reconstruct scalar"),
     **dict.fromkeys(("numpy._core.numeric", "numpy.core.numeric"), "_frombuffer"),
+    **dict.fromkeys(("pandas", "pandas._libs.missing"), "NA"),
+    "pandas._libs.interval": "__pyx_unpickle_IntervalMixin",
+    "pandas.core.indexes.interval": "_new_IntervalIndex",
     "pandas._libs.arrays": "__pyx_unpickle_NDArrayBacked",
     "pandas._libs.tslibs.nattype": "_nat_unpickle",
     "pandas._libs.internals": "_unpickle_block",
@@ -52,6 +61,8 @@ _FUNCTIONS = {
     "torch._utils": "_rebuild_parameter _rebuild_parameter_with_state _rebuild_tensor_v2",
 }
 _ACCEPTED = {(module, name) for module, names in _FUNCTIONS.items() for name in names.split()}
+# Classes that pickle builds with a class method, which it finds with `getattr`.
+_CONSTRUCTORS = {("zoneinfo", "ZoneInfo", "_unpickle"), ("pydantic_core._pydantic_core", "ValidationError", "from_exception_data")}
 # Modules whose classes hold nothing but data.
 _CLASSES = (
     *("pandas.arrays", "pandas.core.arrays", "pandas.core.indexes", "pandas._libs.tslibs.offsets"),
@@ -73,6 +84,8 @@ class _Unpickler(pickle.Unpickler):
             return _load_tensor
         if (module, name) == ("_swarm_call.pickling", "own_class"):
             return _own_class
+        if (module, name) == ("builtins", "getattr"):
+            return _constructor
         # Results of 0.3.0 name it so.
         if (module, name) == ("_swarm_call.pickling", "exception"):
             return exceptions.exception
@@ -83,10 +96,22 @@ class _Unpickler(pickle.Unpickler):
             found = super().find_class(module, name)
             if _is_data(found):
                 return found
-        raise pickle.UnpicklingError(
-            f"the result has a {module}.{name}, and results of other machines may only be data: return numbers, texts, "
-            "arrays or instances of your own classes, or write a file. A class of yours has to be imported here too"
-        )
+        raise _refusal(f"{module}.{name}")
+
+
+def _refusal(what: str) -> pickle.UnpicklingError:
+    return pickle.UnpicklingError(
+        f"the result has a {what}, and results of other machines may only be data: return numbers, texts, "
+        "arrays or instances of your own classes, or write a file. A class of yours has to be imported here too"
+    )
+
+
+def _constructor(kind: Any, name: str) -> Any:
+    """Stands for `getattr`, which would otherwise reach anything."""
+    for module, called, method in _CONSTRUCTORS:
+        if isinstance(kind, type) and kind is getattr(sys.modules.get(module), called, None) and name == method:
+            return getattr(kind, method)
+    raise _refusal("builtins.getattr")
 
 
 def _own_class(id: str, module: str = "", name: str = "") -> type:
