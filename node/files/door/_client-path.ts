@@ -10,12 +10,15 @@ const ROOT = join(import.meta.dirname, '..', '..', '..')
 const CACHE = join(ROOT, 'node_modules', '.cache')
 const INSTALL_MS = 180_000
 
+/** Tests that start together share one installation. */
+let installation: Promise<void> | undefined
+
 /** The PYTHONPATH of a program that uses the client. The first call in a clone installs the dependencies. */
 export async function clientPath(): Promise<string> {
   const { project } = parse(readFileSync(join(ROOT, 'pyproject.toml'), 'utf8'))
   const { dependencies } = project as { dependencies: string[] }
   const folder = join(CACHE, `python-client-${hash('sha256', dependencies.join('\n')).slice(0, 12)}`)
-  if (!existsSync(folder)) await install(dependencies, folder)
+  if (!existsSync(folder)) await (installation ??= install(dependencies, folder))
   return [join(import.meta.dirname, 'python'), folder].join(delimiter)
 }
 
