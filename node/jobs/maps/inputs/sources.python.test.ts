@@ -32,25 +32,3 @@ test('--chunk refuses a compressed file', async (t) => {
   writeFileSync(join(dir, 'lines.gz'), gzipSync('a\nb\n'))
   await t.throwsAsync(begin(['lines.gz'], ['wc', '-l'], { chunk: 1 }), { message: /lines\.gz is a gzip file/ })
 })
-
-test('the end of a turn of the loop does not replace the result that a thread is sending', async (t) => {
-  const { write, begin, ended, output } = setUp(t)
-  write({
-    'main.py': `
-import threading, swarm
-for piece in swarm.pieces():
-    sent, finish = threading.Event(), piece._finish
-    def slowly(status, data, sent=sent, finish=finish):
-        finish(status, data)
-        if data:
-            sent.set()
-            threading.Event().wait(0.2)
-    piece._finish = slowly
-    threading.Thread(target=piece.done, args=(piece.word,)).start()
-    sent.wait()
-`
-  })
-  await begin(['1..2'], ['python3', 'main.py'])
-  t.is((await ended()).state, 'completed')
-  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '1\n2\n')
-})

@@ -53,6 +53,7 @@ class Program:
         )
         assert self._process.stdout is not None and self._process.stderr is not None
         self._stdout = self._process.stdout.fileno()
+        self.stdout_inode = os.fstat(self._stdout).st_ino
         self._pipes = [self._stdout, self._process.stderr.fileno()]
         for pipe in self._pipes:
             os.set_blocking(pipe, False)

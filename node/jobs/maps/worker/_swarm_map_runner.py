@@ -51,6 +51,7 @@ class Runner:
         self._program: Program | None = None
         self._turn: Turn | None = None
         self._starts = 0
+        self._command: list[str] = []
         self._is_loop_over = False
         # The files of Python's `logging`, which writes whole records.
         self._logs: list[str] = []
@@ -146,6 +147,7 @@ class Runner:
     def _start(self, turn: Turn) -> Program:
         piece = turn.piece
         self._starts += 1
+        self._command = piece["command"]
         self._is_loop_over = False
         env = {**self._env, "SWARM_PIECES": f"{self._address}?start={self._starts}", "SWARM_PIECE": str(piece["number"])}
         source = os.path.join(self._work, piece["stdin"]) if "stdin" in piece else os.path.join(turn.folder, "in")
@@ -189,7 +191,7 @@ class Runner:
 
     # What `swarm.pieces()` asks for
 
-    def next(self, start: int, logs: list[str]) -> dict[str, Any] | None:
+    def next(self, start: int, logs: list[str], stdout: int | None = None) -> dict[str, Any] | None:
         """The next piece for the nth start of the program. None ends its loop."""
         with self._changed:
             program = self._program
@@ -206,6 +208,16 @@ class Runner:
                 if turn is not None and not turn.is_handed:
                     turn.is_handed = True
                     piece = turn.piece
+                    if piece["command"] != self._command:
+                        turn.warnings.append(
+                            "a program that loops over swarm.pieces() starts once, so {} stays its first piece: "
+                            "take piece.path or piece.word in the loop, and leave {} out"
+                        )
+                    if stdout != program.stdout_inode and {"|", ">"} & set("".join(self._command)):
+                        turn.warnings.append(
+                            "the result of piece.done() does not pass through the | or > of the command: "
+                            "put that after `swarm map`, outside of the quotes"
+                        )
                     return {
                         **{key: piece[key] for key in ("piece", "number", "word")},
                         "path": os.path.join(self._work, piece["files"][0]) if piece["files"] else None,
@@ -217,7 +229,9 @@ class Runner:
     def done(self, name: str, status: int, data: bytes) -> None:
         with self._changed:
             turn = self._turn
-            if turn is None or turn.piece["piece"] != name:
+            # The first answer counts. The loop sends an empty one, since it does not see that a forked process has answered.
+            if turn is None or turn.piece["piece"] != name or turn.status is not None:
+                self._has_late_result = self._has_late_result or bool(data or status)
                 return
             if status == 0:
                 with open(os.path.join(turn.folder, "out"), "wb") as file:

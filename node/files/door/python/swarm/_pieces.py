@@ -101,16 +101,18 @@ def pieces() -> Iterator[Piece]:
         yield piece
         return
     url = urlsplit(address)
+    stdout = os.fstat(1).st_ino
     while True:
         for stream in (sys.stdout, sys.stderr):
             # What a piece has printed belongs in its own log.
             with contextlib.suppress(AttributeError, OSError, ValueError):
                 stream.flush()
-        asked = {"logs": _log_files()}
+        asked = {"logs": _log_files(), "stdout": stdout}
         given = json.loads(_ask(url, f"{url.path}?{url.query}", json.dumps(asked).encode()))
         if given is None:
             return
         number = given["piece"]
+        os.environ["SWARM_PIECE"] = str(given["number"])
 
         def finish(status: int, data: bytes, number: str = number) -> None:
             _ask(url, f"/done?piece={number}&exit={status}", data)

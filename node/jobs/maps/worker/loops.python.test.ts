@@ -1,0 +1,47 @@
+/** A loop over `swarm.pieces()` gives each piece its own result, or the user is told. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { setUp } from '../_maps.ts'
+
+test('the end of a turn of the loop does not replace the result that a thread is sending', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'main.py': `
+import threading, swarm
+for piece in swarm.pieces():
+    sent, finish = threading.Event(), piece._finish
+    def slowly(status, data, sent=sent, finish=finish):
+        finish(status, data)
+        if data:
+            sent.set()
+            threading.Event().wait(0.2)
+    piece._finish = slowly
+    threading.Thread(target=piece.done, args=(piece.word,)).start()
+    sent.wait()
+`
+  })
+  await begin(['1..2'], ['python3', 'main.py'])
+  t.is((await ended()).state, 'completed')
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '1\n2\n')
+})
+
+test('a forked process can answer, $SWARM_PIECE follows the loop, and {} and a pipe get a warning', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import os, swarm
+for piece in swarm.pieces():
+    if os.fork() == 0:
+        piece.done(piece.word + os.environ['SWARM_PIECE'])
+        os._exit(0)
+    os.wait()
+`
+  })
+  await begin(['x', 'y'], ['sh', '-c', 'python3 main.py {} | cat'])
+  const { state, warnings } = await ended()
+  t.is(state, 'completed')
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'x1\ny2\n')
+  for (const part of [/\{\} stays its first piece/, /does not pass through the \|/]) t.regex(String(warnings), part)
+})
