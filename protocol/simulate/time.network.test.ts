@@ -52,6 +52,19 @@ test('a job succeeds and its receipts are signed if any one clock jumps by two h
   }
 })
 
+test('a job succeeds if the clock of its requester jumps past the term and the requester restarts', (t) => {
+  for (let seed = 0; seed < RUNS / 3; seed++) {
+    const scenario = oneJob(seed, (rng, _, runMs) => ({
+      type: 'crash',
+      atMs: STARTED_MS + 1 + rng.below(Math.floor(runMs / 4)),
+      peer: 'r',
+      downMs: 1_000
+    }))
+    scenario.faults.push({ type: 'clockJump', atMs: STARTED_MS, peer: 'r', byMs: TWO_HOURS_MS })
+    runSeed(t, seed, false, scenario)
+  }
+})
+
 test('a job succeeds if its requester sleeps for up to two hours, and then needs minutes to get online', (t) => {
   for (let seed = 0; seed < RUNS; seed++) {
     const scenario = oneJob(seed, (rng, _, runMs) => ({

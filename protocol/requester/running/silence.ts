@@ -1,5 +1,5 @@
 /** Who is silent while a job runs: when the lead counts as lost, and when this peer itself is cut off. */
-import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, WATCH_EVERY_MS } from '../../limits.ts'
+import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import { EndCause, type PeerId } from '../../messages/messages.ts'
 import { loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
@@ -42,8 +42,20 @@ export function watchMembers(turn: Turn, job: Job): void {
 
 /** The time of a state is over, and the lead has not ended it. After a sleep its news may only be on the way. */
 export function onLeadOverdue(turn: Turn, job: Job, cause: EndCause, detail: string): void {
-  if (hasJustWoken(turn, job)) return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
+  if (hasJustWoken(turn, job) || mayHaveTimeLeft(turn, job)) return turn.timer(WATCH_EVERY_MS, job.job, 'phase')
   loseLead(turn, job.job, cause, detail)
+}
+
+/**
+ * After a restart only the wall clock says how much of the term is used up, and it may have jumped. So a lead that is still
+ * heard may go on until a whole term has passed on the monotonic clock. It ends the job in time by its own clock.
+ */
+function mayHaveTimeLeft(turn: Turn, job: Job): boolean {
+  const gang = gangOf(job)
+  if (gang === undefined || job.state !== JobState.running || job.stopAsked) return false
+  const { monoMs } = turn.at
+  const { heard, enteredMonoMs } = turn.live(job.job)
+  return monoMs - (heard[gang.driver] ?? 0) <= LOST_MS && monoMs - enteredMonoMs < gang.terms.termMs + STOP_MS
 }
 
 /** A host that has slept may be without a network for minutes. A job that is to stop does not wait for that. */
