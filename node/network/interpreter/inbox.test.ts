@@ -3,6 +3,8 @@ import type { Input } from '../../../protocol/machine.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import type { Message } from '../../../protocol/messages/messages.ts'
 import { PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { isOfSharedAttempt } from '../../../protocol/shared-attempt.ts'
 import { systemClock } from '../../core/clock.ts'
 import { PeerClocks } from '../clocks.ts'
 import { createIdentity, createVerify } from '../p2p/identity.ts'
@@ -11,6 +13,30 @@ import { ack, interpret, scripted } from './_fakes.ts'
 const other = createIdentity()
 const stranger = createIdentity()
 const verify = createVerify()
+
+test('an old message passes only if its signer delivers it, and only about an attempt that the signer takes part in', (t) => {
+  const [known, unknown] = ['j-0123456789abcdef', 'j-fedcba9876543210'] as const
+  const leases = { [`${known}/1`]: { requester: other.peer } }
+  const state = { requester: { jobs: {} }, provider: { table: { leases, gangs: {}, copies: {} } } }
+  const { interpreter } = interpret(
+    scripted(() => ({})),
+    { isTimeless: (_, message) => isOfSharedAttempt(state as unknown as PeerState, message) }
+  )
+  for (const issuedAt of [Date.now() - 7_200_000, Date.now() + 7_200_000]) {
+    const sealed = (from: string, { sign }: typeof other, job: string = known, attempt = 1): Uint8Array => {
+      const body = { type: 'statusAsk', job, attempt } as const
+      return sealEnvelope({ from, issuedAt, expiresAt: issuedAt + 1000, body }, { network: 'test', sign })
+    }
+    const own = sealed(other.peer, other)
+    t.is(interpreter.receive(own, other.peer, 'direct'), 'accept')
+    t.is(interpreter.receive(own, stranger.peer, 'direct'), 'ignore', 'replayed by another peer')
+    t.is(interpreter.receive(own, other.peer, 'gossip'), 'ignore')
+    t.is(interpreter.receive(sealed(other.peer, stranger), other.peer, 'direct'), 'reject', 'signed by another key')
+    t.is(interpreter.receive(sealed(stranger.peer, stranger), stranger.peer, 'direct'), 'ignore', 'no member')
+    t.is(interpreter.receive(sealed(other.peer, other, unknown), other.peer, 'direct'), 'ignore', 'another job')
+    t.is(interpreter.receive(sealed(other.peer, other, known, 2), other.peer, 'direct'), 'ignore', 'another attempt')
+  }
+})
 
 test('received messages are checked for sender, network, signature and age, and gossip only brings offers', (t) => {
   const inputs: Input[] = []
