@@ -1,4 +1,5 @@
 /** The parts that do the work of one lease, and how they are connected. `LeaseWork` says when each does what. */
+import { SAVING_NOTE } from '../../../files/transfer/log-notes.ts'
 import { join } from 'node:path'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/machine.ts'
@@ -108,7 +109,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     workdir: () => image.workdir,
     maxBytes: options.saved?.maxBytes ?? 0,
     onRestored: (text) => files.notes.push(`swarm: ${text}`),
-    onProblem: (text) => program.say(text)
+    onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
   })
   const image: LeaseImage = new LeaseImage({
     ...context,

@@ -218,8 +218,8 @@ export class LeaseProgram {
   }
 
   /** Adds a line of Swarm's own to the log of the program here. */
-  async say(text: string): Promise<void> {
-    await appendFile(this.#logFile(this.#rank), `swarm: ${text}\n`)
+  async say(line: string): Promise<void> {
+    await appendFile(this.#logFile(this.#rank), `${line}\n`)
   }
 
   /** Ends this member's process. @param graceMs how long it may take to end by itself */

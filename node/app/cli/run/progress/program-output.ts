@@ -1,39 +1,39 @@
 /** Prints of a job's log what the program wrote, byte for byte, so that it can be piped. */
+import { NOTE, SAVING_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from './labels.ts'
 
-/** Providers begin a log with such lines, for example about restored checkpoints. */
-const NOTE = 'swarm: '
-/** No prefix is longer. */
-const PREFIX_BYTES = 40
+/** So much of an unfinished line is held back, since a note may have begun in it. No note is longer. */
+const HELD_BYTES = 8 * 1024
 
-/** @param notes gets what the provider wrote before the program started @param hasRanks whether lines begin with their rank */
+/** @param notes gets what the provider wrote @param hasRanks whether lines begin with their rank */
 export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write'>, hasRanks: boolean): LogPrinter {
-  /** The beginning of a line, until it is known whose it is. In latin1, which keeps all bytes. */
+  /** In latin1, which keeps all bytes. */
   let held = ''
-  let lineGoesTo: Pick<Sink, 'write'> | undefined
+  let isLineStart = true
   let hasBegun = false
-  const print = (isLast: boolean): void => {
-    while (held !== '') {
-      const isPlain = hasBegun && !hasRanks
-      const end = isPlain ? held.length : held.indexOf('\n') + 1 || held.length
-      let part = held.slice(0, end)
-      if (lineGoesTo === undefined) {
-        if (!isPlain && !isLast && !part.endsWith('\n') && part.length < PREFIX_BYTES) return
-        if (hasRanks) part = part.replace(RANK_PREFIX, '')
-        hasBegun ||= !part.startsWith(NOTE)
-        lineGoesTo = hasBegun ? out : notes
-      }
-      lineGoesTo.write(Buffer.from(part, 'latin1'))
-      if (part.endsWith('\n')) lineGoesTo = undefined
-      held = held.slice(end)
-    }
+  /** Prints the note in a line or in a part of one, and returns the rest. */
+  const ownPart = (part: string): string => {
+    const text = hasRanks && isLineStart ? part.replace(RANK_PREFIX, '') : part
+    isLineStart = part.endsWith('\n')
+    const at = !hasBegun && text.startsWith(NOTE) ? 0 : text.indexOf(SAVING_NOTE)
+    hasBegun ||= at !== 0
+    if (at < 0) return text
+    notes.write(Buffer.from(text.slice(at), 'latin1'))
+    return text.slice(0, at)
+  }
+  const print = (length: number): void => {
+    const parts = held.slice(0, length).match(/[^\n]*\n|[^\n]+/g) ?? []
+    held = held.slice(length)
+    const own = parts.map(ownPart).join('')
+    if (own !== '') out.write(Buffer.from(own, 'latin1'))
   }
   return {
     write(bytes) {
       held += Buffer.from(bytes).toString('latin1')
-      print(false)
+      print(held.lastIndexOf('\n') + 1)
+      if (held.length > 2 * HELD_BYTES) print(held.length - HELD_BYTES)
     },
-    end: () => print(true)
+    end: () => print(held.length)
   }
 }

@@ -1,0 +1,6 @@
+/** How the lines begin that a provider adds to the log of a program. */
+
+/** Before the program starts, for example about restored checkpoints. */
+export const NOTE = 'swarm: '
+/** While the program runs, and so possibly in the middle of one of its lines. */
+export const SAVING_NOTE = `${NOTE}saving checkpoints: `
