@@ -112,7 +112,36 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
     t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-left-behind.txt'])
     t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
     t.regex(stderr, /left behind: .*\/elsewhere: written outside/)
+    t.is(stdout.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stdout)
   }
+})
+
+/** Rewrites a file in its WORKDIR twice a second, and keeps another one open. It ends if it finds the first. */
+const TRAINER = `import itertools, os, sys, time
+if os.path.exists("state"): sys.exit(print("found", repr(open("state").read()), "in", os.getcwd()))
+rows = open("rows.csv", "w")
+for step in itertools.count(1):
+    with open("state", "w") as file:
+        file.write(f"{step} "); file.flush(); time.sleep(0.1); file.write("whole")
+    time.sleep(0.4)
+`
+
+it(`${NEEDS} a checkpoint in the WORKDIR of an image is there after its provider is replaced`, async (t) => {
+  const { requester } = stage
+  const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
+  const image = join(stage.dir, 'trainer.tar')
+  const layers = [hostLayer(), layerOf({ 'app/main.py': TRAINER })]
+  writeFileSync(image, savedImages('docker', [miniImage(layers, { config })], ['trainer:1']))
+  const flags = ['--min-nodes', '1', '--memory', '800MB', '--output', stage.output(), '--image', image]
+  const running = stage.start(requester, ['run', ...flags])
+  const job = await running.job()
+  await running.waitFor('stdout', /swarm: saving checkpoints: rows\.csv is not saved/)
+  const [lead] = (await stage.view(requester, job)).members
+  const replaced = await stage.swarm(requester, 'job', 'replace', job, lead?.name ?? '', '--now')
+  t.is(replaced.code, 0, replaced.stderr)
+  await running.waitFor('stdout', /found .*\n|from the beginning/)
+  t.regex(running.stdout, /found '\d+ whole' in \/app\n/)
+  t.is((await running.ended).code, 0)
 })
 
 it(`${NEEDS} the entry point of an image gets each piece of a map, and never the worker`, async (t) => {

@@ -1,13 +1,16 @@
 /** Keeps the files of an image within reach of its programs, although Swarm mounts folders into it and starts them in `/work`. */
-import { posix } from 'node:path'
+import { readdir, readFile, stat } from 'node:fs/promises'
+import { join, posix } from 'node:path'
 import type { ImageSpec } from '../../machine/privileged/verbs.ts'
 import { Inside } from '../sandbox/spec.ts'
-import { namesInLayer, realPathIn, statIn } from './layer-files.ts'
+import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
 import type { ImageSettings } from './settings.ts'
 
 /** Only the worker of a map reads these inside an image. */
 const FOR_WORKERS: readonly string[] = [Inside.sent, Inside.changes]
 const MOUNTED: readonly string[] = [Inside.data, Inside.ray, Inside.swarm, Inside.ssh, ...FOR_WORKERS]
+
+const MAX_NAMED = 5
 
 export interface ImageJob {
   command: readonly string[]
@@ -53,6 +56,44 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
     kept: Object.fromEntries(own.filter(([path]) => !isCovered(path))),
     ...{ belowWork, workdir, hidden }
   }
+}
+
+/**
+ * A sentence about the files of the image that uploaded ones with other content hide in `/work`, if there are any.
+ * @param belowWork as `layOut` returns it
+ * @param upload the host folder with the uploaded files
+ */
+export async function hiddenByUpload(
+  layers: readonly string[],
+  belowWork: readonly string[],
+  upload: string
+): Promise<string[]> {
+  const hidden: string[] = []
+  const walk = async (below: string, folder: string): Promise<void> => {
+    for (const entry of await readdir(join(upload, folder), { withFileTypes: true })) {
+      const name = posix.join(folder, entry.name)
+      const path = posix.join(below, name)
+      const own = statIn(layers, path)
+      if (own === undefined) continue
+      const file = join(upload, name)
+      if (entry.isDirectory() && own.isDirectory()) await walk(below, name)
+      else if (
+        !entry.isFile() ||
+        !own.isFile() ||
+        !(await isCopy(file, own.size, readFromLayers(layers, path.slice(1))))
+      )
+        hidden.push(path)
+    }
+  }
+  for (const below of belowWork) await walk(below, '')
+  if (hidden.length === 0) return []
+  const more = hidden.length > MAX_NAMED ? ` and ${hidden.length - MAX_NAMED} more` : ''
+  return [`in /work, uploaded files hide the image's own ${hidden.toSorted().slice(0, MAX_NAMED).join(', ')}${more}`]
+}
+
+/** Many images are built from the uploaded folder. Files that are too large for `readFromLayers` count as different. */
+async function isCopy(file: string, size: number, content: string): Promise<boolean> {
+  return content.length === size && (await stat(file)).size === size && (await readFile(file, 'latin1')) === content
 }
 
 /** The absolute path of a word that names a file of the WORKDIR, so that no uploaded file takes its place. */

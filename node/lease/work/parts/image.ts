@@ -12,7 +12,7 @@ import { CALL_FOLDER, inPlaceOfPython, isWrapper } from '../../image/calls.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
-import { layOut } from '../../image/own-files.ts'
+import { hiddenByUpload, layOut } from '../../image/own-files.ts'
 import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { Inside } from '../../sandbox/spec.ts'
@@ -98,6 +98,7 @@ export class LeaseImage {
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a program of its own")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
     const { settings: laidOut, workdir, hidden, ...places } = layOut(own, folders, job)
+    hidden.push(...(await hiddenByUpload(folders, places.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
     // Each data set is then mounted by itself.
     if (Inside.data in places.kept) await this.#options.dataReady?.()
