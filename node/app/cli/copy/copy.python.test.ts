@@ -242,6 +242,16 @@ test('a colon before the first slash names a job, and the name of a copy is what
   t.deepEqual(names, ['b', 'b', 'SWARM_OUTPUT', 'train', 'train'])
 })
 
+test('credential files in a folder are left out and reported, and one that is named is copied', async (t) => {
+  const { job, here, put } = await setUp(t)
+  for (const name of ['.netrc', 'a.csv']) await writeFile(join(here, name), name)
+  await put(here, job, 'folder')
+  t.deepEqual(await readdir(join(job, 'folder')), ['a.csv'])
+  t.regex((await openUpload(here)).notes.join('\n'), /^\.netrc: it may contain secrets/)
+  await put(join(here, '.netrc'), job, 'named')
+  t.is(await readFile(join(job, 'named'), 'utf8'), '.netrc')
+})
+
 test('a file with holes takes no more room than before, in both directions', async (t) => {
   const { job, here, get, put } = await setUp(t)
   const size = 50_000_000

@@ -1,9 +1,22 @@
+import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import test from 'ava'
 import { unixFetch } from '../../http/unix-fetch.ts'
 import { socketPath } from '../../http/socket.ts'
 import { makePlace, swarm } from '../_harness.ts'
+
+const TYPESCRIPT_CLIENT = `
+const { connect } = await import(${JSON.stringify(new URL('../../client/index.ts', import.meta.url).href)})
+await (await connect({ start: false })).run({ command: ['true'], data: { d: 'set' } })
+`
+const PYTHON_CLIENT = `
+import sys
+sys.path.insert(0, ${JSON.stringify(new URL('../../../files/door/python', import.meta.url).pathname)})
+from swarm._client.submission import submit
+submit(["true"], {"data": {"d": "set"}})
+`
 
 test('`swarm providers` starts a node, which keeps secrets, refuses wrong values, and can be removed whole', async (t) => {
   const { dir, dataDir, workDir, env: usual } = makePlace(t)
@@ -32,7 +45,12 @@ test('`swarm providers` starts a node, which keeps secrets, refuses wrong values
     for (const name of ['.ssh', 'set']) mkdirSync(join(workDir, name))
     for (const name of ['.ssh/id_ed25519', 'set/.netrc', 'set/a.csv']) writeFileSync(join(workDir, name), 'x')
     const { stdout, stderr } = await run('run', '--detach', '--data', 'd=set', '--', 'true')
-    t.regex(stderr, /left out \.ssh\/id_ed25519: [^]*left out of the data set d .*: \.netrc: /)
+    const clients = await Promise.all([
+      promisify(execFile)(process.execPath, ['--input-type=module', '-e', TYPESCRIPT_CLIENT], { cwd: workDir, env }),
+      promisify(execFile)('python3', ['-B', '-c', PYTHON_CLIENT], { cwd: workDir, env })
+    ])
+    for (const said of [stderr, ...clients.map((client) => client.stderr)])
+      t.regex(said, /left out \.ssh\/id_ed25519: [^]*left out of the data set d .*: \.netrc: /)
     t.is((await run('job', 'show', `\u202a${stdout.trim()}\u202c\r`)).code, 0)
     t.notRegex(readFileSync(join(dataDir, 'node.log'), 'utf8'), /Debugger listening|Starting inspector/)
   } finally {
