@@ -1,4 +1,4 @@
-/** Results are data. Some data is pickled with functions that could also run anything. */
+/** Values that need care on their way: data that is pickled with functions, and paths of the client's machine. */
 import test from 'ava'
 import { callNode } from './_call-node.ts'
 
@@ -19,4 +19,23 @@ except pickle.UnpicklingError as error:
   })
   const { stdout, stderr } = await node.python(['main.py'])
   t.regex(stdout, /^True\nthe result has a builtins\.getattr, /, stderr)
+})
+
+test('__file__ leads to the uploaded folder, and an absolute path in a string is named', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import os, swarm
+BASE = os.path.dirname(os.path.abspath(__file__))
+TITLE = "no path"
+
+@swarm.job
+def here(first, second):
+    return BASE and TITLE and __file__
+
+print(here("data", second=os.path.abspath("data")))
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, '/work/main.py', stderr)
+  t.is(stderr.match(/(?<=^swarm: ).*(?= is an absolute path)/gm)?.join(), '`BASE`,argument `second`')
 })

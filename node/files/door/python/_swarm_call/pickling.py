@@ -92,6 +92,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.touched: set[str] = set()
         # The function of the call, and those that it wraps. They bring the variables that they use, as those of a script do.
         self.called: list[Any] = []
+        # Variables of functions that hold text, by name.
+        self.texts: dict[str, str] = {}
         # Ids of functions and classes whose names mean something else in a job.
         self.replacements: set[int] = set()
         own: dict[Any, Any] = {types.CodeType: self._reduce_code, type(pathlib.Path()): self._reduce_path}
@@ -148,6 +150,10 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             variables = _Globals(name, function in self.called)
             if not is_by_value(name) and function not in self.called:
                 slots["__globals__"] = {}
+        used = slots["__globals__"]
+        if isinstance(used.get("__file__"), str):
+            used["__file__"] = moved(used["__file__"], self._folder, WORK)
+        self.texts |= {key: each for key, each in used.items() if type(each) is str and key != "__file__"}
         return make, (code, variables, *arguments, closure), (attributes, slots), *rest
 
     def _reduce_code(self, code: types.CodeType) -> tuple[Any, ...]:

@@ -66,6 +66,7 @@ class Call:
             self._pickler.dump(steps)
         self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
         self.data = file.getvalue()
+        self.notices += self._paths_in_text(value)
         self.functions = {code.co_name for code in self._pickler.codes}
         self.needs_same_python: bool = self._pickler.needs_same_python
 
@@ -84,6 +85,16 @@ class Call:
         is_sent = self._pickler.referenced.__contains__
         used = self.used().items()
         return {path: value for path, value in used if path not in self._changed and not is_sent(id(value))}
+
+    def _paths_in_text(self, value: Any) -> Iterator[str]:
+        """A search below such a path finds nothing in a job, and raises no error."""
+        texts: dict[str, Any] = {f"`{name}`": each for name, each in self._pickler.texts.items()}
+        if isinstance(value, tuple) and len(value) == 3 and callable(value[0]):
+            texts |= {f"argument {number}": each for number, each in enumerate(value[1], 1)}
+            texts |= {f"argument `{name}`": each for name, each in value[2].items()}
+        for name, each in texts.items():
+            if type(each) is str and self._folder != pickling.WORK and f"{each}/".startswith(f"{self._folder}/"):
+                yield f"{name} is an absolute path of this machine, which the job lacks: make it relative, or a pathlib.Path"
 
     def _note_identities(self) -> None:
         for name in snapshots.taken.copy():
