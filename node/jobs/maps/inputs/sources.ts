@@ -138,7 +138,7 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
     }
     if (folders.length > 0 && !word.includes('**')) {
       const which = folders.length === 1 ? 'the folder' : `${folders.length} folders, such as`
-      const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, and only files are pieces: for the files in folders, use '${word.replace(/\/+$/, '')}/**/*'`
+      const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, and only files are pieces: for the files in folders, add '${word.replace(/\/+$/, '')}/**/*'`
       if (files.length === 0 && leftOut.length === 0) throw wrong(problem)
       place.warn?.(problem)
     }
