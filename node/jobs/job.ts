@@ -303,6 +303,8 @@ export interface JobResult {
   output: string
   /** Absolute path of the log. */
   log: string
+  /** How the installed packages differ from those of the project, one entry for each. Absent if none does. */
+  packageChanges?: string[]
   providers: Array<{
     peer: PeerId
     name: string

@@ -59,8 +59,10 @@ async function run(flags: string[] = [], program = PROGRAM) {
 }
 
 it(`${NEEDS} a job gets the packages of its folder as far as they can be had, and its log says what differs`, async (t) => {
-  const ended = await run()
+  const ended = await run(['--json'])
   t.is(ended.code, 0, ended.stderr)
+  const packageChanges = ['tiny-dep 1.2 instead of tiny_dep==1.1', 'no tiny-source']
+  t.like(JSON.parse(ended.stdout), { result: { packageChanges } })
   t.regex(ended.stderr, /takes 2 packages from requirements\.txt; --requirements none leaves them out/)
   const log = ended.log()
   t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source$/m)

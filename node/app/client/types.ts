@@ -1710,6 +1710,7 @@ export interface Operations {
       output: string
       log: string
       outcome: Outcome
+      packageChanges?: Array<string> | undefined
       providers: Array<{
         peer: string
         name: string

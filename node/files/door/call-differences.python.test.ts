@@ -197,3 +197,27 @@ def step():
   const { stdout, stderr } = await node.python(['main.py'], { LEVEL: '3' })
   t.is(stdout, "('3', ['a']) 6", stderr)
 })
+
+test('settings of a library are named however they are written, and a module outside the folder is no package', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    '../lab/lab.py': 'import fractions\n',
+    'main.py': `import mimetypes, os, sys, swarm
+from decimal import Decimal, getcontext
+from swarm._client import calls
+sys.path.append(os.path.abspath("../lab"))
+import lab
+getcontext().prec = 50
+mimetypes.suffix_map[".x"] = ".gz"
+table = {}
+table["own"] = 1
+swarm.job(lambda: (Decimal(1) / 3, mimetypes.guess_type("a.x"), table))()
+print([name in calls.imports(os.getcwd()) for name in ("lab", "fractions")])
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout.trim(), '[False, True]', stderr)
+  t.regex(stderr, /`getcontext\(\)\.prec` belongs to a library/)
+  t.regex(stderr, /`mimetypes\.suffix_map\['\.x'\]` belongs to a library/)
+  t.notRegex(stderr, /table/)
+})

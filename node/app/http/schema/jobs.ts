@@ -266,6 +266,7 @@ export const RoadSchema = StorySchema.omit({ receipts: true })
 export const ResultSchema: z.ZodType<JobResult> = z.object({
   ...all(z.string(), 'job', 'output', 'log'),
   outcome: OutcomeSchema,
+  packageChanges: z.array(z.string()).optional(),
   providers: z.array(
     z.object({
       ...all(z.string(), 'peer', 'name', 'folder', 'reason'),

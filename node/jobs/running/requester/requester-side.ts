@@ -7,6 +7,7 @@ import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult } from '../../node.ts'
+import { packageChanges } from '../../entries/package-changes.ts'
 import { listJobs } from '../../history/pages.ts'
 import { PastRuns } from '../../history/past-runs.ts'
 import { forecastOf } from './forecast.ts'
@@ -251,7 +252,9 @@ export class RequesterSide {
         `job ${job} has not ended: it is ${view.phase}; \`swarm job wait ${job}\` waits for it`
       )
     }
-    return await jobResult(view, view.outcome, record, this.parts, options.output)
+    const result = await jobResult(view, view.outcome, record, this.parts, options.output)
+    const changes = await packageChanges(this, job)
+    return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }
 
   async attach(job: JobId, target: Job.AttachTarget): Promise<Job.Attachment> {

@@ -15,7 +15,6 @@ import { bytes, count, credits, dateTime, duration } from '../../format/units.ts
 import type { Sink } from '../../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
-import { packageChanges } from './package-changes.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
 import { funnelAdvice, funnelLine, refusalLines } from './refusals.ts'
@@ -93,7 +92,7 @@ export function endLines(
   const isLost = view.outcome?.cause === EndCause.driverLost
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
-    packages: result === undefined ? '' : packageChanges(result.log),
+    packages: result?.packageChanges?.map(plain).join('\n') ?? '',
     receipts: receiptLines(receipts, view),
     later: isLost ? `if the provider comes back, so do its files: swarm job result ${view.job}` : '',
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`

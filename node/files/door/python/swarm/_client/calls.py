@@ -166,6 +166,7 @@ def _modules_outside(folder: str) -> list[types.ModuleType]:
 def imports(folder: str) -> list[str]:
     """The names of all modules that the project imports, as far as it is loaded, for the packages that it needs."""
     names: set[str] = set()
+    of_modules: set[str] = set()
     main = sys.modules["__main__"]
     for module in [main, *list(sys.modules.values())]:
         file = getattr(module, "__file__", None)
@@ -174,7 +175,7 @@ def imports(folder: str) -> list[str]:
             and file.endswith(".py")
             and (module is main or project.is_inside(file, folder))
         ):
-            names |= _imported_by(file)
+            (names if module is main else of_modules).update(_imported_by(file))
     # In a notebook and at a prompt there is no file.
     for value in list(vars(main).values()):
         name = value.__name__ if isinstance(value, types.ModuleType) else getattr(value, "__module__", None)
@@ -182,6 +183,11 @@ def imports(folder: str) -> list[str]:
             names.add(name.partition(".")[0])
     for cell in vars(main).get("In", ()):
         names |= _names_in(str(cell))
+    # The script's own modules outside the folder, such as an editable install, go with the call. The job needs what they import.
+    sent = [module for module in _modules_outside(folder) if module.__name__.partition(".")[0] in names]
+    for module in sent:
+        names |= _imported_by(str(module.__file__)).intersection(sys.modules)
+    names = names - {module.__name__.partition(".")[0] for module in sent} | of_modules
     return sorted(name for name in names if name.isidentifier() and name.isascii())
 
 

@@ -37,18 +37,17 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
         for name in sorted(names.intersection(os.environ).difference(env)):
             yield f'the environment variable {name} is set here, but not passed to the job: env={{"{name}": None}} passes it'
     script = vars(sys.modules["__main__"])
+    used = {_library_of(script.get(name)) for name in names} - {""}
     for node in _nodes_of(script, sent):
-        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
-            root = _root(node)
-            if root in names and _is_library(script.get(root)):
+        if isinstance(node, (ast.Attribute, ast.Subscript)) and isinstance(node.ctx, ast.Store):
+            if _library_of(script.get(_root(node))) in used and not ast.unparse(node).startswith("os.environ["):
                 yield f"`{ast.unparse(node)}` belongs to a library and is not sent to the job: set it inside of the function"
         elif isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _SEEDS:
-            is_global = isinstance(node.func, ast.Name) or _is_library(script.get(_root(node.func)))
+            is_global = isinstance(node.func, ast.Name) or _library_of(script.get(_root(node.func)))
             if is_global and names & _DRAWS and not names & _SEEDS:
                 yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside of the function"
         elif isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and _SETTER.match(node.func.attr):
-            root = _root(node.func)
-            if root in names and node.func.attr not in names and _is_library(script.get(root)):
+            if node.func.attr not in names and _library_of(script.get(_root(node.func))) in used:
                 yield f"`{ast.unparse(node.func)}(…)` has no effect in the job: call it inside of the function"
 
 
@@ -60,6 +59,13 @@ def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> I
     for what in ended.get("changed", ()):
         if isinstance(what, str) and what.isprintable():
             yield f"{name} has changed {what} in the job, but not here: return what you need of it"
+
+
+def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
+    """`result` is the node's answer about an ended job."""
+    changes = [each for each in result.get("packageChanges", ()) if each.isprintable()]
+    if changes:
+        yield f"packages differ from those of the project: {'; '.join(changes)}"
 
 
 def _nodes_of(script: Mapping[str, Any], sent: set[str]) -> Iterator[ast.AST]:
@@ -77,10 +83,15 @@ def _nodes_of(script: Mapping[str, Any], sent: set[str]) -> Iterator[ast.AST]:
 
 
 def _root(node: ast.expr) -> str:
-    while isinstance(node, (ast.Attribute, ast.Call)):
-        node = node.value if isinstance(node, ast.Attribute) else node.func
+    while isinstance(node, (ast.Attribute, ast.Subscript, ast.Call)):
+        node = node.func if isinstance(node, ast.Call) else node.value
     return node.id if isinstance(node, ast.Name) else ""
 
 
-def _is_library(value: Any) -> bool:
-    return isinstance(value, types.ModuleType) and hasattr(value, "__file__") and not project.is_own(value)
+def _library_of(value: Any) -> str:
+    """The library that a module, a class or a function belongs to. Empty for the user's own, and for other values."""
+    is_code = isinstance(value, (type, types.FunctionType, types.BuiltinFunctionType))
+    module = sys.modules.get(value.__module__) if is_code else value
+    if isinstance(module, types.ModuleType) and hasattr(module, "__file__") and not project.is_own(module):
+        return module.__name__.partition(".")[0]
+    return ""

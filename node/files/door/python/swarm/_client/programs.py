@@ -6,7 +6,7 @@ import os
 import shlex
 from typing import TYPE_CHECKING, Any
 
-from swarm._client import submission
+from swarm._client import node, notices, submission
 from swarm._client.functions import result_of
 from swarm._client.job import Job, in_thread, result_or_stop
 
@@ -46,15 +46,11 @@ async def run_async(program: str | os.PathLike[str], *args: Any, **fields: Unpac
 
 def find(job: str) -> Job[Any]:
     """A job of this machine's node by its id, whoever has started it."""
-    from swarm._client import node
-
     return _job(node.ask("GET", f"jobs/{node.part(job)}")["job"])
 
 
 def jobs(limit: int = 20) -> list[Job[Any]]:
     """The latest jobs of this machine's node, the newest first."""
-    from swarm._client import node
-
     return [_job(each["job"]) for each in node.ask("GET", "jobs", limit=limit)["jobs"]]
 
 
@@ -63,7 +59,11 @@ def _job(id: str) -> Job[Any]:
 
 
 def _result_of(job: Job[Any]) -> Any:
-    return result_of(job) if job._is_call else job.check().files()
+    if job._is_call:
+        return result_of(job)
+    if "startedAt" in job.view:
+        notices.say(notices.of_packages(node.ask("POST", f"jobs/{node.part(job.id)}/result", {})))
+    return job.check().files()
 
 
 def _command(program: str | os.PathLike[str], args: tuple[Any, ...]) -> list[str]:
