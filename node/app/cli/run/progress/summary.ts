@@ -113,7 +113,7 @@ export async function printJobFailure(
     slowSearchAdvice(view, connectedPeers)
   for (const line of failureLines(err, view, peer, elsewhere)) err.line(line)
   const { cause } = view.outcome ?? {}
-  if (clock !== undefined && cause !== undefined && UNHEARD.includes(cause))
+  if (clock !== undefined && cause !== undefined && BY_WRONG_CLOCK.includes(cause))
     for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
   if (cause === EndCause.noProvider)
     for (const warning of warnings.filter((text) => text.startsWith(UNWELCOME)))
@@ -125,13 +125,14 @@ export async function printJobFailure(
     )
 }
 
-/** How jobs end if messages are dropped for their time. Older versions drop those of a running job too. */
-const UNHEARD: readonly EndCause[] = [
+/** How a wrong clock can end a job. Older versions drop the messages of a running job for their time too. */
+const BY_WRONG_CLOCK: readonly EndCause[] = [
   EndCause.noProvider,
   EndCause.notStarted,
   EndCause.driverLost,
   EndCause.providerLost,
-  EndCause.lapsed
+  EndCause.lapsed,
+  EndCause.termOver
 ]
 
 /** For a search that has neither seen nor asked anybody although this node is in a network. Empty otherwise. */
