@@ -1,4 +1,4 @@
-/** Values that need care on their way: data that is pickled with functions, and paths of the client's machine. */
+/** Values that need care on their way: data that is pickled with functions, and the client's paths and logging. */
 import test from 'ava'
 import { callNode } from './_call-node.ts'
 
@@ -38,4 +38,18 @@ print(here("data", second=os.path.abspath("data")))
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout, '/work/main.py', stderr)
   t.is(stderr.match(/(?<=^swarm: ).*(?= is an absolute path)/gm)?.join(), '`BASE`,argument `second`')
+})
+
+test('a configuration of logging that the job lacks is named, and a method of a library’s value is not', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import argparse, logging, swarm
+logging.basicConfig(level=logging.INFO)
+log = logging.getLogger("train")
+unused = argparse.ArgumentParser().set_defaults(rate=1)
+swarm.job(lambda: log.info("%s", argparse))()
+`
+  })
+  const { stderr } = await node.python(['main.py'])
+  t.is(stderr.match(/(?<=^swarm: ).*(?= has no effect in the job)/gm)?.join(), '`logging.basicConfig(…)`', stderr)
 })

@@ -17,7 +17,11 @@ _READS_ENVIRONMENT = {"environ", "getenv"}
 _READS_ARGUMENTS = {"argv", "parse_args", "parse_known_args"}
 _SEEDS = {"seed", "manual_seed", "set_seed", "seed_everything"}
 _DRAWS = {"random", "rand", "randn", "randint", "randperm", "shuffle", "choice", "sample", "uniform", "normal", "nn"}
-_SETTER = re.compile(r"set(_|err$|context$|locale$|recursionlimit$)")
+_SETTER = re.compile(
+    r"\.(set(_\w+|err|context|locale|recursionlimit)|(basic|dict|file)Config|(config|rcParams)\.update|style\.use)$"
+)
+# Without a configuration, `logging` drops these messages.
+_LOGS = {"info", "debug"}
 _said: set[str] = set()
 
 
@@ -37,7 +41,9 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
         for name in sorted(names.intersection(os.environ).difference(env)):
             yield f'the environment variable {name} is set here, but not passed to the job: env={{"{name}": None}} passes it'
     script = vars(sys.modules["__main__"])
-    used = {_library_of(script.get(name)) for name in names} - {""}
+    used = {_library_of(script.get(name)) for name in names} - {"", "logging"}
+    if names & _LOGS:
+        used.add("logging")
     for node in _nodes_of(script, sent):
         if isinstance(node, (ast.Attribute, ast.Subscript)) and isinstance(node.ctx, ast.Store):
             if _library_of(script.get(_root(node))) in used and not ast.unparse(node).startswith("os.environ["):
@@ -46,9 +52,11 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
             is_global = isinstance(node.func, ast.Name) or _library_of(script.get(_root(node.func)))
             if is_global and names & _DRAWS and not names & _SEEDS:
                 yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside of the function"
-        elif isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and _SETTER.match(node.func.attr):
-            if node.func.attr not in names and _library_of(script.get(_root(node.func))) in used:
-                yield f"`{ast.unparse(node.func)}(…)` has no effect in the job: call it inside of the function"
+        # A call whose value is used, such as `pd.read_csv(…).set_index(…)`, is no setting.
+        elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):
+            text, library = ast.unparse(node.value.func), _library_of(script.get(_root(node.value)))
+            if _SETTER.search(text) and text.rpartition(".")[2] not in names and library in used:
+                yield f"`{text}(…)` has no effect in the job: call it inside of the function"
 
 
 def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> Iterator[str]:
