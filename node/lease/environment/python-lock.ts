@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { digestOfText } from './layer-names.ts'
-import { parseRequirements, type Requirement } from './packages/requirements.ts'
 
 /** Lines that pip and uv can install, with a hash for each kind of machine. */
 export const LOCK_FILE: string = fileURLToPath(new URL('python-lock.txt', import.meta.url))
@@ -13,14 +12,6 @@ export const LOCK_FILE: string = fileURLToPath(new URL('python-lock.txt', import
 /** For these the lock has wheels. Other machines get the newest packages with which Ray runs. */
 export const LOCKED_PYTHONS: readonly string[] = ['3.11', '3.12', '3.13', '3.14']
 export const LOCKED_ARCHITECTURES: readonly string[] = ['x86_64', 'aarch64']
-
-let locked: Requirement[] | undefined
-
-/** The line of a package that every provider has. */
-export function lockedPackage(name: string): Requirement | undefined {
-  locked ??= parseRequirements(readFileSync(LOCK_FILE, 'utf8'))
-  return locked.find((each) => each.name === name)
-}
 
 /** Whether the lock has wheels for a machine. */
 export function isLocked(pythonMinor: string, arch: string): boolean {

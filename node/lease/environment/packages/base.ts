@@ -1,7 +1,7 @@
 /** Reads which packages the managed environment has. The environment of every job has to fit them. */
 import { askPython, type PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { lockedPackage } from '../python-lock.ts'
+import { lockedPackage } from './locked.ts'
 import { type LockEntry, normalName } from './requirements.ts'
 
 /**

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { constraintsOf, entriesBeyondBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { lockedPackage } from '../python-lock.ts'
+import { lockedPackage } from './locked.ts'
 import {
   formatLock,
   type LockEntry,

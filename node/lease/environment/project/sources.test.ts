@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { sourceFinder, withoutExplicit } from '../packages/own-source.ts'
 import { indexId, NO_FILE, wishIn, withWish } from '../packages/wish-format.ts'
-import { lockedPackage } from '../python-lock.ts'
+import { lockedPackage } from '../packages/locked.ts'
 import { linesIn, projectFolder } from './_project.ts'
 import { findProject } from './packages.ts'
 
