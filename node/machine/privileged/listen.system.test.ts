@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:http'
 import type { Server } from 'node:net'
 import test from 'ava'
@@ -69,6 +70,10 @@ real(`${NEEDS} a node can listen inside a job, on loopback and on the mesh, unti
     'refused',
     'other members do not reach loopback'
   )
+
+  const children = execFileSync('ps', ['-ww', '-o', 'args=', '--ppid', String(process.pid)], { encoding: 'utf8' })
+  const helpers = children.split('\n').filter((line) => line.startsWith(`/proc/${process.pid}/exe`))
+  t.true(helpers.length > 0 && helpers.every((line) => line.includes('--disable-sigusr1')), 'no inspector for the job')
 
   const again = await t.throwsAsync(privileged.listen(a, '127.0.0.1', 20080), { code: 'listen-failed' })
   t.regex(again?.message ?? '', /EADDRINUSE/)

@@ -59,7 +59,7 @@ export class Connector {
   constructor(names: Names) {
     const powerless = ['--pdeathsig=KILL', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all', '--']
     // The file of this program may have been replaced or removed since it started.
-    const node = [`/proc/${process.pid}/exe`, '--input-type=commonjs', '-e', HELPER]
+    const node = [`/proc/${process.pid}/exe`, '--disable-sigusr1', '--input-type=commonjs', '-e', HELPER]
     const argv = [`--net=${names.namespacePath}`, '--', tool('setpriv'), ...powerless, ...node]
     const stdio = ['ignore', 'ignore', 'ignore', 'ipc'] as const
     this.#child = spawn(tool('nsenter'), argv, { cwd: '/', env: {}, detached: true, stdio: [...stdio] })
