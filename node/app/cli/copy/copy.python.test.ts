@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { readdirSync, watch } from 'node:fs'
 import {
   chmod,
@@ -22,7 +22,7 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { download } from './download.ts'
 import type { StartSending } from './incoming.ts'
-import { copyName, parsePlaces } from './places.ts'
+import { copyName, parsePlaces, uploadName } from './places.ts'
 import { runRemotely } from './remote-program.ts'
 import { COMPLETE, openUpload } from './upload.ts'
 
@@ -145,6 +145,29 @@ test('a file does not replace a folder, nor a folder a file, and then nothing is
     message: /run\/a is a folder, but that of the copy is none/
   })
   t.deepEqual((await readdir(join(job, 'run'))).sort(), ['a', 'b', 'z'])
+})
+
+test('a slash or a dot at the end of a path means what it means to cp -r, in both directions', async (t) => {
+  const { job, here, get, put } = await setUp(t)
+  const byCp = join(here, '..', 'cp')
+  for (const top of [job, here, byCp]) {
+    for (const folder of ['from', 'to']) await mkdir(join(top, folder), { recursive: true })
+    await writeFile(join(top, 'from', 'a'), 'a')
+  }
+  const namesIn = async (top: string) => (await readdir(top, { recursive: true })).sort()
+  for (const [from, to] of [
+    ['from/.', 'to'],
+    ['from/.', 'new/'],
+    ['from/', 'to/'],
+    ['from/a', 'missing/'],
+    ['from/a', 'new/a/']
+  ] as const) {
+    const expected = spawnSync('cp', ['-r', from, to], { cwd: byCp }).status === 0 ? 'fulfilled' : 'rejected'
+    const local = `${here}/${from}`
+    const ends = await Promise.allSettled([get(from, `${here}/${to}`), put(local, to, uploadName(local))])
+    for (const { status } of ends) t.is(status, expected, `${from} ${to}`)
+    for (const top of [job, here]) t.deepEqual(await namesIn(top), await namesIn(byCp), `${from} ${to}`)
+  }
 })
 
 test('a copy that is cut changes nothing on either side', async (t) => {

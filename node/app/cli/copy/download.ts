@@ -1,7 +1,7 @@
 /** Takes files that a job sends. */
 import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { ArchiveScan } from '../../../files/archive/inspect.ts'
+import { ArchiveScan, entryOf } from '../../../files/archive/inspect.ts'
 import { readEntries } from '../../../files/archive/read-tar.ts'
 import { EntryWriter } from '../../../files/archive/write-entries.ts'
 import { CliError } from '../command/errors.ts'
@@ -32,10 +32,11 @@ export interface DownloadOptions {
 export async function download(start: StartSending, options: DownloadOptions): Promise<Copied> {
   const { local, name, onProgress } = options
   const isFolder = (await stat(local).catch(() => undefined))?.isDirectory() === true
-  const target = resolve(isFolder ? join(local, name) : local)
+  const target = resolve(local)
+  const [parent, as] = isFolder ? [target, name] : [dirname(target), basename(target)]
   const incoming = await Incoming.open(start)
-  const folder = await mkdtemp(join(dirname(target), '.swarm-copy-')).catch((cause: unknown) => {
-    throw new CliError(ExitCode.usage, 'ERR_USAGE', `cannot write to ${dirname(target)}: ${(cause as Error).message}`)
+  const folder = await mkdtemp(join(parent, '.swarm-copy-')).catch((cause: unknown) => {
+    throw new CliError(ExitCode.usage, 'ERR_USAGE', `cannot write to ${parent}: ${(cause as Error).message}`)
   })
   try {
     const scan = new ArchiveScan(Number.MAX_SAFE_INTEGER, 'leaveOut')
@@ -49,10 +50,12 @@ export async function download(start: StartSending, options: DownloadOptions): P
       }
     }
     await readEntries(measured(), Number.MAX_SAFE_INTEGER, async (entry) => {
+      if (position === 0 && entryOf(entry)?.type !== 'folder' && !isFolder && local.endsWith('/'))
+        throw new CliError(ExitCode.usage, 'ERR_COPY', `${local} is no folder`, 'make it first; nothing was changed')
       scan.add(entry)
       if (scan.contents.positions.has(position++)) await writer.add(entry)
     })
-    await moveInto(folder, ROOT, dirname(target), basename(target))
+    await moveInto(folder, ROOT, parent, as)
     const { entries, unpackedBytes, leftOut } = scan.contents
     const files = entries.filter(({ type }) => type !== 'folder').length
     const notes = [...incoming.notes, ...leftOut, ...writer.leftOut, ...writer.renamed]

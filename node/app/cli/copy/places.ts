@@ -1,6 +1,6 @@
 /** Reads the two places of `swarm job copy`: one of them is `JOB:PATH`. */
 import { existsSync } from 'node:fs'
-import { posix } from 'node:path'
+import { basename, posix, resolve } from 'node:path'
 import { PROGRAM_NAME } from '../../../jobs/entries/entry-folder.ts'
 import { UsageError } from '../command/errors.ts'
 
@@ -41,9 +41,15 @@ function splitJob(text: string): { job: string; remote: string } | undefined {
 
 /**
  * The name of a copy in a folder that exists. It comes from what the user typed and never from the provider, who could
- * otherwise choose `.bashrc`.
+ * otherwise choose `.bashrc`. As with `cp -r`, `out/.` asks for the folder's contents, whose name is `.`.
  */
 export function copyName({ job, remote }: Pick<CopyPlaces, 'job' | 'remote'>): string {
+  if (/\/\.\/*$/.test(remote)) return '.'
   const name = posix.basename(remote).replace(/^[$~]+/, '')
   return ['', '.', '..'].includes(name) ? job : name
+}
+
+/** The same for a file or folder of this machine. */
+export function uploadName(local: string): string {
+  return basename(local) === '.' ? '.' : basename(resolve(local))
 }

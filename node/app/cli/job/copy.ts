@@ -1,5 +1,4 @@
 /** `swarm job copy JOB:PATH HERE` and `swarm job copy HERE JOB:PATH`: copies files from or to a running job. */
-import { basename, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -17,7 +16,7 @@ import { printJson } from '../terminal/output.ts'
 import { createSteps } from '../format/steps.ts'
 import { type Copied, download } from '../copy/download.ts'
 import { isLost, type StartSending } from '../copy/incoming.ts'
-import { copyName, type CopyPlaces, parsePlaces } from '../copy/places.ts'
+import { copyName, type CopyPlaces, parsePlaces, uploadName } from '../copy/places.ts'
 import { type RemoteProgram, runRemotely } from '../copy/remote-program.ts'
 import { COMPLETE, openUpload } from '../copy/upload.ts'
 
@@ -112,7 +111,7 @@ async function toJob(
   sending: { isComplete: boolean }
 ): Promise<Copied> {
   const { stream, files, bytes: total, notes } = await openUpload(local)
-  const { pipes, ended } = await run('receive', remote, basename(resolve(local)))
+  const { pipes, ended } = await run('receive', remote, uploadName(local))
   const whole = async function* (): AsyncGenerator<Buffer | string> {
     let sent = 0
     for await (const piece of stream) {

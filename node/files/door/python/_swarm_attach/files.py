@@ -2,7 +2,8 @@
 
     files.py send PATH             one line of JSON, {"bytes": …, "index": …}, then the stream, in which all is in `copy`
     files.py send PATH INDEX BYTES the same after a lost connection, from this byte of the stream on
-    files.py receive PATH NAME     the stream, then `complete`. PATH can be a folder that exists, which then gets NAME
+    files.py receive PATH NAME     the stream, then `complete`. PATH can be a folder that exists, which then gets NAME,
+                                   or the contents of the copy if NAME is `.`
 
 What is received gets its place only when all of it is there.
 """
@@ -206,12 +207,14 @@ def new_folder_in(parent):
 
 
 def receive(path, name):
-    target = place(path)
-    target = os.path.abspath(os.path.join(target, name) if os.path.isdir(target) else target)
+    named = place(path)
+    is_folder = os.path.isdir(named)
+    parent, name = (os.path.abspath(named), name) if is_folder else os.path.split(os.path.abspath(named))
+    target = os.path.normpath(os.path.join(parent, name))
     # A connection that is lost ends the session with SIGHUP.
     for number in (signal.SIGHUP, signal.SIGTERM):
         signal.signal(number, lambda *_: sys.exit("the connection was lost"))
-    with new_folder_in(os.path.dirname(target)) as folder:
+    with new_folder_in(parent) as folder:
         source = Input()
         with Received.open(fileobj=source, mode="r|", **STREAM) as entries:
             entries.extractall(folder, **TRUSTED)
@@ -223,6 +226,8 @@ def receive(path, name):
         for number in (signal.SIGHUP, signal.SIGTERM):
             signal.signal(number, signal.SIG_IGN)
         received = os.path.join(folder, *os.listdir(folder))
+        if named.endswith("/") and not is_folder and not os.path.isdir(received):
+            sys.exit(f"{named} is no folder; make it first; nothing was changed")
         check(received, target)
         move(received, target)
 
