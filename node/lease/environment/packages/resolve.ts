@@ -13,7 +13,7 @@ import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
 import { parseReport } from './pip-report.ts'
 import { parsePylock, preferencesOf, PYLOCK_TO_JSON } from './pylock.ts'
-import { type LockEntry, normalName, placeOf, type Requirement } from './requirements.ts'
+import { type LockEntry, normalName, placeOf, parseRequirements, type Requirement } from './requirements.ts'
 import { checkReached, reasonOf, UV, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
 import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
@@ -152,19 +152,22 @@ class Resolver {
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))
     const pinning = pinningProject(requirements)
-    const uploaded = wish?.uploaded ?? []
+    const overrides = [
+      // An override that holds nowhere takes a package out of all dependencies.
+      ...(wish?.uploaded ?? []).map((name) => `${name} ; sys_platform == "never"`),
+      ...(wish?.overrides ?? []).flatMap((line) => parseRequirements(line).map(({ text }) => text))
+    ]
     const files = {
       ...filesFor(requirements, `${constraintsOf(base)}${pins}`),
       'own-constraints.txt': filesFor(requirements, pins)['constraints.txt'],
       'ray.txt': `ray[default]==${base.get('ray')}\n`,
       'base.toml': preferencesOf(base),
       ...(pinning === undefined ? {} : { 'pyproject.toml': pinning }),
-      // An override that holds nowhere takes a package out of all dependencies.
-      'overrides.txt': uploaded.map((name) => `${name} ; sys_platform == "never"\n`).join('')
+      'overrides.txt': overrides.map((line) => `${line}\n`).join('')
     }
     const inputs = [
       pinning === undefined ? '' : ' /build/pyproject.toml',
-      uploaded.length === 0 ? '' : ' --overrides /build/overrides.txt'
+      overrides.length === 0 ? '' : ' --overrides /build/overrides.txt'
     ]
     const script = uvResolve(
       [...inputs, flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''),

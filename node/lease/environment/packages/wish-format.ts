@@ -38,6 +38,8 @@ const Terms = z.object({
   absent: Names.optional(),
   /** Packages that are in the working directory. They are not installed, even if others depend on them. */
   uploaded: Names.optional(),
+  /** Lines that replace what packages ask of their dependencies. */
+  overrides: z.array(z.string()).optional(),
   /** The versions of Ray that the project asks for, such as `==2.49.1`. */
   ray: z.string().max(100).optional(),
   /** Indexes that the job adds only for the packages that are pinned to them. */

@@ -23,6 +23,8 @@ export interface Declared {
   folder?: string
   /** Set if the project names its source, but does not depend on it. */
   isMention?: true
+  /** Set if its name is only that of its repository or folder. The package itself can have any other. */
+  isGuess?: true
   /** The names of its dependencies, if a lock says them. */
   needs?: string[]
 }
@@ -32,6 +34,8 @@ export interface ProjectFile {
   packages: Declared[]
   /** Lines that are no packages: constraints, and PyTorch's indexes. */
   options: string[]
+  /** Lines that replace what packages ask of their dependencies, as `override-dependencies` of uv. */
+  overrides?: string[]
   /** Indexes of PyTorch that any package may come from, and not only those that are pinned to them. */
   searched?: string[]
   /** Programs that are no Python packages. */

@@ -59,6 +59,7 @@ export function jobPackages(
   const some = withDependencies(namesOf(installable.filter((each) => isUsed(each) && !isInBase(each))), declared)
   const taken = installable.filter(({ name }) => isAll || some.has(name))
   if (!isAll && taken.length === 0) return undefined
+  if (taken.length > 0) refuseUnnamed(foreign)
   const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
   const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
   const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
@@ -66,11 +67,13 @@ export function jobPackages(
   const bound = [...Map.groupBy(taken, ({ indexes }) => JSON.stringify(indexes))].filter(([key]) => key !== undefined)
   const pinned = new Set(taken.flatMap(({ indexes }) => indexes?.pinned ?? []))
   const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
+  const { overrides = [] } = file
   const terms: Terms = {
     needed: [...namesOf(taken)].filter((name) => needed.has(name)),
     ...(absent.length === 0 ? {} : { absent }),
     ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
+    ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
     sources: bound.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
   }
@@ -94,6 +97,16 @@ function refuse(packages: readonly Declared[]): void {
   throw new LayerError(
     LayerErrorCode.requirements,
     `the program needs ${[...reasons].join(', ')}. Providers install only wheels from a package index, and a package of the same name from there is no substitute`
+  )
+}
+
+/** Any package that is installed may depend on one of these, and would bring in the index's package of its true name. */
+function refuseUnnamed(foreign: readonly Declared[]): void {
+  const unnamed = foreign.flatMap(({ name, problem, isGuess }) => (isGuess === true ? `${name} (${problem})` : []))
+  if (unnamed.length === 0) return
+  throw new LayerError(
+    LayerErrorCode.requirements,
+    `the line for ${unnamed.join(', ')} does not name its package, so one from an index could take its place as a dependency. Write the line as \`NAME @ ADDRESS\``
   )
 }
 

@@ -171,7 +171,7 @@ dependencies:
   - pip
   - pip:
       - transformers==4.57.0
-      - git+https://git.example/tool.git
+      - tool @ git+https://git.example/tool.git
 `
   const dir = projectFolder(t, { 'environment.yml': text, 'a.py': 'import cv2' })
   const found = await findProject(dir, ['python', 'a.py'])

@@ -22,6 +22,8 @@ import { hasSources, Sources } from './sources.ts'
 const PLACE = /^(?:-c )?(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/
 const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
+/** The file of a release begins with its package's name. The archive of a repository does not. */
+const RELEASE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
 const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
 const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
@@ -130,13 +132,18 @@ function fromPlace(line: string, dir: string): Declared {
   const [address = ''] = rest.split(/\s+;|;\s|\s+--/)
   const path = address.replace(/[?#].*$|\[[^\]]*\]$/, '').replace(/^file:(\/\/)?/, '')
   const given = named ?? /[#&]egg=([\w.-]+)/.exec(address)?.[1]
+  const guess = given === undefined && !RELEASE.test(path) ? { isGuess: true as const } : {}
   if (/^[a-z][a-z+]+:\/\/|^git[+@]/i.test(path)) {
     const last = /[#&]subdirectory=([^&]+)/.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
     const name = normalName(given ?? nameOfFile(last))
-    return { name, line: '', problem: path.startsWith('git') ? FROM_GIT : FROM_URL }
+    return { name, line: '', problem: path.startsWith('git') ? FROM_GIT : FROM_URL, ...guess }
   }
-  if (named !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path)))
-    return local(normalName(given ?? nameOfFolder(resolve(dir, path))), path)
+  if (named !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path))) {
+    const name = given ?? nameInFolder(resolve(dir, path))
+    return name === undefined
+      ? { ...local(nameOfFile(resolve(dir, path)), path), ...guess }
+      : local(normalName(name), path)
+  }
   return { name: nameOfFile(/^[\w.-]*/.exec(line)?.[0] ?? ''), line: '', problem: 'providers do not accept its line' }
 }
 
@@ -148,8 +155,8 @@ function nameOfFile(path: string): string {
   return normalName(name)
 }
 
-/** The name that a package's own files give it, or else that of its folder or archive. */
-function nameOfFolder(folder: string): string {
+/** The name that a package's own files give it. */
+function nameInFolder(folder: string): string | undefined {
   const patterns = [
     ['pyproject.toml', /^\[(?:project|tool\.poetry)\]\s*$(?:(?!^\[)[^])*?^name\s*=\s*["']([\w.-]+)/m],
     ['setup.cfg', /^name\s*=\s*([\w.-]+)/m],
@@ -158,5 +165,5 @@ function nameOfFolder(folder: string): string {
   const named = patterns.flatMap(([file, pattern]) =>
     existsSync(join(folder, file)) ? (pattern.exec(readTextFile(join(folder, file)))?.[1] ?? []) : []
   )
-  return named[0] ?? nameOfFile(folder)
+  return named[0]
 }

@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
-import { itself, type ProjectFile } from './declared.ts'
+import { type Declared, itself, type ProjectFile } from './declared.ts'
 import { chooseSets, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
 import { MACHINES } from './machines.ts'
@@ -149,21 +149,36 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   )
   const chosen = taken.map(setLabel)
   const sources = new Sources(dir)
-  const packages = [...needs, ...taken.flatMap((set): Dependency[] => set.needs)].flatMap(({ line, entry }) =>
+  const place = ({ line, entry }: Dependency): Declared[] =>
     declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
-  )
   const { uv } = readProject(path).tool ?? {}
   const constraints = uv?.['constraint-dependencies'] ?? []
+  const overrides = (uv?.['override-dependencies'] ?? []).flatMap((line) =>
+    typeof line === 'string' ? needOf(line) : []
+  )
+  const overridesOf = Map.groupBy(overrides, (each) => each.name)
+  const packages = [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
+    .flatMap((need) => overridesOf.get(need.name) ?? need)
+    .flatMap(place)
   // These lines can give a dependency of another package its source.
-  const mentioned = [...constraints, ...(uv?.['override-dependencies'] ?? [])]
-    .flatMap((line) => (typeof line === 'string' ? declaredBy(line, dir) : []))
-    .flatMap((each) => (each.problem === undefined ? [] : { ...each, isMention: true as const }))
+  const sourced = [...constraints.flatMap((line) => declaredBy(line, dir)), ...overrides.flatMap(place)]
+  const mentioned = sourced.flatMap((each): Declared[] => {
+    if (each.problem !== undefined) return [{ ...each, isMention: true }]
+    return each.indexes?.pinned === undefined || packages.some((other) => other.name === each.name) ? [] : [each]
+  })
+  // At a provider, an override would also replace the source of a line.
+  const bound = new Set(
+    [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
+  )
   const pythons = new Set(
     MACHINES.map((each) => each.python).filter((each) => python === undefined || satisfies(`${each}.99`, python))
   )
   return {
     packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...(name === undefined ? [] : [itself(name)])],
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
+    overrides: overrides.flatMap((each) =>
+      bound.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line
+    ),
     searched: sources.searched,
     chosen,
     python: pythons.size === 1 ? [...pythons][0] : undefined

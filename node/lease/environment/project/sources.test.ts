@@ -22,10 +22,10 @@ const withTqdm = (line: string) => ({ 'requirements.txt': `tqdm\n${line}\n` })
 test('a package from a folder, a URL or git is refused if the program imports it, and never taken from an index', async (t) => {
   const sourced = (source: string) => project('"lab", "tqdm"', `[tool.uv.sources]\nlab = { ${source} }`)
   const cases: Array<Record<string, string>> = [
-    withTqdm('-e git+https://me:secret@git.example/team/lab.git@v1'),
+    withTqdm('-e git+https://me:secret@git.example/team/lab.git@v1#egg=lab'),
     withTqdm('git+ssh://git@git.example/team/all.git#egg=lab'),
     withTqdm('lab[x] @ https://files.example/a.zip ; python_version > "3"'),
-    withTqdm('https://files.example/lab/archive/refs/heads/main.zip'),
+    withTqdm('https://files.example/lab-1.0.tar.gz'),
     withTqdm('./wheels/lab-1.0-py3-none-any.whl'),
     withTqdm('lab-1.0.tar.gz'),
     withTqdm('# Editable Git install with no remote (lab==1.0)\r\n-e /home/me/checkout'),
@@ -35,7 +35,7 @@ test('a package from a folder, a URL or git is refused if the program imports it
     { ...withTqdm('-f wheels\nlab'), 'wheels/lab-1.0-py3-none-any.whl': '' },
     { ...withTqdm('lab\n-c pins.txt'), 'pins.txt': 'lab @ git+https://git.example/lab' },
     { ...withTqdm('-e .'), 'pyproject.toml': sourced('path = "../lab"') },
-    { 'environment.yml': 'dependencies:\n- tqdm\n- pip:\n  - -r more.txt', 'more.txt': '-e ../lab' },
+    { 'environment.yml': 'dependencies:\n- tqdm\n- pip:\n  - -r more.txt', 'more.txt': '-e ../lab#egg=lab' },
     { 'environment.yml': 'dependencies:\n- tqdm\n- ourgroup::lab' },
     ...['path = "../lab"', 'workspace = true', 'git = "https://git.example/x"', 'url = "https://x.example/x.whl"'].map(
       (source) => ({ 'pyproject.toml': sourced(source) })
@@ -58,6 +58,35 @@ test('a package from a folder, a URL or git is refused if the program imports it
     t.regex(other.packages?.text ?? '', /^-c lab<0$/m, about)
     t.notRegex(linesIn(other).join(), /lab/, about)
   }
+})
+
+test('a line that does not name its package is refused if another package may depend on it', async (t) => {
+  for (const line of [
+    '-e git+https://me:secret@git.example/team/lab.git@v1',
+    'https://files.example/lab/archive/refs/tags/lab-1.0.zip',
+    '-e ./vendor/lab'
+  ]) {
+    const programs = { 'a.py': 'import lab', 'b.py': 'import tqdm', 'c.py': 'import json' }
+    const dir = projectFolder(t, { ...withTqdm(line), ...programs, 'vendor/lab/setup.py': 'setup(name=NAME)' })
+    await t.throwsAsync(findProject(dir, RUN), { message: /^the program needs lab \(/ }, line)
+    const error = await t.throwsAsync(findProject(dir, ['python', 'b.py']), { message: /for lab \(.*NAME @ / }, line)
+    t.notRegex(error.message, /secret/)
+    await t.notThrowsAsync(findProject(dir, ['python', 'c.py']), line)
+  }
+  const itself = projectFolder(t, { ...withTqdm('-e .'), 'setup.py': 'setup(name=NAME)', 'a.py': 'import tqdm' })
+  t.deepEqual(linesIn(await findProject(itself, RUN)), ['tqdm'])
+})
+
+test('the overrides of uv hold without a lock, and give dependencies their index', async (t) => {
+  const more = `[tool.uv]\noverride-dependencies = ["tqdm==1.0", "rich<13", "lab"]
+[[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\nexplicit = true\n[tool.uv.sources]\nlab = { index = "lab" }`
+  const dir = projectFolder(t, { 'pyproject.toml': project('"tqdm>=2"', more), 'a.py': 'import tqdm' })
+  const found = await findProject(dir, RUN)
+  t.deepEqual(linesIn(found), [`lab --hash=sha256:${NO_FILE}`, 'tqdm==1.0'])
+  t.like(wishIn(withWish('', found.packages?.text ?? '')), {
+    overrides: ['tqdm==1.0', 'rich<13'],
+    sources: [{ pinned: indexId(LAB) }]
+  })
 })
 
 test('a package of a private index keeps its index, whose address providers do not learn', async (t) => {
