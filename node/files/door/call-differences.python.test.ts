@@ -221,3 +221,41 @@ print([name in calls.imports(os.getcwd()) for name in ("lab", "fractions")])
   t.regex(stderr, /`mimetypes\.suffix_map\['\.x'\]` belongs to a library/)
   t.notRegex(stderr, /table/)
 })
+
+test('context variables and thread-local values are sent, and a cache with a changeable result is named', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'modes.py': `import contextvars, functools, threading
+mode = contextvars.ContextVar("mode", default="train")
+unset = contextvars.ContextVar("unset", default=1)
+class Flags(threading.local):
+    grad = True
+flags, local = Flags(), threading.local()
+@functools.cache
+def settings(): return {"rate": 0.1}
+@functools.lru_cache(maxsize=8)
+def square(x, y=0): return x * x
+`,
+    'main.py': `import asyncio, functools, swarm, modes
+from modes import local
+@functools.lru_cache(maxsize=1)
+def options(): return []
+@swarm.job
+def read():
+    modes.settings(), options(), modes.square(2, y=1)
+    return modes.mode.get(), modes.unset.get(), modes.flags.grad, local.seed
+modes.mode.set("eval")
+modes.flags.grad, local.seed = False, 3
+print(read.__wrapped__(), read(), asyncio.run(read.call_async()), sep="\\n")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.deepEqual(
+    stdout.trim().split('\n'),
+    Array.from({ length: 3 }, () => "('eval', 1, False, 3)"),
+    stderr
+  )
+  t.regex(stderr, /the cache of `settings` starts empty/)
+  t.regex(stderr, /the cache of `options` starts empty/)
+  t.notRegex(stderr, /square|another value|has changed the/)
+})

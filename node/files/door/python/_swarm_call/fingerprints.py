@@ -11,6 +11,8 @@ import types
 import warnings
 from typing import Any
 
+from . import state
+
 _MAX_DEPTH = 20
 _CODE = (type, types.FunctionType, types.ModuleType, types.BuiltinFunctionType)
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
@@ -46,6 +48,8 @@ class _Hasher(pickle.Pickler):
             return str, (f"{getattr(value, '__qualname__', value.__name__)} {id(code)}",)
         if isinstance(value, types.MappingProxyType):
             return str, (), dict(value)
+        if isinstance(value, state.LOCALS):
+            return str, (), state.content(value)
         try:
             reduced = value.__reduce_ex__(5)
         except Exception:
@@ -88,6 +92,8 @@ def _text(value: Any, folder: str, above: tuple[int, ...]) -> str:
         return repr(sorted(map(inner, value)))
     if isinstance(value, (list, tuple)):
         return f"[{', '.join(map(inner, value))}]"
+    if isinstance(value, state.LOCALS):
+        return inner(state.content(value))
     if isinstance(value, re.Pattern):
         return repr(value.pattern)
     if kind.__module__ == "numpy" and kind.__name__ != "memmap" and hasattr(value, "tobytes") and not value.dtype.hasobject:

@@ -92,6 +92,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.touched: set[str] = set()
         # The function of the call, and those that it wraps. They bring the variables that they use, as those of a script do.
         self.called: list[Any] = []
+        # Wrappers, such as caches, that the job makes anew.
+        self.wrappers: list[Any] = []
         # Variables of functions that hold text, by name.
         self.texts: dict[str, str] = {}
         # Ids of functions and classes whose names mean something else in a job.
@@ -117,6 +119,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             self.touched.add(value.__module__)
         is_replacement = id(value) in self.replacements
         if not self._is_result and (special := reducers.of_wrapper(value, is_replacement)) is not None:
+            self.wrappers.append(value)
             return special
         if (masked := reducers.of_masked_array(value)) is not None:
             return masked
@@ -172,7 +175,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
 @contextlib.contextmanager
 def by_value(modules: Iterable[types.ModuleType]) -> Iterator[None]:
     """What comes from these modules is pickled whole, since the other side does not have them."""
-    # cloudpickle has one list for all threads, and calls in async code are packed in threads.
+    # cloudpickle has one list for all threads.
     with _registering:
         added = [module for module in modules if not is_by_value(module.__name__)]
         for module in added:

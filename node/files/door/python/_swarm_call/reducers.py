@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import gc
 import sys
 import types
 import typing
@@ -33,6 +34,22 @@ def of_wrapper(value: Any, is_replacement: bool) -> tuple[Any, ...] | None:
         return functools.singledispatch, (value.__wrapped__,), dict(value.registry), None, None, _register
     attributes = {name: each for name, each in vars(value).items() if name != "cache_parameters"}
     return _cached, (value.__wrapped__, value.cache_parameters()), attributes
+
+
+def caches_mutable(value: Any) -> bool:
+    """Whether a value is a cache of `functools` with a result that its callers can have changed."""
+    if not isinstance(value, _CACHE) or value.cache_info().currsize == 0:
+        return False
+    # A cache shows its entries only to the garbage collector: a bounded one directly, another one in a dict.
+    held = [each for each in gc.get_referents(value) if each is not vars(value)]
+    tables = [each for each in held if type(each) is dict]
+    if value.cache_info().maxsize is None:
+        held = [each for table in tables for each in table.values()]
+    else:
+        links = [table for table in tables if any(type(each).__name__ == "_lru_list_elem" for each in table.values())]
+        held = [each for each in held if not any(each is table for table in links)]
+    data = [each for each in held if not isinstance(each, (type, types.FunctionType, types.ModuleType))]
+    return any(type(each).__hash__ is None or hasattr(each, "__dict__") for each in data)
 
 
 def _is_importable(value: Any) -> bool:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import contextvars
 import enum
 import importlib
 import sys
+import threading
 import types
 from collections.abc import Iterable
 from typing import Any
@@ -16,6 +18,8 @@ Path = tuple[str, ...]
 
 _MAPPINGS = (dict, collections.OrderedDict, collections.defaultdict, collections.Counter)
 CONTAINERS = (*_MAPPINGS, list, set, bytearray, collections.deque)
+# Their content belongs to a thread or a task, and pickle cannot see it.
+LOCALS = (contextvars.ContextVar, threading.local)
 # The modules that `load` has imported or failed to import, and the objects that `shared` did not find.
 _tried: set[str] = set()
 _made: dict[Path, Any] = {}
@@ -109,7 +113,10 @@ def remove(path: Path) -> None:
 
 
 def content(value: Any) -> Any:
-    """What `fill` takes."""
+    """What `fill` takes. Of a `ContextVar` or a `threading.local`, it is what the caller sees."""
+    if isinstance(value, contextvars.ContextVar):
+        context = contextvars.copy_context()
+        return [context[value]] if value in context else []
     if type(value) in _MAPPINGS:
         return dict(value)
     if type(value) in CONTAINERS:
@@ -119,6 +126,10 @@ def content(value: Any) -> Any:
 
 def fill(value: Any, new: Any, kept: Iterable[Any]) -> None:
     """Replaces an object's content, except for the keys `kept`."""
+    if isinstance(value, contextvars.ContextVar):
+        for each in new:
+            value.set(each)
+        return
     target = value if type(value) in CONTAINERS else vars(value)
     own = {key: target[key] for key in kept if key in target}
     target.clear()

@@ -9,7 +9,7 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from _swarm_call import fingerprints, pickling, state
+from _swarm_call import fingerprints, pickling, reducers, state
 from _swarm_call.state import Path
 from swarm._client import project, snapshots, sources
 
@@ -67,6 +67,7 @@ class Call:
         self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
         self.data = file.getvalue()
         self.notices += self._paths_in_text(value)
+        self.notices += self._lost_caches()
         self.functions = {code.co_name for code in self._pickler.codes}
         self.needs_same_python: bool = self._pickler.needs_same_python
 
@@ -95,6 +96,13 @@ class Call:
         for name, each in texts.items():
             if type(each) is str and self._folder != pickling.WORK and f"{each}/".startswith(f"{self._folder}/"):
                 yield f"{name} is an absolute path of this machine, which the job lacks: make it relative, or a pathlib.Path"
+
+    def _lost_caches(self) -> Iterator[str]:
+        """Such as that of `get_settings()`, after `get_settings().rate = 0.5`."""
+        named = [each for name in self._reached for path, each in self._values[name].items() if path[-1] in self.names]
+        for each in filter(reducers.caches_mutable, [*self._pickler.wrappers, *map(state.unwrapped, named)]):
+            name = getattr(each, "__qualname__", "a function")
+            yield f"the cache of `{name}` starts empty in the job: if you have changed its result, pass that as an argument"
 
     def _note_identities(self) -> None:
         for name in snapshots.taken.copy():
@@ -244,7 +252,7 @@ def _unnamed(path: Path) -> str:
 
 def _can_be_filled(value: Any) -> bool:
     kind = type(value)
-    if kind in state.CONTAINERS or kind is object:
+    if kind in state.CONTAINERS or kind is object or issubclass(kind, state.LOCALS):
         return True
     is_plain = kind.__module__ in snapshots.taken or kind.__module__ in ("types", "argparse")
     return is_plain and fingerprints.is_record(value)

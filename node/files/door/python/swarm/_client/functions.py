@@ -67,6 +67,10 @@ class Function(Generic[P, R, C]):
 
     def start(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Runs it elsewhere, and does not wait for it. The job's `result()` does."""
+        return self._pack(args, kwargs)()
+
+    def _pack(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Callable[[], Job[R]]:
+        """Packs a call with what the caller's thread and context hold now, and returns what submits it."""
         check_outside()
         from swarm._client.calls import Packed
 
@@ -74,11 +78,12 @@ class Function(Generic[P, R, C]):
         inspect.signature(self.__wrapped__).bind(*args, **kwargs)
         fields = {"name": name_of(self.__wrapped__), **self._fields}
         packed = Packed((self.__wrapped__, args, kwargs), submission.working_folder(fields))
-        return Job(submission.submit_call(packed, fields)["job"], functools.partial(result_of, computed=packed.computed))
+        read = functools.partial(result_of, computed=packed.computed)
+        return lambda: Job(submission.submit_call(packed, fields)["job"], read)
 
     async def call_async(self, *args: P.args, **kwargs: P.kwargs) -> R:
         """Calls it in async code, and prints nothing. If the task is cancelled, the job ends too."""
-        job = await in_thread(lambda: self.start(*args, **kwargs))
+        job = await in_thread(self._pack(args, kwargs))
         job._is_awaited = True
         return await result_or_stop(job)
 

@@ -38,7 +38,7 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
     if names & _READS_ARGUMENTS and sys.argv[1:] and "ipykernel" not in sys.modules:
         yield "the job does not get this script's command line: pass what the function needs as arguments"
     if names & _READS_ENVIRONMENT:
-        for name in sorted(names.intersection(os.environ).difference(env)):
+        for name in sorted(names.intersection(os.environ).difference(env, "_")):
             yield f'the environment variable {name} is set here, but not passed to the job: env={{"{name}": None}} passes it'
     script = vars(sys.modules["__main__"])
     used = {_library_of(script.get(name)) for name in names} - {"", "logging"}
