@@ -81,8 +81,11 @@ async function partOf(source: Source): Promise<Part> {
     const wordAt = (index: number): string => at(index).word ?? at(index).name
     return {
       count: files.length,
-      keyOf: (index) =>
-        keyOf(JSON.stringify([wordAt(index), at(index).bytes, at(index).content?.digest ?? at(index).changedAt])),
+      keyOf: (index) => {
+        const { bytes, content, changedAt, isExecutable } = at(index)
+        const text = JSON.stringify([wordAt(index), bytes, content?.digest ?? changedAt])
+        return keyOf(isExecutable === true ? `${text} executable` : text)
+      },
       nameOf: (index) => at(index).name,
       read: async (index) => ({ word: wordAt(index), file: at(index) })
     }

@@ -17,6 +17,7 @@ export interface InputFile {
   word?: string
   bytes: number
   changedAt: number
+  isExecutable?: true
   /** Its SHA-256, and the file's stamp when that was computed. Absent in maps of 0.3.0. */
   content?: { digest: string; stamp: string }
 }
@@ -169,13 +170,14 @@ function numbersIn(word: string, from: string, to: string): Source {
 /** The file of a piece, which has a place of its own in the working directory of the program. */
 async function inputFile(typed: string, from: string): Promise<InputFile> {
   const path = resolve(from, typed)
-  const { size, mtimeMs } = await stat(path)
+  const { size, mtimeMs, mode } = await stat(path)
   // From outside of the folder, such as ../data/a.wav.
   const inside = relative(from, path).replace(/^(\.\.\/)+/, '')
   const name = pathProblem(inside) === undefined ? inside : basename(path)
   // ./-a.mp4 is typed so that programs do not take it for a flag.
   const word = name.startsWith('-') && !typed.startsWith('-') ? { word: `./${name}` } : {}
-  return { path, name, ...word, bytes: size, changedAt: mtimeMs }
+  const executable = (mode & 0o100) === 0 ? {} : { isExecutable: true as const }
+  return { path, name, ...word, bytes: size, changedAt: mtimeMs, ...executable }
 }
 
 /** Bytes that look like line ends occur in any file, and pieces cut at them would be garbage. */

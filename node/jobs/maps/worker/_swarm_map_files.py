@@ -40,11 +40,13 @@ class Workspace:
         self._workdir = os.environ.get("SWARM_WORKDIR", "")
         self._in_image: dict[str, int | None] = {}
 
-    def place(self, source: str, name: str) -> None:
+    def place(self, source: str, name: str, is_executable: bool = False) -> None:
         """Moves an input file to where the program looks for it."""
         target = os.path.join(self._work, name)
         os.makedirs(os.path.dirname(target), exist_ok=True)
         os.replace(source, target)
+        if is_executable:
+            os.chmod(target, 0o755)
         # The clock of a file system is coarse, and would hide an edit in the next milliseconds.
         earlier = os.path.getmtime(target) - 2
         os.utime(target, (earlier, earlier))

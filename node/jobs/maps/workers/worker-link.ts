@@ -262,6 +262,8 @@ interface Asked {
   /** Empty for lines of a file. */
   word: string
   files: string[]
+  /** Whether its file is executable. */
+  executable?: true
   /** Its standard input, or the content of the file `as`. */
   text: Buffer
   /** The input file that is its standard input. */
@@ -278,6 +280,7 @@ function asAsked(command: readonly string[], { word, text, file }: PieceInput): 
     command: fillCommand(command, as ?? word, file !== undefined),
     word,
     files: file === undefined ? [] : [file.name],
+    ...(file?.isExecutable === true ? { executable: true as const } : {}),
     text: text ?? (file === undefined && !isNamed ? Buffer.from(`${word}\n`) : Buffer.alloc(0)),
     ...(file !== undefined && !isNamed ? { stdin: file.name } : {}),
     ...(as === undefined ? {} : { as })
