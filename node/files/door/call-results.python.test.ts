@@ -53,3 +53,18 @@ swarm.job(lambda: log.info("%s", argparse))()
   const { stderr } = await node.python(['main.py'])
   t.is(stderr.match(/(?<=^swarm: ).*(?= has no effect in the job)/gm)?.join(), '`logging.basicConfig(…)`', stderr)
 })
+
+test('a map says that files stay behind if only some of its items are files', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    '../data/a.txt': '',
+    '../data/more/b.txt': '',
+    'main.py': `import pathlib, sys, swarm
+from swarm._client import node
+node.ask, node.ensure = lambda *_, **__: {}, lambda: False
+swarm.map(str, pathlib.Path("../data").rglob(sys.argv[1]))
+`
+  })
+  t.regex((await node.python(['main.py', '*'])).stderr, /data\/more'\) is no file, so no item brings its file along/)
+  t.like(await node.python(['main.py', '*.txt']), { stderr: '', exitCode: 0 })
+})

@@ -6,6 +6,7 @@ import asyncio
 import base64
 import contextlib
 import os
+import pathlib
 import re
 import secrets
 import shutil
@@ -233,11 +234,26 @@ def start_map(
     if pickled.files:
         more = {"inputs": [os.path.abspath(item) for item in given]}
     else:
+        notices.say(_files_left_behind(given))
         with open(_items_file(output, name), "wb") as file:
             file.writelines(base64.b64encode(each) + b"\n" for each in pickled.pickles)
         more = {"inputs": [_items_file(output, name)], "chunk": chunksize or max(1, -(-len(given) // _MAX_PIECES))}
     submission.submit_call(packed, {**fields, "name": name, "output": output}, **more)
     return Map(name, output, len(given), not fields.get("output"), packed.computed)
+
+
+def _files_left_behind(items: list[Any]) -> Iterator[str]:
+    """Files travel with their pieces only if all items are files."""
+    if any(_is_file(item) for item in items):
+        other = next((item for item in items if not _is_file(item)), None)
+        yield (
+            f"the item {other!r:.80} is no file, so no item brings its file along, and the function finds only the uploaded "
+            "working directory: give swarm.map only files"
+        )
+
+
+def _is_file(item: Any) -> bool:
+    return isinstance(item, pathlib.Path) and os.path.isfile(item)
 
 
 def _plain_name(name: str) -> str:
