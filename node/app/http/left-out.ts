@@ -15,7 +15,7 @@ interface Inputs {
 /** What a study, map, service or pipeline is begun with. */
 export type Workload =
   | ({ job: Uploading } & Inputs)
-  | { steps: ReadonlyArray<{ job: Uploading; map?: Inputs | undefined }> }
+  | { steps: ReadonlyArray<{ name: string; job: Uploading; map?: Inputs | undefined }> }
 
 export async function submitJob(node: SwarmNode, asked: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
   const more = await leftOutOf(node, asked)
@@ -29,11 +29,15 @@ export async function beginWorkload<Asked extends Workload, View extends { leftO
   asked: Asked
 ): Promise<View> {
   const more: string[] = []
-  const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output) : []
+  const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output, stepsOf(asked)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
     more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
   const view = await workloads.begin(asked)
   return more.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...more])] }
+}
+
+function stepsOf(asked: Workload): ReadonlyArray<{ name: string }> | undefined {
+  return 'job' in asked ? undefined : asked.steps
 }
 
 function partsOf(asked: Workload): ReadonlyArray<{ job: Uploading; map?: Inputs | undefined }> {

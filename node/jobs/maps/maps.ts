@@ -40,10 +40,10 @@ export interface MapSubmission extends MapPlan {
   alsoFrom?: string[]
   env: Record<string, string>
   /**
-   * For the map of a step: the digest of the files that its program can use, where earlier results go, and whether `from` is the
-   * result of another step.
+   * For the map of a step: the digest of the files that its program can use, where earlier results go, whether `from` is the
+   * result of another step, and the `resultPaths` of the pipeline.
    */
-  step?: { code: string | undefined; earlier: string; readsStep: boolean }
+  step?: { code: string | undefined; earlier: string; readsStep: boolean; results: string[] }
 }
 
 export interface MapsOptions {
@@ -84,12 +84,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
       await this.#checkFolder(plan)
-      // The folder of a step lies in that of its pipeline.
-      const place = {
-        from,
-        isResult: step?.readsStep,
-        results: resultPaths(step === undefined ? output : dirname(output))
-      }
+      const place = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
       const warnings: string[] = []
       const warn = (warning: string): void => void warnings.push(warning)
       const sources = await findSources(plan.inputs, { ...place, warn, chunk: plan.chunk, header: plan.header })

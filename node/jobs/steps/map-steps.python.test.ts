@@ -34,9 +34,9 @@ function setUp(t: ExecutionContext) {
   }
   const all = {
     ...{ stage, node, output, steps: open() },
-    begin: async (steps: Record<string, { run: string; map?: string[]; reads?: string }>) =>
+    begin: async (steps: Record<string, { run: string; map?: string[]; reads?: string }>, into = output) =>
       await all.steps.begin({
-        ...{ name: 'all', output },
+        ...{ name: 'all', output: into },
         steps: Object.entries(steps).map(([name, { run, map, reads }]) => {
           const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
           const job = { needs, command: ['sh', '-c', run, '_', '{}'], data, waitMs: 0 } as never
@@ -124,4 +124,14 @@ test('inputs that a map cannot have are named before anything runs', async (t) =
   await refuses(/reads files of c, which is no step/, 'job:c/*')
   await refuses(/no file matches 'texts\/\*'/, 'texts/*')
   t.deepEqual(node.submitted, [])
+})
+
+test('a map takes no results of steps for inputs if they lie in the same folder', async (t) => {
+  const { stage, begin, until } = setUp(t)
+  stage.write({ 'files/a.txt': '' })
+  for (const word of ['first', 'second']) {
+    await begin({ names: { run: `echo ${word} $1`, map: ['**/*.txt'] } }, stage.dir)
+    await until('done')
+    t.is(readFileSync(join(stage.dir, 'names', 'results.txt'), 'utf8'), `${word} files/a.txt\n`)
+  }
 })

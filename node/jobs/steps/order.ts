@@ -3,7 +3,6 @@ import { circleIn } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import { EntryError } from '../entries/errors.ts'
 import { findSources, type Source } from '../maps/inputs/sources.ts'
-import { resultPaths } from '../maps/results/result-folder.ts'
 import type { StepSubmission } from './setup.ts'
 
 type Ordered = Pick<StepSubmission, 'name' | 'after' | 'job' | 'map'>
@@ -20,9 +19,9 @@ export function stepOfInputs({ map }: Pick<StepSubmission, 'map'>): string | und
 }
 
 /** The inputs of a map, as far as they are there before the steps begin. @throws EntryError INPUT */
-export async function sourcesOf({ map }: Pick<StepSubmission, 'map'>, output: string): Promise<Source[]> {
+export async function sourcesOf({ map }: Pick<StepSubmission, 'map'>, results: readonly string[]): Promise<Source[]> {
   if (map === undefined || stepOfInputs({ map }) !== undefined) return []
-  return await findSources(map.inputs, { ...map, results: resultPaths(output) })
+  return await findSources(map.inputs, { ...map, results })
 }
 
 /** The names of steps or jobs whose results a step reads. */

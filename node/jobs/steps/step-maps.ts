@@ -22,6 +22,8 @@ interface Beginning {
   from: string | undefined
   /** Where the map moves earlier results. */
   earlier: string
+  /** The paths to which the pipeline writes. */
+  results: string[]
 }
 
 export class StepMaps {
@@ -49,7 +51,7 @@ export class StepMaps {
   }
 
   /** Starts the map of a step. If it has one, only what is missing or has changed is done. @throws EntryError, ArchiveError */
-  async begin(step: SavedStep, { archive, data, from, earlier }: Beginning): Promise<MapView> {
+  async begin(step: SavedStep, { archive, data, from, earlier, results }: Beginning): Promise<MapView> {
     const { map, env, output = '', name, job, code } = step
     const { inputs = [], ...plan } = map ?? {}
     const program = `${archive}-${name}`
@@ -59,7 +61,7 @@ export class StepMaps {
       await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
         ...{ ...plan, name: this.nameOf(name), env, output, doneBy: job.doneBy },
-        step: { code, earlier, readsStep: from !== undefined },
+        step: { code, earlier, readsStep: from !== undefined, results },
         job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',

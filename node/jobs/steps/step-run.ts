@@ -11,6 +11,7 @@ import type { Run } from '../entries/runs.ts'
 import { SavedState } from '../entries/saved-state.ts'
 import { JobPhase, type JobView } from '../job.ts'
 import { changeSince, type IdentityNode } from '../maps/reruns/identity.ts'
+import { resultPaths } from '../maps/results/result-folder.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
@@ -197,7 +198,8 @@ export class StepRun implements Run<StepsView> {
       const place = {
         archive: archive(step.archive),
         data: dataOf(step, this.setup.steps),
-        from: await this.#folderOfInputs(step)
+        from: await this.#folderOfInputs(step),
+        results: resultPaths(this.setup.output, this.setup.steps)
       }
       const view = await maps.begin(step, { ...place, earlier: folders.earlierOf(name) })
       await this.#checkContents(step)

@@ -7,6 +7,7 @@ import { filesBeside } from '../entries/program-job.ts'
 import { Runs } from '../entries/runs.ts'
 import { filesOfPieces } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
+import { resultPaths } from '../maps/results/result-folder.ts'
 import { digestOfCode } from '../maps/reruns/code.ts'
 import { contentsOf, digestOf, identityOf, pinJob } from '../maps/reruns/identity.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
@@ -154,7 +155,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     try {
       for (const { dir, without = [], ...step } of steps) {
         const job = await pinJob(node, step.job, names)
-        const sources = await sourcesOf(step, output)
+        const sources = await sourcesOf(step, resultPaths(output, steps))
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {
           maxBytes: this.#options.maxArchiveBytes(),

@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { setUp } from '../_maps.ts'
@@ -90,4 +90,29 @@ test('a map of 0.3.0 goes on with its files, and a later run moves them aside, s
   await ended()
   t.deepEqual(readdirSync(join(output, 'files')), ['a.out'])
   t.is(read(output, 'earlier-2', 'files', 'b.out'), 'b\nedited')
+})
+
+test('an input keeps its executable bit, and its piece runs again if that changes', async (t) => {
+  const { begin, ended, dir, output, write } = setUp(t)
+  write({ 'in/a': '', 'in/b': '' })
+  for (const [mode, expected] of [
+    [0o644, 'yes\nno\n'],
+    [0o755, 'yes\nyes\n']
+  ] as const) {
+    chmodSync(join(dir, 'in/b'), mode)
+    await begin(['in/*'], ['sh', '-c', 'test -x $1 && echo yes || echo no', '_', '{}'])
+    await ended()
+    t.is(read(output, 'results.txt'), expected)
+  }
+})
+
+test('a map whose results lie beside its inputs takes none of them for inputs', async (t) => {
+  const { begin, ended, dir, write } = setUp(t)
+  write({ a: '' })
+  await begin(['**/*'], COPY, { output: dir })
+  await ended()
+  write({ 'earlier-1/files/a.out': '', 'failed/piece-1.log': '' })
+  await begin(['**/*'], COPY, { output: dir })
+  t.like(await ended(), { state: 'completed', pieces: 1 })
+  t.is(read(dir, 'results.txt'), 'a\n')
 })

@@ -1,5 +1,5 @@
 /** The result folder of a map: places the files of pieces, and removes those that a run from scratch would not have. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, globSync, statSync } from 'node:fs'
 import { open, readdir, rename } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
@@ -31,9 +31,13 @@ export function earlierResultsOf(folder: string): string {
   return isDefaultFolder(folder) ? `${folder}.earlier` : join(folder, 'earlier')
 }
 
-/** What the wildcards of inputs do not match. The files count by themselves if the inputs lie in the same folder. */
-export function resultPaths(folder: string): string[] {
-  return [folder, ...SUMMARIES.map((name) => join(folder, name))]
+/**
+ * What the wildcards of inputs do not match. The results count by themselves if the inputs lie in the same folder.
+ * @param steps those of a pipeline, each of which has a folder in it
+ */
+export function resultPaths(folder: string, steps?: ReadonlyArray<{ name: string }>): string[] {
+  const names = [...(steps?.map(({ name }) => name) ?? ALL_RESULTS), ...globSync('earlier-+([0-9])', { cwd: folder })]
+  return [folder, ...names.map((name) => join(folder, name))]
 }
 
 export class ResultFolder {
