@@ -167,12 +167,18 @@ export class LeaseSaving {
     if (restored === null) this.#restored.resolve(undefined)
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
     if (flushed === true) this.#flushed.resolve()
-    if (typeof problem === 'string') this.#fail(problem)
+    if (typeof problem === 'string') this.#report(problem)
   }
 
+  /** A saver that fails during a stop is no news. */
   #fail(reason: string): void {
-    const { signal, emit, onProblem } = this.#options
-    if (signal.aborted) return
+    if (!this.#options.signal.aborted) this.#report(reason)
+  }
+
+  /** Also during a stop: the last files are saved then, and the next attempt lacks those that are named. */
+  #report(reason: string): void {
+    const { ended, emit, onProblem } = this.#options
+    if (ended.aborted) return
     emit('saving:failed', { reason })
     if (++this.#problems <= MAX_PROBLEMS) void onProblem(reason).catch(() => {})
   }
