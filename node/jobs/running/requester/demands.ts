@@ -16,7 +16,7 @@ import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/en
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
-import { withWish } from '../../../lease/environment/packages/wish-format.ts'
+import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
@@ -66,7 +66,9 @@ export async function packWishes(
 async function packRequirements(given: string, file: string): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
-  if (requirements.every(({ isConstraint }) => isConstraint === true)) return undefined
+  // A provider reports if its Ray is not the project's, also if there is nothing to install.
+  if (requirements.every(({ isConstraint }) => isConstraint === true) && wishIn(text)?.ray === undefined)
+    return undefined
   await writeFile(file, text, { mode: 0o600 })
   const blob = { sha256: await digestOfFile(file), sizeBytes: Buffer.byteLength(text) }
   const cuda = cudaNeed(requirements, cudaOfIndex(indexes))

@@ -15,7 +15,7 @@ import { parseReport } from './pip-report.ts'
 import { parsePylock, preferencesOf, PYLOCK_TO_JSON } from './pylock.ts'
 import { type LockEntry, normalName, placeOf, parseRequirements, type Requirement } from './requirements.ts'
 import { checkReached, reasonOf, UV, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
-import type { Wish } from './wish-format.ts'
+import { excluding, type Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
 const REPORT = 'report.json'
@@ -81,7 +81,7 @@ export async function resolve(
   base: Base,
   run: Run
 ): Promise<LockEntry[]> {
-  return given.every(({ isConstraint }) => isConstraint === true) ? [] : await new Resolver(host, base, run).lock(given)
+  return await new Resolver(host, base, run).lock(given)
 }
 
 class Resolver {
@@ -98,6 +98,7 @@ class Resolver {
   async lock(given: readonly Requirement[]): Promise<LockEntry[]> {
     const wish = await this.#findWish(given)
     const requirements = wish?.requirements ?? given
+    if (requirements.every(({ isConstraint }) => isConstraint === true)) return []
     const askUv = async (flags: string): Promise<UvEnd<LockEntry[]>> => await this.#askUv(requirements, flags)
     const own =
       wish?.lock ??
@@ -152,10 +153,15 @@ class Resolver {
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))
     const pinning = pinningProject(requirements)
+    // An override also replaces the index of a line, and then only its hashes hold it to its source.
+    const unproved = requirements.flatMap(({ name, index, hashes }) =>
+      index !== undefined && hashes.length === 0 ? name : []
+    )
     const overrides = [
-      // An override that holds nowhere takes a package out of all dependencies.
-      ...(wish?.uploaded ?? []).map((name) => `${name} ; sys_platform == "never"`),
-      ...(wish?.overrides ?? []).flatMap((line) => parseRequirements(line).map(({ text }) => text))
+      ...(wish?.uploaded ?? []).map(excluding),
+      ...(wish?.overrides ?? [])
+        .flatMap((line) => parseRequirements(line))
+        .flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
     ]
     const files = {
       ...filesFor(requirements, `${constraintsOf(base)}${pins}`),

@@ -28,3 +28,8 @@ function order(a: readonly number[], b: readonly number[]): number {
   }
   return 0
 }
+
+/** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
+export function rangeIn(line: string): string {
+  return line.replace(/(;|\s--).*$/, '').replaceAll(/^[\w.-]+\s*(\[[^\]]*\])?|[\s()]/g, '')
+}

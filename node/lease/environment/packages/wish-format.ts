@@ -63,6 +63,11 @@ export function indexId(address: string): string {
   return digestOfText(plain.replace(/\/+$/, '')).slice(0, 32)
 }
 
+/** An override that holds nowhere, which takes a package out of all dependencies. */
+export function excluding(name: string): string {
+  return `${name} ; sys_platform == "never"`
+}
+
 /** The first line of a project's packages. */
 export function termsLine(terms: Terms): string {
   return `${TERMS}${JSON.stringify(terms)}`

@@ -42,6 +42,12 @@ test('what cannot be had gets another version or is left out, and the rest is in
   t.deepEqual(other.changes, ['no tool', 'ray 2.60.0 instead of ray==2.49.1'])
 })
 
+test('a line that was loosened and keeps its version is no change', async (t) => {
+  const problems = { 'app==9.0': 'app==9.0 depends on tool>=2 and you require app==9.0 and tool==1' }
+  t.like(await resolve(project({}, 'app==9.0', 'tool==1'), problems), { texts: ['app', 'tool==1'] })
+  t.deepEqual((await resolve(project({}, 'app==9.0'), problems)).changes, [])
+})
+
 test('lines that the user has named stay as they are', async (t) => {
   const text = withWish('jupyterlab==99', 'tqdm\n')
   t.is(wishIn(text)?.start, 3)

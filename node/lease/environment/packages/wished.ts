@@ -8,7 +8,7 @@ import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-
 import { nameIn } from './pip-problem.ts'
 import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
 import { reasonOf, type UvEnd } from './uv.ts'
-import { satisfies } from './version-ranges.ts'
+import { rangeIn, satisfies } from './version-ranges.ts'
 import { NO_FILE, type Wish } from './wish-format.ts'
 
 /** Each round takes uv a second or two. */
@@ -135,10 +135,14 @@ class WishSearch {
     const { absent = [], ray = '' } = this.#wish
     const asked = new Map([...absent.map((name) => [name, name] as const), ...this.#changed])
     if (!satisfies(versions.get('ray') ?? '', ray)) asked.set('ray', `ray${ray}`)
-    return [...asked].map(([name, text]) => {
+    return [...asked].flatMap(([name, text]) => {
       const version = versions.get(name)
       if (version === undefined) return `no ${name}`
-      return `${name} ${version} instead of ${this.#barred.has(name) ? 'the project’s own' : text}`
+      if (this.#barred.has(name)) return `${name} ${version} instead of the project’s own`
+      // A line that was loosened in vain keeps its version. `satisfies` sees only numbers.
+      const range = rangeIn(text)
+      const isKept = /[a-z+]/i.test(version + range) ? range === `==${version}` : satisfies(version, range)
+      return isKept ? [] : `${name} ${version} instead of ${text}`
     })
   }
 

@@ -2,12 +2,12 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { satisfies } from '../packages/version-ranges.ts'
+import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './imports.ts'
-import { provides } from './python-modules.ts'
+import { BASE_MODULES, provides } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
@@ -56,11 +56,18 @@ export function jobPackages(
   const isCommand = ({ name }: Declared): boolean => [...needs.commands].some((use) => provides(name, use))
   const isAll = wantsAll || declared.some(isCommand)
   // Otherwise the program imports only packages that providers have, perhaps in another version.
-  const some = withDependencies(namesOf(installable.filter((each) => isUsed(each) && !isInBase(each))), declared)
+  const ofBase = [...needs.imports].filter((module) => module !== 'swarm' && BASE_MODULES.has(module))
+  // Without a lock, only a provider can tell whether these depend on a package of which the project has a fork.
+  const mayUseFork = ofBase.length > 0 && foreign.some((each) => each.needs === undefined && isFork(each))
+  const differing = installable.filter((each) => isUsed(each) && (mayUseFork || !isInBase(each)))
+  const some = withDependencies(namesOf(differing), declared)
   const taken = installable.filter(({ name }) => isAll || some.has(name))
-  if (!isAll && taken.length === 0) return undefined
-  if (taken.length > 0) refuseUnnamed(foreign)
+  const isUndeclared = (module: string): boolean => !declared.some(({ name }) => provides(name, module))
+  if (taken.length > 0 || mayUseFork || ofBase.some(isUndeclared)) refuseUnnamed(foreign)
   const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
+  // Nothing is installed for it, but the provider reports the version that it has instead.
+  const hasOtherRay = ray !== undefined && needed.has('ray') && !isInBase({ ...ray, indexes: undefined })
+  if (!isAll && taken.length === 0 && !mayUseFork && !hasOtherRay) return undefined
   const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
   const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
   const absent = missing.filter((name) => NAME.test(name))
@@ -87,7 +94,7 @@ export function jobPackages(
       ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : []))
     ])
   ]
-  const count = namesOf(taken).size
+  const count = namesOf(hasOtherRay ? [...taken, ray] : taken).size
   return { text: `${lines.join('\n')}\n`, count, leftOut: [...(file.programs ?? []), ...missing] }
 }
 
@@ -154,6 +161,11 @@ function isInBase({ name, line, indexes }: Declared): boolean {
   return own === undefined || satisfies(own.version, rangeIn(line))
 }
 
+/** Whether a package that providers cannot install has the name of one that they have. */
+function isFork({ name, isMention }: Declared): boolean {
+  return isMention !== true && lockedPackage(name) !== undefined
+}
+
 /** Whether providers have a version that fits, but perhaps not from the package's source. */
 function mayBeRebuild(declared: Declared): boolean {
   const own = lockedPackage(declared.name)
@@ -167,11 +179,6 @@ function isOwnRay(ray: Declared, all: readonly Declared[]): boolean {
   if (rangeIn(line).includes('+') || (line.includes('--hash') && mayBeRebuild(ray))) return true
   const isMirror = all.some((each) => needs.includes(each.name) && each.indexes?.pinned === indexes.pinned)
   return indexes.pinned !== undefined && !isMirror
-}
-
-/** `>=2,<3` for `torch[x] >=2,<3 ; marker`. */
-function rangeIn(line: string): string {
-  return line.replace(/(;|\s--).*$/, '').replaceAll(/^[\w.-]+\s*(\[[^\]]*\])?|[\s()]/g, '')
 }
 
 function sourceOf({ pinned, main = [], extra = [] }: Indexes, lines: number): Source {

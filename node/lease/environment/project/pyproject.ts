@@ -5,6 +5,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
+import { excluding } from '../packages/wish-format.ts'
 import { type Declared, itself, type ProjectFile } from './declared.ts'
 import { chooseSets, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
@@ -36,6 +37,7 @@ const Pyproject = z.looseObject({
           'dev-dependencies': Texts,
           'constraint-dependencies': Texts,
           'override-dependencies': z.array(z.unknown()).default([]),
+          'exclude-dependencies': z.array(z.unknown()).default([]),
           'default-groups': z.union([z.literal('all'), z.array(z.string())]).default([])
         })
         .optional(),
@@ -153,7 +155,10 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
     declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
   const { uv } = readProject(path).tool ?? {}
   const constraints = uv?.['constraint-dependencies'] ?? []
-  const overrides = (uv?.['override-dependencies'] ?? []).flatMap((line) =>
+  const excluded = (uv?.['exclude-dependencies'] ?? []).flatMap((each) =>
+    typeof each === 'string' ? excluding(each) : []
+  )
+  const overrides = [...(uv?.['override-dependencies'] ?? []), ...excluded].flatMap((line) =>
     typeof line === 'string' ? needOf(line) : []
   )
   const overridesOf = Map.groupBy(overrides, (each) => each.name)

@@ -77,6 +77,43 @@ test('a line that does not name its package is refused if another package may de
   t.deepEqual(linesIn(await findProject(itself, RUN)), ['tqdm'])
 })
 
+test('a fork of a package that providers have is not replaced by theirs if nothing else is installed', async (t) => {
+  const find = async (lines: string, code: string) =>
+    await findProject(projectFolder(t, { 'requirements.txt': lines, 'a.py': code }), RUN)
+  const git = 'git+https://git.example/team'
+  await t.throwsAsync(find(`${git}/click.git`, 'import click'), { message: /needs click/ })
+  await t.throwsAsync(find(`${git}/our-click.git`, 'import click'), { message: /NAME @ / })
+  await t.throwsAsync(find(`ray\n${git}/click.git`, 'import ray'), { message: /NAME @ / })
+  const named = await find(`requests\nurllib3 @ ${git}/urllib3.git`, 'import requests')
+  t.like(wishIn(withWish('', named.packages?.text ?? '')), { needed: ['requests'], absent: ['urllib3'] })
+  t.is((await find(`numpy\n${git}/clip.git`, 'import numpy')).packages, undefined)
+})
+
+test('providers learn of another version of Ray also if the program imports nothing else', async (t) => {
+  const find = async (line: string) =>
+    (await findProject(projectFolder(t, { ...withTqdm(line), 'a.py': 'import ray' }), RUN)).packages
+  const other = await find('ray[default]==2.40.0')
+  t.like(wishIn(withWish('', other?.text ?? '')), { ray: '==2.40.0' })
+  t.notRegex(other?.text ?? '', /tqdm/)
+  t.is(await find(`ray==${lockedPackage('ray')?.version}`), undefined)
+})
+
+test('the overrides and exclusions of uv.lock hold at providers', async (t) => {
+  const manifest = `[manifest]\nexcludes = ["rich"]
+overrides = [{ name = "lab", specifier = "<2" }, { name = "idle" }, { name = "opencv-python", marker = "sys_platform == 'never'" }]\n`
+  const overrides = async (files: Record<string, string>) => {
+    const { packages } = await findProject(projectFolder(t, { ...files, 'a.py': 'import tqdm' }), RUN)
+    return wishIn(withWish('', packages?.text ?? ''))?.overrides
+  }
+  t.deepEqual(await overrides({ 'uv.lock': manifest + uvLock('registry = "https://pypi.org/simple"') }), [
+    'lab==1',
+    'opencv-python ; sys_platform == "never"',
+    'rich ; sys_platform == "never"'
+  ])
+  const unlocked = { 'pyproject.toml': project('"tqdm"', '[tool.uv]\nexclude-dependencies = ["rich"]') }
+  t.regex((await overrides(unlocked))?.join() ?? '', /^rich ?; sys_platform == "never"$/)
+})
+
 test('the overrides of uv hold without a lock, and give dependencies their index', async (t) => {
   const more = `[tool.uv]\noverride-dependencies = ["tqdm==1.0", "rich<13", "lab"]
 [[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\nexplicit = true\n[tool.uv.sources]\nlab = { index = "lab" }`

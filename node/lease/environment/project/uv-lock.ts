@@ -5,7 +5,8 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
+import { excluding } from '../packages/wish-format.ts'
+import { type Declared, FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { defaultGroups, projectNeeds } from './pyproject.ts'
@@ -42,7 +43,7 @@ const UvLock = z.looseObject({
   manifest: z
     .looseObject({
       members: z.array(z.string()).default([]),
-      overrides: z.array(z.looseObject({ name: z.string().optional() })).default([]),
+      overrides: z.array(z.looseObject({ name: z.string().optional(), marker: z.string().optional() })).default([]),
       excludes: z.array(z.unknown()).default([]),
       'dependency-groups': z
         .record(z.string(), z.array(Dependency.extend({ extras: Dependency.shape.extra })))
@@ -88,7 +89,22 @@ export async function readUvLock(path: string, wanted: Wanted): Promise<ProjectF
   const sources = hasProject ? new Sources(dirname(path)) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
   const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
-  return { ...file, options, packages: [...packages, ...top.map(({ name }) => itself(normalName(name)))] }
+  const all = [...packages, ...top.map(({ name }) => itself(normalName(name)))]
+  // An override without a marker removes nothing: its package is missing only because nothing needs it.
+  const isIdle = (name: string): boolean =>
+    !all.some((each) => each.name === name) &&
+    lock.manifest.overrides.some((each) => each.name === name && each.marker === undefined)
+  const names = new Set(
+    overruled.flatMap((name) => (typeof name !== 'string' || name === 'ray' || isIdle(name) ? [] : name))
+  )
+  return { ...file, options, packages: all, overrides: [...names].flatMap((name) => overridesOf(name, all)) }
+}
+
+/** What the lock has made of an override. Providers resolve again, and would go by what other packages ask for. */
+function overridesOf(name: string, packages: readonly Declared[]): string[] {
+  const own = packages.filter((each) => each.name === name)
+  if (own.length === 0) return [excluding(name)]
+  return own.flatMap(({ line, problem }) => (problem === undefined ? line.replace(/\s+--hash[^]*$/, '') : []))
 }
 
 function setsOf(row: Package, kind: LockedSet['kind']): LockedSet[] {
