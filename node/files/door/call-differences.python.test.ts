@@ -259,3 +259,41 @@ print(read.__wrapped__(), read(), asyncio.run(read.call_async()), sep="\\n")
   t.regex(stderr, /the cache of `options` starts empty/)
   t.notRegex(stderr, /square|another value|has changed the/)
 })
+
+test('subclasses that the call does not name are sent, and views and computed names of variables are named', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'models.py': 'class Model: pass\ndef kinds(): return [each.__name__ for each in Model.__subclasses__()]\n',
+    'plugin.py': 'import models\nclass Plugged(models.Model): pass\n',
+    'main.py': `import abc, gc, numpy, swarm, models
+class Early(models.Model): pass
+import plugin
+class Base(abc.ABC): pass
+class First(Base): pass
+class Second(Base): pass
+class Deep(First): pass
+def below(cls): return [(each.__name__, below(each)) for each in cls.__subclasses__()]
+@swarm.job
+def listed():
+    gc.collect()
+    return Second.__name__, below(Base), models.kinds()
+print(listed.__wrapped__(), listed(), sep="\\n")
+flat = numpy.zeros(4)
+@swarm.job
+def reads(part): return flat.sum() + part.sum()
+@swarm.job
+def apart(left, right): left += 1
+@swarm.job
+def writes(part): part += flat[0] + 1
+@swarm.job
+def pick(name): return name in globals()
+reads(flat[:2]), apart(flat[::2], flat[1::2]), writes(flat[:2]), pick("flat")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  const [local, remote] = stdout.split('\n')
+  t.regex(local ?? '', /Deep.*Early.*Plugged/, stderr)
+  t.is(remote, local)
+  t.deepEqual(stderr.match(/(?<=make the views inside of )\w+/g), ['writes'])
+  t.regex(stderr, /`globals\(\)` in `pick` has only/)
+})

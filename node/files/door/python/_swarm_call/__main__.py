@@ -109,6 +109,7 @@ def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..
     finally:
         after = effects.visible(function, args, kwargs, call["watched"])
         notes["changed"] = [name for name in after if after[name] != before.get(name)]
+        notes["has_views"] = call["has_views"]
 
 
 def _do_pieces(call: dict[str, Any]) -> None:

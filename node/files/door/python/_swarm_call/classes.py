@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import enum
 import inspect
@@ -18,6 +19,8 @@ from .library import cloudpickle
 _MAKERS = ("annotationlib", "collections", "dataclasses", "typing")
 # Classes that are as their author wants them. One that comes back with a result stays the same.
 _complete: weakref.WeakSet[type] = weakref.WeakSet()
+# A class knows its subclasses only as long as something else holds them.
+_kept: list[type] = []
 # Python 3.14 computes annotations when somebody asks for them.
 _LATE = ("__annotate_func__", "__annotate__", "__annotations_cache__", "__classdictcell__")
 
@@ -51,6 +54,15 @@ def portable(cls: type, reduced: tuple[Any, ...]) -> tuple[Any, ...]:
     if sys.argv[:1] != ["-c"]:
         members = _without_made(cls, members, extras)
     return _skeleton, (make, arguments), ((members, more), extras), items, pairs, _set_state
+
+
+def keep_in_order(subclasses: list[type]) -> None:
+    """Makes `__subclasses__()` of their base list them as it does for the client."""
+    _kept.extend(subclasses)
+    for each in subclasses:
+        # This moves it to the end of the list.
+        with contextlib.suppress(TypeError, AttributeError):
+            each.__bases__ = each.__bases__
 
 
 def _skeleton(make: Any, arguments: tuple[Any, ...]) -> Any:

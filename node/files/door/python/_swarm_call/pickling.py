@@ -94,6 +94,11 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.called: list[Any] = []
         # Wrappers, such as caches, that the job makes anew.
         self.wrappers: list[Any] = []
+        # The classes and numpy arrays that were pickled.
+        self.classes: list[type] = []
+        self.arrays: list[Any] = []
+        # Functions of the script that look up its variables by computed names.
+        self.searching: set[str] = set()
         # Variables of functions that hold text, by name.
         self.texts: dict[str, str] = {}
         # Ids of functions and classes whose names mean something else in a job.
@@ -117,6 +122,10 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
                 return _outside_module, (value.__name__,), variables, None, None, _set_variables
         elif callable(value) and isinstance(getattr(value, "__module__", None), str):
             self.touched.add(value.__module__)
+        if isinstance(value, type):
+            self.classes.append(value)
+        elif isinstance(value, getattr(sys.modules.get("numpy"), "ndarray", ())):
+            self.arrays.append(value)
         is_replacement = id(value) in self.replacements
         if not self._is_result and (special := reducers.of_wrapper(value, is_replacement)) is not None:
             self.wrappers.append(value)
@@ -147,6 +156,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if "globals" in code.co_names:
             named = {each for each in code.co_consts if isinstance(each, str)}.intersection(function.__globals__)
             slots["__globals__"] |= {each: function.__globals__[each] for each in named}
+            if not named and function.__globals__.get("__name__") == "__main__":
+                self.searching.add(function.__name__)
         name = function.__globals__.get("__name__", "")
         if name in self._modules and vars(self._modules[name]) is function.__globals__:
             self.touched.add(name)

@@ -8,6 +8,7 @@ import gc
 import sys
 import types
 import typing
+from collections.abc import Iterable
 from typing import Any
 
 from .library import cloudpickle
@@ -64,6 +65,18 @@ def _cached(function: Any, parameters: dict[str, Any]) -> Any:
 def _register(dispatcher: Any, registry: dict[type, Any]) -> None:
     for kind, function in registry.items():
         dispatcher.register(kind, function)
+
+
+def share_memory(arrays: Iterable[Any]) -> bool:
+    """Whether one of these numpy arrays overlaps the largest one with the same base. Pickle makes a copy of each."""
+    groups: dict[int, list[Any]] = {}
+    for each in arrays:
+        groups.setdefault(id(each if each.base is None else each.base), []).append(each)
+    for group in groups.values():
+        *others, largest = sorted(group, key=lambda each: each.nbytes)
+        if any(sys.modules["numpy"].may_share_memory(each, largest, max_work=1000) for each in others):
+            return True
+    return False
 
 
 def of_masked_array(value: Any) -> tuple[Any, ...] | None:

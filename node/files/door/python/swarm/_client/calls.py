@@ -40,6 +40,7 @@ class Packed:
         self._names, self._functions, self._notices = call.names, call.functions, call.notices
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
         given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
+        given["has_views"] = call.has_views
         self._data = pickling.dumps({**given, "compared": list(computed), "watched": list(call.used())})[0]
 
     def notices(self, env: Mapping[str, Any]) -> list[str]:

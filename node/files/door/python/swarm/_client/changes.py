@@ -6,10 +6,10 @@ import io
 import os
 import threading
 import types
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Any
 
-from _swarm_call import fingerprints, pickling, reducers, state
+from _swarm_call import classes, fingerprints, pickling, reducers, state
 from _swarm_call.state import Path
 from swarm._client import project, snapshots, sources
 
@@ -61,13 +61,19 @@ class Call:
         self._note_identities()
         self._pickler.dump(value)
         filled: set[int] = set()
+        listed: set[int] = set()
         # What is sent may reach further modules and objects.
-        while steps := [*self._reach(), *self._assignments(), *self._fillings(filled)]:
+        while steps := [*self._reach(), *self._assignments(), *self._fillings(filled), *self._subclasses(own, listed)]:
             self._pickler.dump(steps)
         self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
         self.data = file.getvalue()
         self.notices += self._paths_in_text(value)
         self.notices += self._lost_caches()
+        self.notices += [
+            f"`globals()` in `{name}` has only the variables that the call names: keep the choices in a dict"
+            for name in sorted(self._pickler.searching)
+        ]
+        self.has_views = reducers.share_memory(self._pickler.arrays)
         self.functions = {code.co_name for code in self._pickler.codes}
         self.needs_same_python: bool = self._pickler.needs_same_python
 
@@ -220,6 +226,21 @@ class Call:
                 self.notices.append(
                     f"`{name}` cannot be sent to a job ({error}): the job has the value that its import gives it"
                 )
+
+    def _subclasses(self, own: Container[str], listed: set[int]) -> Iterator[Step]:
+        """Code that asks for `__subclasses__()` uses classes that it does not name."""
+        if "__subclasses__" not in self.names:
+            return
+        of_modules = [each for name in self._reached for each in self._values[name].values() if isinstance(each, type)]
+        for base in [*self._pickler.classes, *of_modules]:
+            if id(base) in listed or not (base.__module__ == "__main__" or base.__module__ in own):
+                continue
+            listed.add(id(base))
+            found: list[type] = type.__subclasses__(base)
+            if (error := self._error_of(found)) is not None:
+                self.notices.append(f"the subclasses of `{base.__qualname__}` cannot be sent to a job ({error})")
+            elif found:
+                yield classes.keep_in_order, found
 
     def _error_of(self, value: Any) -> Exception | None:
         """Tried apart, since a pickler that has failed cannot go on."""

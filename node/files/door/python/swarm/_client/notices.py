@@ -67,6 +67,8 @@ def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> I
     for what in ended.get("changed", ()):
         if isinstance(what, str) and what.isprintable():
             yield f"{name} has changed {what} in the job, but not here: return what you need of it"
+    if ended.get("changed") and ended.get("has_views"):
+        yield f"numpy arrays that share memory here are separate copies in the job: make the views inside of {name}"
 
 
 def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
