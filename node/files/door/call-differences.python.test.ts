@@ -260,7 +260,7 @@ print(read.__wrapped__(), read(), asyncio.run(read.call_async()), sep="\\n")
   t.notRegex(stderr, /square|another value|has changed the/)
 })
 
-test('subclasses that the call does not name are sent, and views and computed names of variables are named', async (t) => {
+test('unnamed subclasses and dicts with attributes arrive whole, and views and computed names of variables are named', async (t) => {
   const node = await callNode(t)
   node.write({
     'models.py': 'class Model: pass\ndef kinds(): return [each.__name__ for each in Model.__subclasses__()]\n',
@@ -273,11 +273,19 @@ class First(Base): pass
 class Second(Base): pass
 class Deep(First): pass
 def below(cls): return [(each.__name__, below(each)) for each in cls.__subclasses__()]
+class Settings(dict):
+    def __init__(self, **given):
+        super().__init__(given)
+        self.__dict__ = self
 @swarm.job
-def listed():
+def listed(settings):
     gc.collect()
-    return Second.__name__, below(Base), models.kinds()
-print(listed.__wrapped__(), listed(), sep="\\n")
+    settings.rate = 2
+    return Second.__name__, below(Base), models.kinds(), settings
+for call in listed.__wrapped__, listed:
+    found = call(Settings(rate=1))
+    found[-1].depth = 3
+    print(found)
 flat = numpy.zeros(4)
 @swarm.job
 def reads(part): return flat.sum() + part.sum()
@@ -286,7 +294,7 @@ def apart(left, right): left += 1
 @swarm.job
 def writes(part): part += flat[0] + 1
 @swarm.job
-def pick(name): return name in globals()
+def pick(name): return [each in globals() for each in [name]]
 reads(flat[:2]), apart(flat[::2], flat[1::2]), writes(flat[:2]), pick("flat")
 `
   })

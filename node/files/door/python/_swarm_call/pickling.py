@@ -132,6 +132,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             return special
         if (masked := reducers.of_masked_array(value)) is not None:
             return masked
+        if (aliased := reducers.of_attribute_dict(value)) is not None:
+            return aliased
         if is_replacement and isinstance(value, type):
             reduced = cloudpickle._dynamic_class_reduce(value)
         elif is_replacement and isinstance(value, types.FunctionType):
@@ -153,8 +155,9 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             closure = tuple(
                 self._cells.setdefault(id(cell), (cell, types.CellType()))[1] for cell in function.__closure__ or ()
             )
-        if "globals" in code.co_names:
-            named = {each for each in code.co_consts if isinstance(each, str)}.intersection(function.__globals__)
+        if looking := [each for each in (code, *inside(code)) if "globals" in each.co_names]:
+            named = {each for part in looking for each in part.co_consts if isinstance(each, str)}
+            named &= function.__globals__.keys()
             slots["__globals__"] |= {each: function.__globals__[each] for each in named}
             if not named and function.__globals__.get("__name__") == "__main__":
                 self.searching.add(function.__name__)

@@ -79,6 +79,17 @@ def share_memory(arrays: Iterable[Any]) -> bool:
     return False
 
 
+def of_attribute_dict(value: Any) -> tuple[Any, ...] | None:
+    """After `self.__dict__ = self`, attributes and items are the same. Pickle would make two copies."""
+    kind: Any = type(value)
+    if not isinstance(value, dict) or getattr(value, "__dict__", None) is not value:
+        return None
+    if hasattr(kind, "__setstate__") or kind.__setattr__ is not dict.__setattr__:
+        return None
+    reduced: Any = value.__reduce_ex__(5)
+    return *reduced[:2], (None, {"__dict__": value}), *reduced[3:]
+
+
 def of_masked_array(value: Any) -> tuple[Any, ...] | None:
     """numpy's own pickle forgets that a mask is hard, or that there is none."""
     ma = sys.modules.get("numpy.ma")
