@@ -230,6 +230,25 @@ writer.communicate(b"\\n")
   ])
 })
 
+test('a file that was opened just before a stop is named, with the folder that waits for it', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+import subprocess
+one = Member("one")
+one.write("optimizer.pt")
+keeper = 'file = open("model.pt", "w"); print("half", file=file, flush=True); print(flush=True); input()'
+writer = subprocess.Popen([sys.executable, "-c", keeper], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+writer.stdout.readline()
+one.look(1, is_urgent=True)
+print(one.names(), *set(one.problems), sep="\\n")
+writer.communicate(b"\\n")
+`
+  t.deepEqual(await run(t, member!, program), [
+    '[]',
+    'the folder of model.pt is not saved for another attempt while that file is open for writing'
+  ])
+})
+
 /** Rewrites `model` and then `state` with the number of its step, for ever. Each is half written for a while. */
 const REWRITER = `
 import itertools, os, sys, time

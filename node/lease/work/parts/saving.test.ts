@@ -2,10 +2,11 @@ import { PassThrough } from 'node:stream'
 import test from 'ava'
 import { LeaseSaving, type LeaseSavingOptions } from './saving.ts'
 
-test('what the saver cannot save before a stop is named in the log', async (t) => {
+/** What the log gets if the saver gives this answer to a flush. */
+async function problemsOfStop(answer: string, graceMs: number): Promise<string[]> {
   const [stdin, stdout] = [new PassThrough(), new PassThrough()]
   stdin.on('data', (lines: Buffer) => {
-    if (lines.includes('flush\n')) stdout.write('{"problem": "runs.db is not saved"}\n{"flushed": true}\n')
+    if (lines.includes('flush\n')) stdout.write(answer)
   })
   const saver = { stdin, stdout, exited: new Promise(() => {}) }
   const [stopping, ended] = [new AbortController(), new AbortController()]
@@ -24,6 +25,15 @@ test('what the saver cannot save before a stop is named in the log', async (t) =
   } as unknown as LeaseSavingOptions)
   saving.begin()
   stopping.abort()
-  await saving.flush(30_000, ended.signal)
-  t.deepEqual(problems, ['runs.db is not saved'])
+  await saving.flush(graceMs, ended.signal)
+  return problems
+}
+
+test('what the saver cannot save before a stop is named in the log', async (t) => {
+  const answer = '{"problem": "runs.db is not saved"}\n{"flushed": true}\n'
+  t.deepEqual(await problemsOfStop(answer, 30_000), ['runs.db is not saved'])
+})
+
+test('the log says so if the program is stopped before the saver is done', async (t) => {
+  t.regex((await problemsOfStop('\n', 1)).join('\n'), /^the newest files may not be saved for another attempt: .*$/)
 })

@@ -99,7 +99,9 @@ export class LeaseSaving {
     clearTimeout(this.#starting)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
-    waits.use(setTimeout(giveUp, Math.min(FLUSH_MS, graceMs)))
+    const late = 'the newest files may not be saved for another attempt: the program is stopped before that is done'
+    // The log takes nothing more once the program has ended.
+    waits.use(setTimeout(() => void this.#report(late).then(giveUp), Math.min(FLUSH_MS, graceMs)))
     waits.use(addAbortListener(over, giveUp))
     await Promise.race([this.#watch(), this.#flushed.promise])
     void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(giveUp)
@@ -167,20 +169,20 @@ export class LeaseSaving {
     if (restored === null) this.#restored.resolve(undefined)
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
     if (flushed === true) this.#flushed.resolve()
-    if (typeof problem === 'string') this.#report(problem)
+    if (typeof problem === 'string') void this.#report(problem)
   }
 
   /** A saver that fails during a stop is no news. */
   #fail(reason: string): void {
-    if (!this.#options.signal.aborted) this.#report(reason)
+    if (!this.#options.signal.aborted) void this.#report(reason)
   }
 
   /** Also during a stop: the last files are saved then, and the next attempt lacks those that are named. */
-  #report(reason: string): void {
+  async #report(reason: string): Promise<void> {
     const { ended, emit, onProblem } = this.#options
     if (ended.aborted) return
     emit('saving:failed', { reason })
-    if (++this.#problems <= MAX_PROBLEMS) void onProblem(reason).catch(() => {})
+    if (++this.#problems <= MAX_PROBLEMS) await onProblem(reason).catch(() => {})
   }
 }
 

@@ -34,6 +34,14 @@ def next_line(source: io.FileIO, seconds: float) -> bytes | None:
     return source.readline() if select.select([source], [], [], seconds)[0] else None
 
 
+def tell_problems(saver: Saver, told: set[str]) -> None:
+    for problem in saver.problems:
+        if problem not in told:
+            told.add(problem)
+            say(problem=problem)
+    saver.problems.clear()
+
+
 def main() -> None:
     os.nice(19)
     # `sys.stdin` reads ahead, and `select` does not know of a line that it has read.
@@ -43,6 +51,7 @@ def main() -> None:
     if saver.attempt > 1:
         say(restored=saver.restore())
     told: set[str] = set()
+    saver.on_problems = lambda: tell_problems(saver, told)
     if source.readline() != b"begin\n":
         return
     line: bytes | None = None
@@ -56,11 +65,7 @@ def main() -> None:
                 saver.look(time.monotonic(), is_urgent=True)
         except OSError as error:
             saver.problems.append(f"files are not saved for another attempt: {error}")
-        for problem in saver.problems:
-            if problem not in told:
-                told.add(problem)
-                say(problem=problem)
-        saver.problems.clear()
+        tell_problems(saver, told)
         if is_last:
             return say(finished=True)
         if is_urgent:

@@ -55,6 +55,8 @@ class Saver:
         self.problems = []
         # Called whenever there is a new list, with the number of its files, and of members that have them.
         self.on_listed = lambda files, copies: None
+        # Called when `problems` cannot wait for the end of a look.
+        self.on_problems = lambda: None
 
     def restore(self):
         """Brings back what earlier attempts have saved.
@@ -78,6 +80,10 @@ class Saver:
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
         waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent)
+        if is_urgent:
+            # The stop may come before this look has ended. Hot files are open only for moments.
+            self._name_open(now, is_urgent, skips_hot=True)
+            self.on_problems()
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
             if group not in self.watch.groups or group not in waiting:
@@ -122,10 +128,12 @@ class Saver:
                     waiting = [group for group in waiting if group != log]
         return waiting
 
-    def _name_open(self, now, is_urgent):
+    def _name_open(self, now, is_urgent, skips_hot=False):
         for path, mark in self.watch.kept_open(now, is_urgent).items():
-            if self.marks.get(path) != mark:
-                whose = "the folder of " if self.watch.holds_up_group(path) else ""
+            if self.marks.get(path) != mark and not (skips_hot and self.watch.is_hot(path)):
+                beside = self._new(self.watch.groups.get(group_of(path), {})).keys() - self.watch.opened.keys()
+                is_waited_for = self.watch.holds_up_group(path) or (beside and path not in self.watch.lingering)
+                whose = "the folder of " if is_waited_for else ""
                 self.problems.append(f"{whose}{shown(path)} is not saved for another attempt while that file is open for writing")
 
     def _is_saved(self, group, files):

@@ -92,11 +92,14 @@ class Watch:
                 self._writers.pop(path, None)
 
     def kept_open(self, now, is_urgent):
-        """The files that have been open for writing for long, with their marks. Logs are saved all the same."""
+        """The files that have been open for writing for long, or are open before a stop, with their marks.
+
+        Logs are saved all the same.
+        """
         return {
             path: self._history[path][0]
             for path, since in self._open_since.items()
-            if not is_log(path) and (path in self.lingering or now - since >= (_LINGER_S if is_urgent else _PATIENCE_S))
+            if not is_log(path) and (is_urgent or path in self.lingering or now - since >= _PATIENCE_S)
         }
 
     def holds_up_group(self, path):
