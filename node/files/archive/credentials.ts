@@ -27,10 +27,10 @@ const TEMPLATE = /(?:^|\/)\.env\.(?:example|sample|template)$/i
 /** Files that are credentials only if they have a secret in them: `ca.pem` is public, and `server.pem` may not be. */
 const SUSPECTS = `
   *.pem *.key *.p8 *.asc id_* *_rsa *_ed25519 *_ecdsa *[-_]key *key*.json *cred*.json *secret*.json *service*account*.json sa.json
-  token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
+  *.env token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
 
 const SECRET_TEXT =
-  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/[^\s/:@"]{1,256}:[^\s/@"]{1,4096}@|extraheader\s*=|npmAuthToken:/
+  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/[^\s/:@"]{1,256}:[^\s/@"]{1,4096}@|extraheader\s*=|npmAuthToken:|(?:(?:API|ACCESS|SECRET)_?KEY|TOKEN|SECRET|PASSWORD) ?= ?["']?[\w/+]/
 
 /** Keys are much smaller. Larger files are not read. */
 export const MAX_SUSPECT_BYTES = 64 * 1024

@@ -15,6 +15,7 @@ const SECRET = {
   'sub/.netrc': 'x',
   'sub/.env.local': 'x',
   'sub/server.pem': KEY,
+  'prod.env': 'LR=0.1\nexport HF_TOKEN="hf_abc"\n',
   'sub/credentials.json': 'x',
   'lab-0123456789ab.json': JSON.stringify({ private_key: KEY })
 }
@@ -22,6 +23,7 @@ const HARMLESS = {
   'a.py': 'x',
   '.env.example': 'x',
   'ca.pem': '-----BEGIN CERTIFICATE-----',
+  'train.env': 'MAX_TOKENS=512\nTOKENIZER=gpt2\nHF_TOKEN=\n',
   'answers.key': 'abc',
   'id_map.csv': '1,2',
   'config.json': '{}',
