@@ -16,6 +16,7 @@ import type {
 import type { JobTimes } from '../../protocol/machine.ts'
 import type { RunTime } from '../../protocol/market/run-time.ts'
 import type { JobDataView } from '../files/data/progress.ts'
+import type { LogPart } from '../files/transfer/job-files.ts'
 import type { LogEvent } from '../core/events/events.ts'
 import type { PairView } from '../network/paths/view.ts'
 import type { JobRecipe } from '../files/transfer/job-files.ts'
@@ -225,6 +226,8 @@ export interface JobView {
   output: string
   /** The planned, granted or leased providers, whichever is the latest. */
   members: JobMember[]
+  /** Who wrote which part of the log, one for each attempt that ran. Absent in the first attempt. */
+  logParts?: LogPart[]
   funnel: JobFunnel
   /** Set if the phase is `ended`, and sometimes already while it is `finishing`. */
   outcome: Outcome | undefined

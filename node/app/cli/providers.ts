@@ -6,9 +6,9 @@ import { ensureNode, waitForProviders } from './connection/background.ts'
 import { findNode } from './connection/connect.ts'
 import { coresAndMemory, units } from './format/gpus.ts'
 import { type ColumnOf, printTable } from './format/table.ts'
-import { refusalLines } from './run/progress/refusals.ts'
+import { refusalLines, searchLine } from './run/progress/refusals.ts'
 import { plain } from './format/text.ts'
-import { ago, bytes, count, credits, duration, hours, shortPeer } from './format/units.ts'
+import { ago, bytes, credits, duration, hours, shortPeer } from './format/units.ts'
 import { printJson, type Sink } from './terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from './run/submission/needs.ts'
@@ -40,13 +40,15 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   const { out, err } = output
   if (found.providers.length > 0) printTable(out, found.providers, columnsOf(out, flags.wide === true))
   for (const text of found.providers.flatMap(brokenText)) err.line(err.colors.yellow(text))
-  err.line(err.colors.dim(`${count(found.seen, 'provider')} seen, ${found.matched} match`))
+  const { connectedPeers } = await answer(client.status.$get())
+  err.line(err.colors.dim(searchLine(found, connectedPeers)))
   for (const line of refusalLines({ refusals: found.unfit }, '')) err.line(`  ${line}`)
   for (const failure of found.failed) err.line(`${err.colors.yellow('not asked:')} ${plain(failure)}`)
   if (found.seen === 0) {
     const isNarrow = flags.gpus !== undefined || flags.region !== undefined
     const wider = isNarrow ? 'without these flags all providers are listed; ' : ''
-    err.line(`${err.colors.dim('→')} ${wider}\`swarm peers\` shows the connections of this node`)
+    const ask = connectedPeers > 0 ? '`swarm run --dry-run -- true` asks the connected nodes for their reasons; ' : ''
+    err.line(`${err.colors.dim('→')} ${wider}${ask}\`swarm peers\` shows the connections of this node`)
   }
 }
 

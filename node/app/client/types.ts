@@ -403,6 +403,16 @@ export interface JobState {
     leavesAt?: number | undefined
     unkept?: string | undefined
   }>
+  logParts?:
+    | Array<{
+        offset: number
+        members: Array<{
+          name: string
+          index: number
+          roles: Array<'head' | 'driver'>
+        }>
+      }>
+    | undefined
   funnel: {
     seen: number
     matched: number

@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Effect } from '../../../protocol/machine.ts'
 import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
-import type { JobRecord } from './job-files.ts'
+import type { JobRecord, LogPart } from './job-files.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog } from './output-folder.ts'
 
@@ -35,6 +35,8 @@ export const archiveOwner = (job: JobId): string => job
 
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
+  /** The providers of an attempt, as long as they are known. */
+  membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
 }
 
 interface Following {
@@ -81,7 +83,7 @@ export class Collector {
    */
   async #follow({ job, attempt, from }: FollowLogs, signal: AbortSignal): Promise<void> {
     const { client, files, emit } = this.#options
-    const base = await files.beginLog(job, attempt)
+    const base = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
     const file = files.logFile(job)
     const log = files.log(job)
     for (let tries = 0; !signal.aborted && !log.isComplete; tries++) {
@@ -153,7 +155,7 @@ export class Collector {
     following?.stop.abort()
     await following?.ended
     this.#following.delete(job)
-    const base = await files.beginLog(job, attempt)
+    const base = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
     const file = files.logFile(job)
     try {
       let isWhole = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''

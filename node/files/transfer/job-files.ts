@@ -37,6 +37,12 @@ export interface UnpackedOutput {
   leftBehind?: string
 }
 
+/** The part of a job's log that one attempt wrote: the byte at which it begins, and the providers of that attempt. */
+export interface LogPart {
+  offset: number
+  members: Array<{ name: string; index: number; roles: Array<'head' | 'driver'> }>
+}
+
 /** What is stored of a job beside the protocol's journal. */
 export interface JobRecord {
   job: JobId
@@ -64,6 +70,8 @@ export interface JobRecord {
    * @default 0
    */
   logBase?: number
+  /** @default none */
+  logParts?: LogPart[]
   /** Name of the log in `output`, which differs from `LOG_NAME` if that was taken. Absent until the log is there. */
   logName?: string
   unpacked: UnpackedOutput[]
@@ -151,12 +159,13 @@ export class JobFiles {
   }
 
   /** Notes that the log of an attempt begins, behind those of earlier ones. Resolves with its offset in the file. */
-  async beginLog(job: JobId, attempt: number): Promise<number> {
+  async beginLog(job: JobId, attempt: number, members?: LogPart['members']): Promise<number> {
     const record = this.#records.get(job)
     if (record === undefined) return 0
     if (record.logAttempt === attempt) return record.logBase ?? 0
     const { size: logBase } = await stat(this.logFile(job))
-    await this.save({ ...record, logAttempt: attempt, logBase })
+    const logParts = [...(record.logParts ?? []), ...(members === undefined ? [] : [{ offset: logBase, members }])]
+    await this.save({ ...record, logAttempt: attempt, logBase, logParts })
     return logBase
   }
 

@@ -17,7 +17,7 @@ import { given } from '../../core/given.ts'
 import { busyText } from '../../core/text/waiting-for-busy.ts'
 import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
-import type { JobRecord } from '../../files/transfer/job-files.ts'
+import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 
 /** States that make no difference to a person share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -44,6 +44,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...systemOf(job.spec),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
+    ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),
     funnel: funnelView(job, live),
     outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
     ...progressOf(state.requester.progress[job.job]),
@@ -105,6 +106,13 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       ...given({ lost: gang.lost?.[peer], leavesAt: leaving[peer], unkept: unkept || undefined })
     }
   })
+}
+
+/** The providers whose lines are in the log of an attempt. Undefined once the job has others. */
+export function logWriters(job: Job | undefined, attempt: number): LogPart['members'] | undefined {
+  const gang = job === undefined ? undefined : gangOf(job)
+  if (gang?.attempt !== attempt) return undefined
+  return gang.members.map(({ peer, name, index }) => ({ name, index, roles: rolesOf(gang, peer) }))
 }
 
 function rolesOf(gang: Gang, peer: PeerId): JobMember['roles'] {

@@ -3,7 +3,7 @@ import { answer, type ApiClient, bytes } from '../../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import type { Sink } from '../terminal/output.ts'
-import { type LogForm, logPrinter } from '../run/progress/labels.ts'
+import { jobLogPrinter, type LogForm } from '../run/progress/labels.ts'
 import { connectToJob } from './resolve.ts'
 
 export interface LogsFlags {
@@ -29,11 +29,12 @@ export async function printLog(
   { form, follow }: { form: LogForm; follow: boolean }
 ): Promise<void> {
   const param = { job }
-  let { members } = await answer(client.jobs[':job'].$get({ param }))
-  const printer = logPrinter(out, () => members, form)
+  let view = await answer(client.jobs[':job'].$get({ param }))
+  const printer = jobLogPrinter(out, () => view, form)
   const query = { follow: follow ? ('true' as const) : ('false' as const) }
   for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param, query }))) {
-    if (members.length === 0) ({ members } = await answer(client.jobs[':job'].$get({ param })))
+    // Another attempt may have begun.
+    if (view.phase !== 'ended') view = await answer(client.jobs[':job'].$get({ param }))
     printer.write(chunk)
   }
   printer.end()

@@ -7,7 +7,7 @@ import { describeFailure, UsageError } from '../command/errors.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
 import { bytes, count, credits } from '../format/units.ts'
 import { readNeeds } from '../run/submission/needs.ts'
-import { refusalLines } from '../run/progress/refusals.ts'
+import { refusalLines, searchLine } from '../run/progress/refusals.ts'
 import { resolveJob } from '../job/resolve.ts'
 import { jobLine, jobText, lastLines } from './job-text.ts'
 import { MachineShape, run, RunShape, viewOf } from './jobs.ts'
@@ -69,7 +69,9 @@ const TOOLS = {
     async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
       const flags = { cpus, gpus, memory }
       const needs = { ...readNeeds(flags, labelOf), termMs: 1, ...(gpus === undefined ? { acceptClaimed: true } : {}) }
-      const found = await answer((await connect()).providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
+      const client = await connect()
+      const { connectedPeers } = await answer(client.status.$get())
+      const found = await answer(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
       const lines = found.providers.map(({ advert, friend }) => {
         const { name, region, priceMicroPerGpuHour: price, freeUnits, units: offered } = advert
         const parts = [
@@ -83,7 +85,7 @@ const TOOLS = {
         return `${name}: ${parts.join(', ')}`
       })
       return [
-        `${count(found.seen, 'provider')} seen, ${found.matched} match`,
+        searchLine(found, connectedPeers),
         ...quoted('what they say of themselves', lines),
         ...quoted('why others do not fit', refusalLines({ refusals: found.unfit }, '').map(inToolWords))
       ].join('\n')

@@ -10,9 +10,9 @@ import type { ProviderListing } from '../../../jobs/node.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
 import { stateOf } from '../job/list.ts'
 import { readEnvironment } from './submission/environment.ts'
-import { labelLine, logPrinter } from './progress/labels.ts'
+import { jobLogPrinter, labelLine, logPrinter } from './progress/labels.ts'
 import { exitCodeOf, outcomeText } from './progress/outcome.ts'
-import { funnelAdvice, funnelLine, refusalLines } from './progress/refusals.ts'
+import { funnelAdvice, funnelLine, refusalLines, searchLine } from './progress/refusals.ts'
 import { otherRegions } from './progress/elsewhere.ts'
 import { outputFolder } from './submission/result-folder.ts'
 import { entryPoint, jobName } from './submission/source.ts'
@@ -74,6 +74,23 @@ test('lines are put together from pieces, even if a character was cut in two', (
   t.deepEqual(lines, ['[bob]   é one', '[bob]   two'])
 })
 
+test('the lines of each attempt have the providers of that attempt, however the log is cut', (t) => {
+  const [first, second] = ['é\n(rank 1, ip=100.64.0.2) 50%', 'again\n']
+  const lead = (name: string) => ({ name, index: 1, roles: ['driver' as const] })
+  const logParts = [
+    { offset: 0, members: [lead('ann'), { name: 'eve', index: 2, roles: [] }] },
+    { offset: Buffer.byteLength(first), members: [lead('joe')] }
+  ]
+  const log = Buffer.from(first + second)
+  for (let cut = 0; cut <= log.length; cut++) {
+    const { lines, sink } = sinkOf()
+    const printer = jobLogPrinter(sink, () => ({ members: MEMBERS, logParts }), 'labelled')
+    for (const piece of [log.subarray(0, cut), log.subarray(cut)]) printer.write(piece)
+    printer.end()
+    t.deepEqual(lines, ['[ann] é', '[eve] 50%', '[joe] again'])
+  }
+})
+
 test('a progress bar is shown now and then before its line ends', (t) => {
   const { lines, sink } = sinkOf()
   let nowMs = 0
@@ -92,6 +109,12 @@ test('a progress bar is shown now and then before its line ends', (t) => {
   printer.end()
   t.is(lines.at(-1), '[bob]   100%')
   t.is(lines.length, 3)
+})
+
+test('a search without adverts does not count connected nodes as no providers, since they may be paused', (t) => {
+  t.regex(searchLine({ seen: 0, matched: 0 }, 1), /^connected to 1 node, .* paused/)
+  t.is(searchLine({ seen: 0, matched: 0 }, 0), '0 providers seen, 0 match')
+  t.is(searchLine({ seen: 2, matched: 1 }, 3), '2 providers seen, 1 match')
 })
 
 test('a log without line breaks does not grow in memory', (t) => {

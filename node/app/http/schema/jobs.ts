@@ -174,6 +174,8 @@ const MemberSchema: z.ZodType<JobMember> = z.object({
   unkept: z.string().optional()
 })
 
+const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) })
+
 const FunnelSchema: z.ZodType<JobFunnel> = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
@@ -198,6 +200,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   command: z.array(z.string()),
   ...all(z.string().optional(), 'image', 'apt', 'preparing'),
   members: z.array(MemberSchema),
+  logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
   funnel: FunnelSchema,
   outcome: OutcomeSchema.optional(),
   progress: ProgressSchema.optional(),

@@ -11,6 +11,8 @@ import { TransferClient } from '../../../files/transfer/client.ts'
 import { Collector } from '../../../files/transfer/collector.ts'
 import { attemptOwner, Keeper } from '../../../files/transfer/keeper.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
+import type { LogPart } from '../../../files/transfer/job-files.ts'
+import { logWriters } from '../views.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import type { Local } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
@@ -58,7 +60,9 @@ export function openExchange(
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
   const hasSucceeded = (job: JobId): boolean =>
     stateOf().requester.jobs[job]?.result?.outcome.cause === EndCause.succeeded
-  const collector = stoppedAtEnd(new Collector({ ...shared, maxBytes, hasSucceeded }))
+  const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
+    logWriters(stateOf().requester.jobs[job], attempt)
+  const collector = stoppedAtEnd(new Collector({ ...shared, maxBytes, hasSucceeded, membersOf }))
   const storages = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
   /** What is saved of the files that programs write elsewhere. */
   const saved = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))

@@ -43,8 +43,18 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
   const both = AbortSignal.any([signal, over.signal])
   let shown: LogEvent | undefined
   let logged: Promise<void> | undefined
+  let attempt = 1
+  const readView = async (): Promise<JobView> => {
+    const view = await answer(client.jobs[':job'].$get({ param }))
+    attempt = view.attempt
+    options.onView(view)
+    return view
+  }
   const followLog = (): void => {
-    logged ??= copyLog(options, both)
+    logged ??= copyLog(options, both, async () => {
+      // No event says where the log of a later attempt begins.
+      if (attempt > 1) await readView()
+    })
     // If the node stops, the error is reported once, below.
     logged.catch(() => {})
   }
@@ -52,8 +62,7 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
     for await (const event of events) {
       if (stop.aborted) return
       shown = event
-      const view = await answer(client.jobs[':job'].$get({ param }))
-      options.onView(view)
+      const view = await readView()
       if (event.event === 'job:started') followLog()
       if (AFTER_LOG.has(event.event) && logged !== undefined) await Promise.race([logged, pause(LOG_TAIL_MS, both)])
       await options.onEvent(event, view, stop)
@@ -61,8 +70,7 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
     }
   }
   try {
-    const first = await answer(client.jobs[':job'].$get({ param }))
-    options.onView(first)
+    const first = await readView()
     const ended = answer(
       client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }, { init: { signal: both } })
     )
@@ -110,12 +118,18 @@ function eventsAfter(last: LogEvent | undefined, events: readonly LogEvent[]): L
   return place < 0 ? [] : events.slice(place + 1)
 }
 
-async function copyLog({ client, job, log }: FollowOptions, signal: AbortSignal): Promise<void> {
+async function copyLog(
+  { client, job, log }: FollowOptions,
+  signal: AbortSignal,
+  beforeWrite: () => Promise<void>
+): Promise<void> {
   if (log === undefined) return
   const query = { follow: 'true' as const }
   try {
-    for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal } })))
+    for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal } }))) {
+      await beforeWrite()
       log.write(chunk)
+    }
   } catch (error) {
     // The log of an old job may have made room for newer ones. How the job ended is still known.
     const isGone = error instanceof NodeAnswerError && error.code === 'ERR_LOG_GONE'

@@ -1,5 +1,5 @@
 /** Prints a job's log, with the name of the provider before each line. */
-import type { JobMember } from '../../../../jobs/job.ts'
+import type { JobMember, JobView } from '../../../../jobs/job.ts'
 import { coloured, plain, SGR_SOURCE } from '../../format/text.ts'
 import type { Sink } from '../../terminal/output.ts'
 
@@ -36,10 +36,12 @@ export interface LabelledLine {
   text: string
 }
 
+type Writer = Pick<JobMember, 'name' | 'index' | 'roles'>
+
 /** Removes the prefixes of a line and finds its provider by the address in them. Without an address it is the lead. */
-export function labelLine(text: string, members: readonly JobMember[]): LabelledLine {
+export function labelLine(text: string, members: readonly Writer[]): LabelledLine {
   const lead = members.find((member) => member.roles.includes('driver')) ?? members[0]
-  const at = (high: string | undefined, low: string | undefined): JobMember | undefined =>
+  const at = (high: string | undefined, low: string | undefined): Writer | undefined =>
     low === undefined ? undefined : members.find((one) => one.index === Number(high) * 256 + Number(low))
   const [ranked = '', ...rank] = RANK_PREFIX.exec(text) ?? []
   const line = text.slice(ranked.length)
@@ -55,7 +57,7 @@ export function labelLine(text: string, members: readonly JobMember[]): Labelled
 /** @param members called for each line, since the members of a job are not known from the beginning */
 export function logPrinter(
   sink: Sink,
-  members: () => readonly JobMember[],
+  members: () => readonly Writer[],
   form: LogForm = 'labelled',
   now: () => number = Date.now
 ): LogPrinter {
@@ -89,6 +91,34 @@ export function logPrinter(
       if (rest !== '') print(rest)
       rest = ''
     }
+  }
+}
+
+/** Prints the log of a job from its beginning, and labels each attempt's lines with the providers of that attempt. */
+export function jobLogPrinter(
+  sink: Sink,
+  view: () => Pick<JobView, 'members' | 'logParts'> | undefined,
+  form: LogForm
+): LogPrinter {
+  let writers: readonly Writer[] = []
+  let written = 0
+  const printer = logPrinter(sink, () => writers, form)
+  return {
+    write(bytes) {
+      const { members = [], logParts = [] } = view() ?? {}
+      for (let rest = bytes; rest.length > 0; ) {
+        const part = logParts.findLast(({ offset }) => offset <= written)
+        const next = logParts.find(({ offset }) => offset > written)
+        // An attempt may have been stopped in the middle of a line.
+        if (part?.offset === written) printer.end()
+        writers = part?.members ?? members
+        const piece = next === undefined ? rest : rest.subarray(0, next.offset - written)
+        printer.write(piece)
+        written += piece.length
+        rest = rest.subarray(piece.length)
+      }
+    },
+    end: printer.end
   }
 }
 

@@ -59,6 +59,12 @@ export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel):
   return `${seen} seen → ${matched} match → ${asked} asked → ${answered} answered → ${count(bids, 'bid')}`
 }
 
+/** What a search for providers saw. It finds only adverts, and a provider that takes no jobs has none. */
+export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'>, connected: number): string {
+  if (seen > 0 || connected === 0) return `${count(seen, 'provider')} seen, ${matched} match`
+  return `connected to ${count(connected, 'node')}, but no machine is offered now; a provider that is paused or outside its hours is not listed`
+}
+
 /** One line for each kind of refusal, the most frequent first. */
 export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: string): string[] {
   return refusals

@@ -10,7 +10,7 @@ import { type Output, printJson } from '../../terminal/output.ts'
 import { createConfirmer } from './confirm.ts'
 
 import { followJob } from './follow.ts'
-import { logPrinter } from './labels.ts'
+import { jobLogPrinter } from './labels.ts'
 import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
 import { programOutput } from './program-output.ts'
 import { createProgress } from './progress.ts'
@@ -61,9 +61,9 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const lines = logPrinter(
+  const lines = jobLogPrinter(
     { ...logSink, line: (text) => (steps.clear(), logSink.line(text)), isTerminal: logSink.isTerminal },
-    () => latest?.members ?? [],
+    () => latest,
     options.isRawLog === true ? 'unlabelled' : 'labelled'
   )
   // A terminal is not handed a stranger's control sequences.
