@@ -222,6 +222,7 @@ class Runner:
                         **{key: piece[key] for key in ("piece", "number", "word")},
                         "path": os.path.join(self._work, piece["files"][0]) if piece["files"] else None,
                         "source": None if piece["word"] else os.path.join(turn.folder, "in"),
+                        "csv": "csv" in piece,
                     }
                 self._changed.wait()
             return None

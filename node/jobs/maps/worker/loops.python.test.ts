@@ -45,3 +45,22 @@ for piece in swarm.pieces():
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'x1\ny2\n')
   for (const part of [/\{\} stays its first piece/, /does not pass through the \|/]) t.regex(String(warnings), part)
 })
+
+test('piece.lines has the rows of a CSV file, as the csv module reads the whole file', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'table.csv': '\uFEFFid,text\r\n1,"two\nlines"\r\n2,5" disk\r\n3,"a ""b""\r\n\r\nc"\r\n4,""',
+    'main.py': `
+import csv, swarm
+for piece in swarm.pieces():
+    piece.done([row['text'] for row in csv.DictReader(piece.lines)])
+`
+  })
+  for (const more of [{}, { chunk: 3, header: true }]) {
+    await begin(['table.csv'], ['python3', 'main.py'], more)
+    t.is((await ended()).state, 'completed')
+    const lines = readFileSync(join(output, 'results.txt'), 'utf8').trim().split('\n')
+    const texts = lines.flatMap((line) => JSON.parse(line) as string[])
+    t.deepEqual(texts, ['two\nlines', '5" disk', 'a "b"\r\n\r\nc', ''])
+  }
+})

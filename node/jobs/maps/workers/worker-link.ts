@@ -264,6 +264,7 @@ interface Asked {
   files: string[]
   /** Whether its file is executable. */
   executable?: true
+  csv?: true
   /** Its standard input, or the content of the file `as`. */
   text: Buffer
   /** The input file that is its standard input. */
@@ -272,7 +273,7 @@ interface Asked {
 }
 
 /** What a worker is told of a piece. Without `{}` in the command, the piece is the standard input. */
-function asAsked(command: readonly string[], { word, text, file }: PieceInput): Asked {
+function asAsked(command: readonly string[], { word, text, file, isCsv }: PieceInput): Asked {
   const placeholders = placeholdersIn(command)
   const isNamed = placeholders.includes('{}')
   const as = text !== undefined && placeholders.length > 0 ? LINES_FILE : undefined
@@ -281,6 +282,7 @@ function asAsked(command: readonly string[], { word, text, file }: PieceInput): 
     word,
     files: file === undefined ? [] : [file.name],
     ...(file?.isExecutable === true ? { executable: true as const } : {}),
+    ...(isCsv === true ? { csv: true as const } : {}),
     text: text ?? (file === undefined && !isNamed ? Buffer.from(`${word}\n`) : Buffer.alloc(0)),
     ...(file !== undefined && !isNamed ? { stdin: file.name } : {}),
     ...(as === undefined ? {} : { as })

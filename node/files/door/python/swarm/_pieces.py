@@ -10,6 +10,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import sys
 import threading
 import time
@@ -20,6 +21,8 @@ from urllib.parse import SplitResult, urlsplit
 _RETRY_S = 0.5
 # Another thread can call done() while the loop ends the piece without a result.
 _ending = threading.RLock()
+# A row of a CSV file, with its end. A quoted field stands between separators, and can contain line breaks.
+_ROW = re.compile(r'(?:[^\n"]+|(?<![^,;\t\n])"[^"]*(?:""[^"]*)*"(?![^,;\t\r\n])|")*\n')
 
 
 class Piece:
@@ -32,6 +35,7 @@ class Piece:
         path: str | None = None,
         source: str | None = None,
         finish: Callable[[int, bytes], None] = lambda status, data: None,
+        is_csv: bool = False,
     ) -> None:
         # As in the table of results, from 1 on.
         self.number = number
@@ -41,6 +45,7 @@ class Piece:
         self.path = path
         self._source = source
         self._finish = finish
+        self._is_csv = is_csv
         self._data: bytes | None = None
         self._on_late: Callable[[], object] | None = None
         self.is_done = False
@@ -65,8 +70,12 @@ class Piece:
 
     @property
     def lines(self) -> list[str]:
-        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line."""
-        lines = self.text.replace("\r\n", "\n").split("\n")
+        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line, but not in a quoted field of a CSV."""
+        text = self.text
+        if self._is_csv and text:
+            rows = _ROW.findall(text if text.endswith("\n") else f"{text}\n")
+            return [row[:-2] if row.endswith("\r\n") else row[:-1] for row in rows]
+        lines = text.replace("\r\n", "\n").split("\n")
         return lines if lines[-1] else lines[:-1]
 
     def done(self, result: Any = None) -> None:
@@ -117,7 +126,7 @@ def pieces() -> Iterator[Piece]:
         def finish(status: int, data: bytes, number: str = number) -> None:
             _ask(url, f"/done?piece={number}&exit={status}", data)
 
-        piece = Piece(given["number"], given["word"], given["path"], given["source"], finish)
+        piece = Piece(given["number"], given["word"], given["path"], given["source"], finish, given.get("csv", False))
         yield piece
         with _ending:
             if not piece.is_done:
