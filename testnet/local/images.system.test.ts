@@ -159,6 +159,25 @@ it(`${NEEDS} the entry point of an image gets each piece of a map, and never the
   t.deepEqual(saved.sort(), ['size-1', 'size-2'])
 })
 
+it(`${NEEDS} a piece finds no files of earlier pieces in the WORKDIR, and what is not returned is named`, async (t) => {
+  const main = `import os, sys
+for folder in ('/output', '/app/plots'): os.makedirs(folder, exist_ok=True)
+for path in ('/app/rows', '/app/own', '/output/lost'):
+    with open(path, 'a') as file: file.write(sys.argv[1])
+print(open('/app/rows').read(), open('/app/own').read()[:3])
+`
+  const config = { Entrypoint: ['python3', 'main.py'], WorkingDir: '/app' }
+  const image = join(stage.dir, 'appends.tar')
+  const layers = [hostLayer(), layerOf({ 'app/main.py': main, 'app/own': 'own' })]
+  writeFileSync(image, savedImages('docker', [miniImage(layers, { config })], ['appends:1']))
+  const flags = ['--name', 'appends', '--memory', '800MB', '--output', stage.output(), '--image', image]
+  const args = ['map', ...flags, '1..6', '--', '{}']
+  const { code, stdout, stderr } = await stage.start(stage.requester, args, stage.folder('')).ended
+  t.is(code, 0, stderr)
+  t.is(stdout, [1, 2, 3, 4, 5, 6].map((number) => `${number} own\n`).join(''))
+  for (const part of [/such as \/output\/lost:/, /such as plots\//, /changed \/app\/own of/]) t.regex(stderr, part)
+})
+
 it(`${NEEDS} an image file goes from the requester to the members of a job, which all get the same`, async (t) => {
   const file = join(stage.dir, 'saved.tar')
   writeFileSync(file, savedImages('docker', [toolsImage('hello from a file')], ['mine:1']))

@@ -19,6 +19,7 @@ except ImportError:
 LAYER = "/changes"
 # As many as the result of a job may have.
 MAX_FILES = 100_000
+MAX_NAMED = 3
 
 
 class Written(NamedTuple):
@@ -36,14 +37,19 @@ class Workspace:
         self._inputs: dict[str, os.stat_result] = {}
         # The log files that stay open between pieces: their inode, and how many bytes earlier pieces have taken.
         self._taken: dict[str, tuple[int, int]] = {}
-        # The WORKDIR of the job's image. Its files stay, since they may be the image's own; this has the ctime of those taken.
+        # The WORKDIR of the job's image. The image's own files stay when they were changed; this has the ctime of those taken.
         self._workdir = os.environ.get("SWARM_WORKDIR", "")
         self._in_image: dict[str, int | None] = {}
+        # Folders stay for later pieces, since a loop may have made them before it began. These are no news any more.
+        self._folders: set[str] = set()
+        # Each kind of loss is named once, or it would crowd out other warnings.
+        self._has_named_folders = self._has_named_outside = False
 
     def place(self, source: str, name: str, is_executable: bool = False) -> None:
         """Moves an input file to where the program looks for it."""
         target = os.path.join(self._work, name)
         os.makedirs(os.path.dirname(target), exist_ok=True)
+        self._folders.add(os.path.dirname(target))
         os.replace(source, target)
         if is_executable:
             os.chmod(target, 0o755)
@@ -89,7 +95,8 @@ class Workspace:
 
     def unfinished(self, open_files: dict[str, bool]) -> list[str]:
         """The names of those open files that are results. A sent file can look unchanged while its new end is in a buffer."""
-        inside = [path for path in open_files if path.startswith((f"{self._work}/", f"{self._output}/"))]
+        roots = tuple(os.path.join(root, "") for root in (self._work, self._output, self._workdir) if root)
+        inside = [path for path in open_files if path.startswith(roots)]
         if not inside:
             return []
         names = {file.path: file.name for file in self.written()}
@@ -103,6 +110,7 @@ class Workspace:
         written = self.written()
         files: list[dict[str, Any]] = []
         try:
+            self._name_left_behind(warnings)
             if len(written) > MAX_FILES:
                 raise OSError(f"it wrote {len(written)} files, and the limit is {MAX_FILES}: pack them into an archive")
             # Links go first, while their targets are still there.
@@ -127,7 +135,50 @@ class Workspace:
             for file in written:
                 if file.path not in open_logs:
                     self._reset(file.path)
+        kept_changes = [file.path for file in written if self._in_image.get(file.path) is not None]
+        if kept_changes:
+            warnings.append(
+                f"a piece has changed {kept_changes[0]} of the image, and later pieces of its worker see the change: "
+                "write to the working directory or to $SWARM_OUTPUT"
+            )
         return files
+
+    def _name_left_behind(self, warnings: list[str]) -> None:
+        if self._workdir and not self._has_named_outside:
+            from _swarm_files import image
+
+            paths = (f"/{name}" for name, _ in image.changed(self._workdir, "/", root=""))
+            outside = sorted(path for path in paths if not path.startswith(os.path.join(self._workdir, "")))
+            if outside:
+                self._has_named_outside = True
+                warnings.append(
+                    f"files outside of the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
+                    "write results to the working directory or to $SWARM_OUTPUT"
+                )
+        if not self._has_named_folders:
+            empty = sorted(self._empty_folders())
+            if empty:
+                self._has_named_folders = True
+                warnings.append(f"empty folders are not returned, such as {', '.join(empty[:MAX_NAMED])}")
+
+    def _empty_folders(self) -> Iterator[str]:
+        """The names of those that this piece has made. A layer is quicker to search, since it has only what was written."""
+        has_layer = os.path.isdir(LAYER) and bool(os.listdir(LAYER))
+        places = [(self._output, self._output), (self._work, LAYER if has_layer else self._work)]
+        # The root folder also has Swarm's own mount points.
+        if self._workdir not in ("", "/"):
+            from _swarm_files import image
+
+            places.append((self._workdir, image.LAYER + self._workdir))
+        for root, searched in places:
+            for parent, folders, _ in os.walk(searched):
+                folders[:] = [name for name in folders if not name.startswith(".") and name != "__pycache__"]
+                for folder in folders:
+                    name = os.path.relpath(os.path.join(parent, folder), searched)
+                    path = os.path.join(root, name)
+                    if path not in self._folders and not os.path.isdir(self._as_sent(path)) and _is_empty(path):
+                        yield f"{name}/"
+                    self._folders.add(path)
 
     def _copy_new_part(self, path: str, info: os.stat_result, kept: str) -> bool:
         inode, start = self._taken.get(path, (0, 0))
@@ -153,7 +204,7 @@ class Workspace:
     def _reset(self, path: str) -> None:
         self._taken.pop(path, None)
         if path in self._in_image:
-            self._in_image[path] = os.lstat(path).st_ctime_ns if os.path.lexists(path) else None
+            self._reset_in_image(path)
             return
         if os.path.lexists(path):
             os.remove(path)
@@ -161,12 +212,31 @@ class Workspace:
         if os.path.isfile(sent) or os.path.islink(sent):
             shutil.copy2(sent, path, follow_symlinks=False)
 
+    def _reset_in_image(self, path: str) -> None:
+        from _swarm_files import image
+
+        del self._in_image[path]
+        if not os.path.lexists(path):
+            return
+        aside = os.path.join(os.path.dirname(path), ".swarm-aside")
+        os.rename(path, aside)
+        # The overlay leaves a whiteout if the image has this file. Its first content cannot be had from here.
+        if os.path.lexists(image.LAYER + path):
+            os.rename(aside, path)
+            self._in_image[path] = os.lstat(path).st_ctime_ns
+        else:
+            os.remove(aside)
+
     def _is_input(self, path: str) -> bool:
         before = self._inputs.get(path)
         if before is None or not os.path.lexists(path):
             return False
         now = os.lstat(path)
         return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
+
+
+def _is_empty(folder: str) -> bool:
+    return not os.path.islink(folder) and os.access(folder, os.R_OK) and not os.listdir(folder)
 
 
 def _raise(error: OSError) -> None:

@@ -145,6 +145,15 @@ test('$SWARM_OUTPUT, links, odd names, background writers and /dev/stdout lose n
   t.is(names.map((name) => readFileSync(join(output, 'files', name), 'utf8')).join(''), '1\n2\n2\n3\n4\n5\n')
 })
 
+test('empty folders are named, but not those that were sent, or whose files were returned', async (t) => {
+  const { node, write, begin, ended } = setUp(t)
+  node.room = 1
+  write({ 'in/a': '', 'in/b': '' })
+  const line = 'mkdir -p full; touch full/{/}; rm {}; if [ {/} = b ]; then mkdir -p plots/b "$SWARM_OUTPUT/logs"; fi'
+  await begin(['in/*'], ['sh', '-c', line])
+  t.like(await ended(), { done: 2, warnings: ['empty folders are not returned, such as logs/, plots/b/'] })
+})
+
 /** Answers each piece with a file that is longer than announced. */
 function brokenWorker(): RequestListener {
   const results: object[] = []
