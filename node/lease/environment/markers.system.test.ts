@@ -3,6 +3,7 @@ import { A, never, testEnvironments } from './_layers.ts'
 import { findEnvironment } from './environment.ts'
 import { LayerErrorCode } from './errors.ts'
 import { digestOfText } from './layers/layers.ts'
+import { lockedPackage } from './packages/locked.ts'
 
 const environment = await findEnvironment()
 const real = environment === undefined ? test.skip : test
@@ -12,8 +13,11 @@ real(`a lock file can have a line for each version of Python, and versions with 
   const { python = '', rayVersion = '' } = environment ?? {}
   const layers = await (await testEnvironments(t, undefined, python)).open()
   const use = async (requirement: string) => {
-    const line = (text: string, marker: string) => `${text} ; ${marker} --hash=sha256:${A}\n`
-    const other = line(`${requirement.split('==')[0]}==0.1`, 'python_full_version < "3"')
+    const [name = ''] = requirement.split('==')
+    // With another hash, the provider's version would count as another build.
+    const [hash = A] = lockedPackage(name)?.hashes ?? []
+    const line = (text: string, marker: string) => `${text} ; ${marker} --hash=sha256:${hash}\n`
+    const other = line(`${name}==0.1`, 'python_full_version < "3"')
     const text = `${other}${line(requirement, 'python_full_version >= "3"')}`
     const file = { text, digest: digestOfText(text) }
     const lock = await layers.locks.find(file, () => {}, never)
