@@ -224,6 +224,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     words: ['\n', ';', 'time', '5', '#'],
     maxBytes: FILE_BYTES,
     parse: text((file) => readArrivals('x', file)),
+    maxMs: COMMAND_MS,
     refuses: [UsageError]
   },
   {
