@@ -1,67 +1,12 @@
-/** Runs the program that saves a job's files against real storages. Time is given to it, so nothing waits. */
+/** Which files of one member are saved as a checkpoint, and when. */
 import { execFile } from 'node:child_process'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import test, { type ExecutionContext } from 'ava'
-import { type GangMember, openGang } from './_gang.ts'
-
-const PACKAGES = new URL('../door/python', import.meta.url).pathname
-
-/** What each program begins with. `Member` is one member of an attempt with folders of its own. */
-const START = `
-import os, sys
-from _swarm_saving.saver import Saver
-from swarm import storage
-
-class Member(Saver):
-    def __init__(self, name, attempt=1, member=0, members=1, max_bytes=10**9):
-        root = os.path.join(os.environ["ROOT"], name)
-        places = {area: os.path.join(root, area) for area in ("work", "output")}
-        sent = os.path.join(root, "sent")
-        for folder in (*places.values(), sent):
-            os.makedirs(folder, exist_ok=True)
-        super().__init__(attempt, member, member == 0, members, max_bytes, places, sent, os.path.join(root, "none"))
-        self.places, self.now = places, 0
-
-    def write(self, path, text="x", mtime=None):
-        file = os.path.join(self.places["work"], path)
-        os.makedirs(os.path.dirname(file), exist_ok=True)
-        with open(file, "w") as out:
-            out.write(text)
-        if mtime is not None:
-            os.utime(file, (mtime, mtime))
-
-    def read(self, path):
-        with open(os.path.join(self.places["work"], path)) as file:
-            return file.read()
-
-    def after(self, seconds):
-        self.now += seconds
-        self.look(self.now)
-
-    def rest(self):
-        self.after(1)
-        self.after(1)
-
-    def names(self):
-        return sorted(self.saved)
-`
-
-async function run(t: ExecutionContext, member: Pick<GangMember, 'url'>, program: string): Promise<string[]> {
-  const root = await mkdtemp(join(tmpdir(), 'swarm-saving-'))
-  t.teardown(async () => await rm(root, { recursive: true, force: true }))
-  const env = {
-    ...process.env,
-    ROOT: root,
-    SWARM_STORAGE: member.url,
-    PYTHONPATH: PACKAGES,
-    PYTHONDONTWRITEBYTECODE: '1'
-  }
-  const { stdout } = await promisify(execFile)('python3', ['-S', '-c', START + program], { env })
-  return stdout.trim().split('\n')
-}
+import test from 'ava'
+import { openGang } from './_gang.ts'
+import { PACKAGES, run } from './_saver.ts'
 
 test('the next attempt finds what was saved, with its names, times and rights', async (t) => {
   const [member] = await openGang(t, ['a'])
@@ -365,122 +310,6 @@ print(len(one.names()))
 `
   )
   t.deepEqual(lines, ["['work/notes.txt', 'work/train.log']", '6'])
-})
-
-test('the files of all members reach each of them, and a checkpoint that one of them lacks yet is left out', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const lines = await run(
-    t,
-    member!,
-    `
-lead, other = Member("a", members=2), Member("b", member=1, members=2)
-for step in (1, 2):
-    lead.write(f"out/checkpoint-{step}/shard-0.pt", f"lead {step}")
-other.write("out/checkpoint-1/shard-1.pt", "other 1")
-for each in (lead, other):
-    each.write("same.txt", f"of {each.member}")
-    each.rest()
-for number in (0, 1):
-    one = Member(f"again-{number}", attempt=2, member=number, members=2)
-    one.restore()
-    print(one.names(), one.read("same.txt"))
-    one.rest()
-one.rest()
-lead = Member("third", attempt=3)
-lead.restore()
-print(lead.names())
-`
-  )
-  const names = "['work/out/checkpoint-1/shard-0.pt', 'work/out/checkpoint-1/shard-1.pt', 'work/same.txt']"
-  t.deepEqual(lines, [`${names} of 0`, `${names} of 0`, names])
-})
-
-test('a quick member keeps the last checkpoint that all have, although it has deleted its part', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const lines = await run(
-    t,
-    member!,
-    `
-import shutil
-slow, quick = (Member(name, member=at, members=2) for at, name in enumerate(["slow", "quick"]))
-slow.write("out/checkpoint-20/state-0.json", mtime=20)
-slow.rest()
-for step in (20, 40, 60):
-    quick.write(f"out/checkpoint-{step}/state-1.json", mtime=step)
-    shutil.rmtree(os.path.join(quick.places["work"], f"out/checkpoint-{step - 40}"), ignore_errors=True)
-    quick.rest()
-again = Member("again", attempt=2, members=2)
-again.restore()
-print(again.names())
-slow.write("out/checkpoint-40/state-0.json", mtime=40)
-slow.rest()
-quick.after(10)
-print(quick.names())
-`
-  )
-  t.deepEqual(lines, [
-    "['work/out/checkpoint-20/state-0.json', 'work/out/checkpoint-20/state-1.json']",
-    "['work/out/checkpoint-40/state-1.json', 'work/out/checkpoint-60/state-1.json']"
-  ])
-})
-
-test('a quick member also waits for one that has only started later, but not for ever', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const lines = await run(
-    t,
-    member!,
-    `
-import shutil
-slow, quick = (Member(name, member=at, members=2) for at, name in enumerate(["slow", "quick"]))
-def train(*steps):
-    for step in steps:
-        quick.write(f"out/checkpoint-{step}/state-1.json", mtime=step)
-        shutil.rmtree(os.path.join(quick.places["work"], f"out/checkpoint-{step - 40}"), ignore_errors=True)
-        quick.rest()
-        quick.after(10)
-train(20, 40, 60)
-slow.write("out/checkpoint-20/state-0.json", mtime=20)
-slow.rest()
-again = Member("again", attempt=2, members=2)
-again.restore()
-print(again.names())
-storage.remove("index/1/0")
-quick.after(600)
-print(quick.names())
-`
-  )
-  t.deepEqual(lines, [
-    "['work/out/checkpoint-20/state-0.json', 'work/out/checkpoint-20/state-1.json']",
-    "['work/out/checkpoint-40/state-1.json', 'work/out/checkpoint-60/state-1.json']"
-  ])
-})
-
-test('a checkpoint of which a part cannot be fetched does not hide the one before', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const lines = await run(
-    t,
-    member!,
-    `
-one = Member("one")
-for step in (1, 2):
-    for name in ("model.pt", "state.json"):
-        one.write(f"out/checkpoint-{step}/{name}", name, 1000 * step)
-    one.rest()
-storage.remove(one.saved["work/out/checkpoint-2/state.json"]["key"])
-two = Member("two", attempt=2)
-print(two.restore())
-print(os.listdir(os.path.join(two.places["work"], "out")), two.problems)
-two.rest()
-print(len(two.names()))
-for path, entry in one.saved.items():
-    if "checkpoint-1" in path:
-        storage.remove(entry["key"])
-print(Member("three", attempt=3).restore())
-`
-  )
-  t.regex(lines[0]!, /^out\/checkpoint-1, as of /)
-  t.regex(lines[1]!, /^\['checkpoint-1'\] \["not fetched from an earlier attempt: out\/checkpoint-2\/state\.json: /)
-  t.deepEqual(lines.slice(2), ['4', 'None'])
 })
 
 test('if the room is short, older checkpoints go first, and what never fits is named', async (t) => {

@@ -1,0 +1,120 @@
+/** Checkpoints that several members write together. */
+import test from 'ava'
+import { openGang } from './_gang.ts'
+import { run } from './_saver.ts'
+
+test('the files of all members reach each of them, and a checkpoint that one of them lacks yet is left out', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const lines = await run(
+    t,
+    member!,
+    `
+lead, other = Member("a", members=2), Member("b", member=1, members=2)
+for step in (1, 2):
+    lead.write(f"out/checkpoint-{step}/shard-0.pt", f"lead {step}")
+other.write("out/checkpoint-1/shard-1.pt", "other 1")
+for each in (lead, other):
+    each.write("same.txt", f"of {each.member}")
+    each.rest()
+for number in (0, 1):
+    one = Member(f"again-{number}", attempt=2, member=number, members=2)
+    one.restore()
+    print(one.names(), one.read("same.txt"))
+    one.rest()
+one.rest()
+lead = Member("third", attempt=3)
+lead.restore()
+print(lead.names())
+`
+  )
+  const names = "['work/out/checkpoint-1/shard-0.pt', 'work/out/checkpoint-1/shard-1.pt', 'work/same.txt']"
+  t.deepEqual(lines, [`${names} of 0`, `${names} of 0`, names])
+})
+
+test('a quick member keeps the last checkpoint that all have, although it has deleted its part', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const lines = await run(
+    t,
+    member!,
+    `
+import shutil
+slow, quick = (Member(name, member=at, members=2) for at, name in enumerate(["slow", "quick"]))
+slow.write("out/checkpoint-20/state-0.json", mtime=20)
+slow.rest()
+for step in (20, 40, 60):
+    quick.write(f"out/checkpoint-{step}/state-1.json", mtime=step)
+    shutil.rmtree(os.path.join(quick.places["work"], f"out/checkpoint-{step - 40}"), ignore_errors=True)
+    quick.rest()
+again = Member("again", attempt=2, members=2)
+again.restore()
+print(again.names())
+slow.write("out/checkpoint-40/state-0.json", mtime=40)
+slow.rest()
+quick.after(10)
+print(quick.names())
+`
+  )
+  t.deepEqual(lines, [
+    "['work/out/checkpoint-20/state-0.json', 'work/out/checkpoint-20/state-1.json']",
+    "['work/out/checkpoint-40/state-1.json', 'work/out/checkpoint-60/state-1.json']"
+  ])
+})
+
+test('a quick member also waits for one that has only started later, but not for ever', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const lines = await run(
+    t,
+    member!,
+    `
+import shutil
+slow, quick = (Member(name, member=at, members=2) for at, name in enumerate(["slow", "quick"]))
+def train(*steps):
+    for step in steps:
+        quick.write(f"out/checkpoint-{step}/state-1.json", mtime=step)
+        shutil.rmtree(os.path.join(quick.places["work"], f"out/checkpoint-{step - 40}"), ignore_errors=True)
+        quick.rest()
+        quick.after(10)
+train(20, 40, 60)
+slow.write("out/checkpoint-20/state-0.json", mtime=20)
+slow.rest()
+again = Member("again", attempt=2, members=2)
+again.restore()
+print(again.names())
+storage.remove("index/1/0")
+quick.after(600)
+print(quick.names())
+`
+  )
+  t.deepEqual(lines, [
+    "['work/out/checkpoint-20/state-0.json', 'work/out/checkpoint-20/state-1.json']",
+    "['work/out/checkpoint-40/state-1.json', 'work/out/checkpoint-60/state-1.json']"
+  ])
+})
+
+test('a checkpoint of which a part cannot be fetched does not hide the one before', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const lines = await run(
+    t,
+    member!,
+    `
+one = Member("one")
+for step in (1, 2):
+    for name in ("model.pt", "state.json"):
+        one.write(f"out/checkpoint-{step}/{name}", name, 1000 * step)
+    one.rest()
+storage.remove(one.saved["work/out/checkpoint-2/state.json"]["key"])
+two = Member("two", attempt=2)
+print(two.restore())
+print(os.listdir(os.path.join(two.places["work"], "out")), two.problems)
+two.rest()
+print(len(two.names()))
+for path, entry in one.saved.items():
+    if "checkpoint-1" in path:
+        storage.remove(entry["key"])
+print(Member("three", attempt=3).restore())
+`
+  )
+  t.regex(lines[0]!, /^out\/checkpoint-1, as of /)
+  t.regex(lines[1]!, /^\['checkpoint-1'\] \["not fetched from an earlier attempt: out\/checkpoint-2\/state\.json: /)
+  t.deepEqual(lines.slice(2), ['4', 'None'])
+})
