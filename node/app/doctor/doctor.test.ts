@@ -3,6 +3,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { freePort } from '../../core/_free-port.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import { dataFolder, nodeVersion } from './basics.ts'
 import { type CheckContext, fail, fine, warn } from './check.ts'
@@ -79,10 +80,7 @@ test('a listen port that another program uses is an error with a command that av
 test('one port for IPv4 and IPv6 is no conflict', async (t) => {
   if (!Object.values(networkInterfaces()).some((rows) => rows?.some(({ address }) => address === '::1')))
     return t.pass('this host has no IPv6')
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
+  const port = await freePort()
   const listen = `/ip4/127.0.0.1/tcp/${port},/ip6/::/tcp/${port}`
   return t.deepEqual(await listenPort.run(context({ listen })), fine(listen.replace(',', ', ')))
 })

@@ -1,13 +1,11 @@
 /** Maps of a fake node, whose jobs run the real worker on this machine, without a sandbox. */
 import { spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type RequestListener, request } from 'node:http'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { once } from 'node:events'
 import type { ExecutionContext } from 'ava'
+import { freePort } from '../../core/_free-port.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { JobSubmission } from '../job.ts'
 import { FakeNode } from '../serving/_fake-node.ts'
@@ -102,23 +100,6 @@ async function startWorker(dir: string, { source, env, command }: JobSubmission,
   const worker = spawn('sh', started, { env: variables, stdio: ['pipe', 'ignore', 'inherit'] })
   ended.addEventListener('abort', () => worker.stdin.destroy())
   return port
-}
-
-/** Workers listen only after a while, so each gets the next port. Those from 32768 on are given to others meanwhile. */
-let lastPort = randomInt(20_000, 32_000)
-
-async function freePort(): Promise<number> {
-  for (;;) {
-    lastPort = lastPort < 32_000 ? lastPort + 1 : 20_000
-    const port = lastPort
-    const server = createServer().listen(port, '127.0.0.1')
-    const isFree = await once(server, 'listening').then(
-      () => true,
-      () => false
-    )
-    server.close()
-    if (isFree) return port
-  }
 }
 
 /** @param start is called with the first request: a job that waits for a provider has no worker */

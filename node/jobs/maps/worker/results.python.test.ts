@@ -172,7 +172,8 @@ function brokenWorker(): RequestListener {
 }
 
 test('after three workers in a row whose results cannot be collected, the map ends with the reason', async (t) => {
-  const { node, begin, ended } = setUp(t, brokenWorker(), brokenWorker(), brokenWorker())
+  // Replacements are broken too: a sound one could finish the map before the third worker is given up.
+  const { node, begin, ended } = setUp(t, ...Array.from({ length: 12 }, brokenWorker))
   node.room = 3
   await begin(['1..6'], ['echo', '{}'])
   const view = await ended()
