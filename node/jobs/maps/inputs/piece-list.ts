@@ -14,7 +14,7 @@ export interface PieceInput {
   /** Its lines, if it is no file and no argument. */
   text?: Buffer
   file?: InputFile
-  /** It is a CSV file or a part of one, so a line break in a quoted field ends no line. */
+  /** It is a table or a part of one, so a line break in a quoted field ends no line. */
   isCsv?: boolean
 }
 
@@ -89,7 +89,7 @@ async function partOf(source: Source): Promise<Part> {
         return keyOf(isExecutable === true ? `${text} executable` : text)
       },
       nameOf: (index) => at(index).name,
-      read: async (index) => ({ word: wordAt(index), file: at(index), isCsv: isCsv(at(index)) })
+      read: async (index) => ({ word: wordAt(index), file: at(index), isCsv: isTable(at(index)) })
     }
   }
   const wordOf =
@@ -104,10 +104,6 @@ async function partOf(source: Source): Promise<Part> {
   }
 }
 
-function isCsv({ name }: InputFile): boolean {
-  return /\.csv$/i.test(name)
-}
-
 function numberText(number: number, width: number): string {
   return number < 0 ? String(number) : String(number).padStart(width, '0')
 }
@@ -120,7 +116,7 @@ function keyOf(content: string | Uint8Array): bigint {
 async function linesPart({ file, each, header }: Extract<Source, { type: 'lines' }>): Promise<Part> {
   const headerLines = header === true ? 1 : 0
   // Many files with tabs know no quoting, so they count as tables only with --header.
-  const hasQuotedFields = isTable(file) && (header === true || isCsv(file))
+  const hasQuotedFields = isTable(file) && (header === true || /\.csv$/i.test(file.name))
   const starts: number[] = [0]
   const keys: bigint[] = []
   let [lines, at] = [-headerLines, 0]
@@ -162,7 +158,7 @@ async function linesPart({ file, each, header }: Extract<Source, { type: 'lines'
         : `${file.name}:${firstLine(index)}-${firstLine(index) + each - 1}`,
     read: async (index) => {
       const start = offsets[index] ?? 0
-      return { word: '', text: reader.read(head, start, (offsets[index + 1] ?? 0) - start), isCsv: isCsv(file) }
+      return { word: '', text: reader.read(head, start, (offsets[index + 1] ?? 0) - start), isCsv: hasQuotedFields }
     },
     close: () => reader.close()
   }

@@ -64,3 +64,19 @@ for piece in swarm.pieces():
     t.deepEqual(texts, ['two\nlines', '5" disk', 'a "b"\r\n\r\nc', ''])
   }
 })
+
+test('piece.lines has the rows of a TSV file, with and without quoting', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'quoted.tsv': 'id\ttext\n1\t"two\nlines"\n',
+    'plain.tsv': 'id\ttext\n1\t"Come in.\n2\tSit down."\n',
+    'main.py': 'import swarm\nfor piece in swarm.pieces():\n    piece.done(piece.lines[1:])\n'
+  })
+  for (const more of [{}, { chunk: 3, header: true }]) {
+    await begin(['quoted.tsv', 'plain.tsv'], ['python3', 'main.py'], more)
+    t.is((await ended()).state, 'completed')
+    const lines = readFileSync(join(output, 'results.txt'), 'utf8').trim().split('\n')
+    const rows = lines.flatMap((line) => JSON.parse(line) as string[])
+    t.deepEqual(rows, ['1\t"two\nlines"', '1\t"Come in.', '2\tSit down."'])
+  }
+})

@@ -70,13 +70,14 @@ class Piece:
 
     @property
     def lines(self) -> list[str]:
-        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line, but not in a quoted field of a CSV."""
+        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line, but not in a quoted field of a table."""
         text = self.text
-        if self._is_csv and text:
+        lines = text.replace("\r\n", "\n").split("\n")
+        lines = lines if lines[-1] else lines[:-1]
+        if self._is_csv and text and not _are_rows_with_tabs(lines):
             rows = _ROW.findall(text if text.endswith("\n") else f"{text}\n")
             return [row[:-2] if row.endswith("\r\n") else row[:-1] for row in rows]
-        lines = text.replace("\r\n", "\n").split("\n")
-        return lines if lines[-1] else lines[:-1]
+        return lines
 
     def done(self, result: Any = None) -> None:
         """Sends its result: text and bytes as they are, anything else as a line of JSON."""
@@ -132,6 +133,11 @@ def pieces() -> Iterator[Piece]:
             if not piece.is_done:
                 piece.done()
                 piece._on_late = lambda: _ask(url, "/late", b"")
+
+
+def _are_rows_with_tabs(lines: list[str]) -> bool:
+    """Many TSV files know no quoting: if each line has all columns, a quotation mark is text."""
+    return len({line.count("\t") for line in lines}) == 1 and "\t" in lines[0]
 
 
 def _log_files() -> list[str]:
