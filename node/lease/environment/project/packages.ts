@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Reader } from './declared.ts'
@@ -104,10 +104,20 @@ export async function findProject(
   const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, async () => await filesOf(dir), pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   return {
-    ...(await findPackages(dir, there, needs, { extras, groups })),
+    ...(await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })),
     ...(needs.usesSrc && names.has('src') && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
+}
+
+/** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
+async function withWorkspaceLock(dir: string, there: typeof READERS): Promise<typeof READERS> {
+  if (there.at(-1)?.[0] !== 'pyproject.toml' || there[0]?.[0] === 'uv.lock') return there
+  // The reader of `pyproject.toml` reports a file above it that cannot be read.
+  const [root] = await import('./sources.ts').then(({ workspaceAbove }) => workspaceAbove(dir)).catch(() => [])
+  if (root === undefined || !existsSync(join(root, 'uv.lock'))) return there
+  const read: Reader = async (path, wanted) => await (await import('./uv-lock.ts')).readUvLock(path, wanted, dir)
+  return [...there.slice(0, -1), [join(relative(dir, root), 'uv.lock'), async () => read]]
 }
 
 async function findPackages(
@@ -141,7 +151,7 @@ async function findPackages(
     if (count === 0) return { leftOut }
     if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
       throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
-    const python = (await pinnedPython(dir)) ?? file.python
+    const python = (await pinnedPython(dir)) ?? (await pinnedPython(dirname(join(dir, from)))) ?? file.python
     const { chosen = [] } = file
     return {
       packages: {

@@ -175,6 +175,29 @@ test('a member of a workspace inherits its sources', async (t) => {
   })
 })
 
+test('a member of a workspace gets its own part of the lock at the root', async (t) => {
+  const dir = projectFolder(t, {
+    'pyproject.toml': '[tool.uv.workspace]\nmembers = ["apps/*"]\nexclude = ["apps/apart"]',
+    'uv.lock': `${uvLock('editable = "libs/lab"').replace('virtual = "."', 'virtual = "apps/one"')}
+[[package]]\nname = "rich"\nversion = "1"\nsource = { registry = "https://pypi.org/simple" }
+[[package]]\nname = "root"\nsource = { virtual = "." }\ndependencies = [{ name = "rich" }]`,
+    'apps/one/pyproject.toml': project('"lab", "tqdm"'),
+    'apps/one/a.py': 'import tqdm',
+    'apps/one/b.py': 'import lab',
+    'apps/apart/pyproject.toml': project('"tqdm"'),
+    'apps/apart/a.py': 'import tqdm',
+    'apps/new/pyproject.toml': project('"tqdm"'),
+    'apps/new/a.py': 'import tqdm'
+  })
+  const found = await findProject(join(dir, 'apps/one'), RUN)
+  t.deepEqual([found.packages?.from, linesIn(found)], ['../../uv.lock', ['tqdm==1']])
+  await t.throwsAsync(findProject(join(dir, 'apps/one'), ['python', 'b.py']), {
+    message: /needs lab \(it comes from \.\.\/\.\.\/libs\/lab\)/
+  })
+  t.deepEqual(linesIn(await findProject(join(dir, 'apps/apart'), RUN)), ['tqdm'])
+  await t.throwsAsync(findProject(join(dir, 'apps/new'), RUN), { message: /lacks this member.*uv lock/ })
+})
+
 test('a package that the program finds in the upload is used from there, whatever its modules are called', async (t) => {
   const files = {
     'uv.lock': uvLock('editable = "libs/lab"'),

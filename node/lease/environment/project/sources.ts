@@ -42,7 +42,9 @@ const Uv = IndexSettings.extend({
       z.preprocess((given) => [given].flat(), z.array(PackageSource))
     )
     .default({}),
-  workspace: z.looseObject({ members: z.array(z.string()).default([]) }).optional()
+  workspace: z
+    .looseObject({ members: z.array(z.string()).default([]), exclude: z.array(z.string()).default([]) })
+    .optional()
 })
 const OtherTool = z.looseObject({ source: z.array(Index).default([]) }).prefault({})
 const Settings = z.looseObject({
@@ -174,11 +176,12 @@ function settingsOf(folder: string): Settings {
 }
 
 /** The root of the uv workspace of which a folder is a member. uv, too, looks no further than the next project above. */
-function workspaceAbove(dir: string): string[] {
+export function workspaceAbove(dir: string): string[] {
   for (let folder = dirname(dir); folder !== dirname(folder); folder = dirname(folder)) {
     if (!existsSync(join(folder, 'pyproject.toml'))) continue
-    const members = settingsOf(folder).tool.uv.workspace?.members ?? []
-    return members.some((pattern) => matchesGlob(dir, join(folder, pattern).replace(/\/$/, ''))) ? [folder] : []
+    const { members = [], exclude = [] } = settingsOf(folder).tool.uv.workspace ?? {}
+    const matches = (pattern: string): boolean => matchesGlob(dir, join(folder, pattern).replace(/\/$/, ''))
+    return members.some(matches) && !exclude.some(matches) ? [folder] : []
   }
   return []
 }

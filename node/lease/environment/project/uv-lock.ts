@@ -1,6 +1,6 @@
 /** Reads `uv.lock`. `uv run` installs the same packages, for all systems from one file. */
 import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
@@ -55,23 +55,27 @@ const UvLock = z.looseObject({
 
 type Package = z.infer<typeof Package>
 
-export async function readUvLock(path: string, wanted: Wanted): Promise<ProjectFile> {
+/** @param dir the project: the folder of the lock, or a member of its workspace */
+export async function readUvLock(path: string, wanted: Wanted, dir = dirname(path)): Promise<ProjectFile> {
   const lock = UvLock.parse(parseToml(readTextFile(path)))
-  const top = lock.package.filter((each) => folderOf(each) === '.')
+  const isMember = dir !== dirname(path)
+  const fromDir = (folder: string): string => (isMember ? relative(dir, resolve(dirname(path), folder)) || '.' : folder)
+  const top = lock.package.filter((each) => fromDir(folderOf(each) ?? '/') === '.')
+  if (isMember && top.length === 0) throw new Error('it lacks this member of its workspace. Run `uv lock`')
   // A workspace whose root is no project installs all its members.
   const members = lock.package.filter(({ name }) => lock.manifest.members.includes(name))
   const roots = top.length > 0 ? top : members.length > 0 ? members : lock.package.filter(folderOf)
   const sets = [
     ...roots.flatMap((each) => [...setsOf(each, 'extra'), ...setsOf(each, 'group')]),
-    ...Object.entries(lock.manifest['dependency-groups']).map(([name, some]) => ({
+    ...Object.entries(isMember ? {} : lock.manifest['dependency-groups']).map(([name, some]) => ({
       ...{ kind: 'group' as const, name },
       needs: some.map(({ name, marker, extras }) => ({ name, marker, extras }))
     }))
   ]
-  const project = join(dirname(path), 'pyproject.toml')
+  const project = join(dir, 'pyproject.toml')
   const hasProject = existsSync(project)
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
-  const locked = lock.package.map(lockedOf)
+  const locked = lock.package.map((row) => lockedOf(row, fromDir))
   const overruled = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
   const asked = hasProject ? projectNeeds(project).needs.filter(({ name }) => !overruled.includes(name)) : []
   refuseStale(locked, asked, 'uv lock')
@@ -86,7 +90,7 @@ export async function readUvLock(path: string, wanted: Wanted): Promise<ProjectF
     { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups) : [])] }
   )
   // `uv run` would renew a lock that is older than a package's source.
-  const sources = hasProject ? new Sources(dirname(path)) : undefined
+  const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
   const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
   const all = [...packages, ...top.map(({ name }) => itself(normalName(name)))]
@@ -130,14 +134,15 @@ function needOf({ name, version, source, marker, extra }: z.infer<typeof Depende
   return { name, version, source: source && JSON.stringify(source), marker, extras: extra }
 }
 
-function fromOf(row: Package): LockedPackage['from'] {
+function fromOf(row: Package, fromDir: (folder: string) => string): LockedPackage['from'] {
   if ('registry' in row.source) return undefined
   const folder = folderOf(row)
   if (folder === undefined) return { problem: 'git' in row.source ? FROM_GIT : FROM_URL }
-  return local(normalName(row.name), folder)
+  return local(normalName(row.name), fromDir(folder))
 }
 
-function lockedOf(row: Package): LockedPackage {
+/** @param fromDir gives a path of the lock as the project's folder sees it */
+function lockedOf(row: Package, fromDir: (folder: string) => string): LockedPackage {
   const { name, version, source, dependencies, wheels, sdist } = row
   const { registry } = source
   const files = [...wheels, ...(sdist === undefined ? [] : [sdist])].map(({ url = '', path = url, hash = '' }) => ({
@@ -157,7 +162,7 @@ function lockedOf(row: Package): LockedPackage {
     version,
     needs: [...dependencies.map(needOf), ...ofExtras],
     files,
-    from: fromOf(row),
+    from: fromOf(row, fromDir),
     source: JSON.stringify(source),
     index: typeof registry === 'string' ? registry : undefined,
     markers: row['resolution-markers']
