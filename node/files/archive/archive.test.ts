@@ -304,7 +304,7 @@ test('names that are not UTF-8 are packed and unpacked as they are, beside names
   const dir = folder(t, { '.gitignore': 'ignored*\n' })
   fillBytes(dir, { ...odd, 'ignored\xe9': 'not packed' })
   const { file, leftOut } = await packDirectory(dir, { into: folder(t) })
-  t.deepEqual(leftOut, [])
+  t.regex(leftOut.join('\n'), /^ignored\\xe9: listed in \.gitignore.*$/)
   const dest = join(folder(t), 'work')
   await unpackArchive(file, dest)
   const expected = ['.gitignore', ...Object.keys(odd).filter((name) => !/\/./.test(name))]

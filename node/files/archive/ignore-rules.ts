@@ -15,26 +15,40 @@ export const ENVIRONMENT_FILE = 'pyvenv.cfg'
 /** Never packed, whatever the ignore files say: git's own folder is large and may contain credentials. */
 const NEVER_PACKED = ['.git']
 
+function patternsOf(text: string): Ignore | undefined {
+  return text.trim() === '' ? undefined : ignore().add(text)
+}
+
 /** The patterns that apply in one folder: its own, and those of the folders above it. */
 export class IgnoreRules {
   readonly #own: Ignore | undefined
+  /** The patterns of `.swarmignore` alone. */
+  readonly #forSwarm: Ignore | undefined
   readonly #named: NamedCredentials
   readonly #above: { rules: IgnoreRules; name: string } | undefined
 
-  private constructor(text: string, above: { rules: IgnoreRules; name: string } | undefined) {
-    this.#own = text.trim() === '' ? undefined : ignore().add(text)
+  private constructor(texts: readonly string[], above: { rules: IgnoreRules; name: string } | undefined) {
+    const text = pastedPatterns(texts.join('\n'))
+    this.#own = patternsOf(text)
+    this.#forSwarm = patternsOf(pastedPatterns(texts[1] ?? ''))
     this.#named = new NamedCredentials(text)
     this.#above = above
   }
 
   /** The rules of a folder, by the texts of its ignore files. `above` has those of its parent, and the folder's name there. */
   static of(texts: readonly string[], above?: { rules: IgnoreRules; name: string }): IgnoreRules {
-    return new IgnoreRules(pastedPatterns(texts.join('\n')), above)
+    return new IgnoreRules(texts, above)
   }
 
   /** Whether an entry of this folder is left out. A folder that is left out is not searched, as in git. */
   ignores(name: string, isFolder: boolean): boolean {
     return NEVER_PACKED.includes(name) || (this.#verdict(isFolder ? `${name}/` : name) ?? false)
+  }
+
+  /** Whether a `.swarmignore` leaves this path out, so that it was meant for jobs and not only for git. */
+  isIgnoredForSwarm(path: string): boolean {
+    if (this.#forSwarm?.ignores(path) === true) return true
+    return this.#above?.rules.isIgnoredForSwarm(`${this.#above.name}/${path}`) === true
   }
 
   /** Whether an ignore file names a credential file (`!.env`), so that it is packed. */

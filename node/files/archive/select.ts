@@ -7,6 +7,7 @@ import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
 import { isCredentialPath } from './credentials.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
+import { GitIgnored } from './git-ignored.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
@@ -60,6 +61,7 @@ export async function selectEntries(
   const top = await realpath(dir)
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
+  const ignored = new GitIgnored(top, never)
   const walk = async (path: string, rules: IgnoreRules): Promise<void> => {
     const children = await list(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {
@@ -68,11 +70,17 @@ export async function selectEntries(
       selection.leftOut.push(`${shownName(path)}: ${NODE_STAYS}`)
       return
     }
+    // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself.
+    const isGenerated =
+      path !== '' && children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
     for (const child of children) {
       signal?.throwIfAborted()
-      if (rules.ignores(child.name, child.isFolder)) continue
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
+      if (rules.ignores(child.name, child.isFolder)) {
+        if (isOwn && !isGenerated) await ignored.add(name, child.isFolder, rules)
+        continue
+      }
       if (!child.isFolder && (await isCredentialFile(join(top, name))) && !rules.namesCredential(child.name)) {
         credentials.push(name)
         continue
@@ -96,7 +104,7 @@ export async function selectEntries(
     }
   }
   await walk('', await readRules(dir))
-  selection.leftOut.unshift(...credentialNotes(credentials))
+  selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   return selection
 }
 

@@ -1,0 +1,44 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { selectEntries } from './select.ts'
+
+/** The names in each sentence about what was left out. */
+async function reported(t: ExecutionContext, files: Record<string, string>, apart: string[] = []): Promise<string[]> {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-ignored-'))
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }))
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(dir, name)), { recursive: true })
+    writeFileSync(join(dir, name), text)
+  }
+  const { leftOut } = await selectEntries(dir, { maxEntries: 100, without: apart.map((path) => join(dir, path)) })
+  return leftOut.map((line) => line.split(':', 1)[0] ?? '')
+}
+
+const PROJECT = { '.gitignore': 'data/\n*.pt\n.env\n', 'data/a.csv': '', 'best.pt': '', 'a/last.pt': '', '.env': 'A=1' }
+
+test('data, weights and credential files that .gitignore leaves out are reported', async (t) => {
+  t.deepEqual(await reported(t, PROJECT), ['.env', 'best.pt, data/, a/last.pt'])
+  t.deepEqual(await reported(t, { 'data/.gitignore': '*\n!.gitignore\n', 'data/a.csv': '' }), ['data/a.csv'])
+  const many = Object.fromEntries(Array.from({ length: 25 }, (_, at) => [`${at}.pt`, '']))
+  t.regex((await reported(t, { ...many, '.gitignore': '*.pt' })).join(), /\.pt and 15 more$/)
+})
+
+test('what .swarmignore decides, and what travels by itself, is not reported', async (t) => {
+  t.deepEqual(await reported(t, { ...PROJECT, '.swarmignore': '!data/\n*.pt\n.env\n' }), [])
+  t.deepEqual(await reported(t, PROJECT, ['data/a.csv', 'best.pt', '.env']), ['a/last.pt'])
+})
+
+test('caches, environments and earlier results are not reported', async (t) => {
+  const files = {
+    '.gitignore': '__pycache__/\nvenv/\n.idea/\n',
+    '__pycache__/a.pyc': '',
+    'venv/pyvenv.cfg': '',
+    '.idea/a.xml': '',
+    '.git/config': '',
+    'out/.gitignore': '*\n',
+    'out/log.txt': ''
+  }
+  t.deepEqual(await reported(t, files), [])
+})

@@ -1,0 +1,57 @@
+/**
+ * Reports what only `.gitignore` keeps out of an upload. That is often data or weights, and a program that looks for them with
+ * `glob` or `exists` succeeds without them.
+ */
+import { stat } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { pathIn, shownName } from './byte-names.ts'
+import { isCredentialFile } from './credential-files.ts'
+import { ENVIRONMENT_FILE, type IgnoreRules } from './ignore-rules.ts'
+
+/** Hidden files, and what tools make for themselves. */
+const OF_TOOLS = /^\.|^(__pycache__|node_modules|swarm-results)$|\.(pyc|egg-info)$/
+const MAX_NAMES = 10
+
+export class GitIgnored {
+  /** Ignored credential files, which have advice of their own. */
+  readonly credentials: string[] = []
+  readonly #paths: string[] = []
+  readonly #top: string
+  readonly #handled: ReadonlySet<string>
+
+  /** @param apart absolute paths that travel by themselves, such as a map's inputs. Their folders are not reported */
+  constructor(top: string, apart: ReadonlySet<string>) {
+    const handled = new Set<string>()
+    for (const path of apart) for (let at = dirname(path); !handled.has(at); at = dirname(at)) handled.add(at)
+    this.#top = top
+    this.#handled = handled
+  }
+
+  /** Takes an ignored entry. @param rules those of the folder that it lies in */
+  async add(path: string, isFolder: boolean, rules: IgnoreRules): Promise<void> {
+    const slash = isFolder ? '/' : ''
+    const whole = join(this.#top, path)
+    if (rules.isIgnoredForSwarm(basename(path) + slash) || this.#handled.has(whole)) return
+    if (!isFolder && (await isCredentialFile(whole))) this.credentials.push(path)
+    else if (!OF_TOOLS.test(basename(path)) && !(isFolder && (await this.#isEnvironment(path))))
+      this.#paths.push(path + slash)
+  }
+
+  /** One sentence, or none. The paths nearest to the top come first. */
+  notes(): string[] {
+    const depth = (path: string): number => path.slice(0, -1).split('/').length
+    const names = this.#paths
+      .toSorted((a, b) => depth(a) - depth(b))
+      .slice(0, MAX_NAMES)
+      .map((path) => shownName(path))
+    if (names.length === 0) return []
+    const more = this.#paths.length > MAX_NAMES ? ` and ${this.#paths.length - MAX_NAMES} more` : ''
+    return [
+      `${names.join(', ')}${more}: listed in .gitignore; if the program needs one, add !NAME to .swarmignore, or use --data`
+    ]
+  }
+
+  async #isEnvironment(path: string): Promise<boolean> {
+    return (await stat(pathIn(this.#top, `${path}/${ENVIRONMENT_FILE}`)).catch(() => undefined)) !== undefined
+  }
+}
