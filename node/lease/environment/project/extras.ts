@@ -51,7 +51,7 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
   return [...new Set([...asked, ...found])]
 }
 
-export function setLabel({ kind, name }: PackageSet): string {
+export function setLabel({ kind, name }: Pick<PackageSet, 'kind' | 'name'>): string {
   return `${kind} ${name}`
 }
 

@@ -186,3 +186,22 @@ test('a lock that cannot be read is refused, since the next file may not name th
   const dir = projectFolder(t, { 'uv.lock': 'version = ', 'requirements.txt': 'torch', 'a.py': 'import torch' })
   await t.throwsAsync(findProject(dir, ['python', 'a.py']), { message: /^uv\.lock cannot be used: [^\n]+$/ })
 })
+
+test('a lock is refused if it has another version than an installed extra or group asks for', async (t) => {
+  const pyproject = `[project]\nname = "study"\n[project.optional-dependencies]\nbig_runs = ["tqdm==2"]
+[dependency-groups]\nlint = ["rich==2"]`
+  const rows = ['tqdm', 'rich'].map((name) => `[[package]]\nname = "${name}"\nversion = "1"\n`)
+  const locks = {
+    'poetry.lock': rows.join(''),
+    'uv.lock': `${rows.map((row) => `${row}source = { registry = "https://pypi.org/simple" }\n`).join('')}
+[[package]]\nname = "study"\nsource = { virtual = "." }
+optional-dependencies = { big-runs = [{ name = "tqdm" }] }\ndev-dependencies = { lint = [{ name = "rich" }] }`
+  }
+  for (const [name, lock] of Object.entries(locks)) {
+    const dir = projectFolder(t, { [name]: lock, 'pyproject.toml': pyproject })
+    const run = ['python', '-c']
+    await t.throwsAsync(findProject(dir, [...run, 'import tqdm']), { message: /lacks tqdm==2/ })
+    await t.throwsAsync(findProject(dir, [...run, 'pass'], { groups: ['lint'] }), { message: /lacks rich==2/ })
+    await t.notThrowsAsync(findProject(dir, [...run, 'import numpy']))
+  }
+})

@@ -9,7 +9,7 @@ import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
-import { projectNeeds } from './pyproject.ts'
+import { needsWith, projectNeeds } from './pyproject.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
 const Package = z.looseObject({
@@ -44,8 +44,8 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
   const packages = rows.map((row) => lockedOf(row, row.files ?? metadata?.files[row.name] ?? []))
   const python = rangeOf(metadata?.['python-versions'] ?? '*')
   const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
-  refuseStale(packages, needs, 'poetry lock')
   const file = packagesOf({ packages, needs, sets, python }, wanted)
+  refuseStale(packages, own === undefined ? needs : needsWith(own, file.chosen), 'poetry lock')
   return { ...file, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
 }
 

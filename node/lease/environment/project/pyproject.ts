@@ -128,6 +128,12 @@ export function projectNeeds(path: string): ProjectNeeds {
   }
 }
 
+/** What a project asks for, with these extras and groups. @param chosen like `extra plots` */
+export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Need[] {
+  const taken = sets.filter((set) => chosen.map(normalName).includes(normalName(setLabel(set))))
+  return [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
+}
+
 /** The groups that `uv sync --no-dev` installs. @param all the project's groups */
 export function defaultGroups(path: string, all: readonly string[]): string[] {
   const named = readProject(path).tool?.uv?.['default-groups'] ?? []

@@ -9,7 +9,7 @@ import { excluding } from '../packages/wish-format.ts'
 import { type Declared, FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
-import { defaultGroups, projectNeeds } from './pyproject.ts'
+import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 
 const Dependency = z.looseObject({
@@ -77,8 +77,6 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
   const locked = lock.package.map((row) => lockedOf(row, fromDir))
   const overruled = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
-  const asked = hasProject ? projectNeeds(project).needs.filter(({ name }) => !overruled.includes(name)) : []
-  refuseStale(locked, asked, 'uv lock')
   const file = packagesOf(
     {
       packages: locked,
@@ -89,6 +87,9 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
     },
     { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups) : [])] }
   )
+  const asked = hasProject ? needsWith(projectNeeds(project), file.chosen) : []
+  const binding = asked.filter(({ name }) => !overruled.includes(name))
+  refuseStale(locked, binding, 'uv lock')
   // `uv run` would renew a lock that is older than a package's source.
   const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
