@@ -70,7 +70,9 @@ export function readSubmission(
   const isAlone = typed.length === 0 && flags.workingDir === undefined
   const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
   const command =
-    image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
+    image === undefined
+      ? typedCommand(typed, dir, flags.egress === 'internet', flags.requirements !== undefined)
+      : commandInImage(typed, dir)
   const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined)
   const name =
     flags.name === undefined

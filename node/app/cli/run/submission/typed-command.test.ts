@@ -58,3 +58,18 @@ test('with the internet, uv itself installs what only it knows of', (t) => {
   t.deepEqual(typedCommand(['uv', 'run', 'own.py'], folder, true), ['uv', 'run', 'own.py'])
   t.deepEqual(typedCommand(['uv', 'run', 'train.py'], folder, true), ['python', 'train.py'])
 })
+
+test("without the internet, a script's own packages are not replaced by others", (t) => {
+  const folder = project(t)
+  const typed = ['uv', 'run', 'own.py']
+  for (const list of ['["numpy==1.26.4"]', '[\r\n#   "numpy==1.26.4",\r\n# ]']) {
+    writeFileSync(
+      join(folder, 'own.py'),
+      `# /// script\n# requires-python = ">=3.9"\n# dependencies = ${list}\n# ///\n`
+    )
+    t.throws(() => typedCommand(typed, folder), { message: /^own\.py lists its own packages/ })
+    t.deepEqual(typedCommand(typed, folder, false, true), ['python', 'own.py'])
+  }
+  writeFileSync(join(folder, 'own.py'), '# /// script\n# dependencies = []\n# ///\n')
+  t.deepEqual(typedCommand(typed, folder), ['python', 'own.py'])
+})
