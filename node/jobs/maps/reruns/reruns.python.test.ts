@@ -1,4 +1,14 @@
-import { appendFileSync, chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import {
+  appendFileSync,
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { setUp } from '../_maps.ts'
@@ -104,6 +114,24 @@ test('an input keeps its executable bit, and its piece runs again if that change
     await ended()
     t.is(read(output, 'results.txt'), expected)
   }
+})
+
+test('an input keeps its modification time, and a new time alone does not repeat its piece', async (t) => {
+  const { begin, ended, dir, output, write } = setUp(t)
+  const script = 'stat -c %y $1; gzip -c $1 | cksum'
+  const locally = (name: string): string => execFileSync('sh', ['-c', script, '_', name], { cwd: dir }).toString()
+  const mapped = async (): Promise<string> => {
+    await begin(['in/*'], ['sh', '-c', script, '_', '{}'])
+    await ended()
+    return read(output, 'results.txt')
+  }
+  write({ 'in/a': 'old', 'in/b': 'new' })
+  utimesSync(join(dir, 'in/a'), 1e9, 1e9)
+  const first = locally('in/a')
+  t.is(await mapped(), first + locally('in/b'))
+  utimesSync(join(dir, 'in/a'), 2e9, 2e9)
+  write({ 'in/b': 'edited' })
+  t.is(await mapped(), first + locally('in/b'))
 })
 
 test('a map whose results lie beside its inputs takes none of them for inputs', async (t) => {

@@ -45,7 +45,7 @@ class Workspace:
         # Each kind of loss is named once, or it would crowd out other warnings.
         self._has_named_folders = self._has_named_outside = False
 
-    def place(self, source: str, name: str, is_executable: bool = False) -> None:
+    def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
         target = os.path.join(self._work, name)
         os.makedirs(os.path.dirname(target), exist_ok=True)
@@ -53,9 +53,9 @@ class Workspace:
         os.replace(source, target)
         if is_executable:
             os.chmod(target, 0o755)
-        # The clock of a file system is coarse, and would hide an edit in the next milliseconds.
-        earlier = os.path.getmtime(target) - 2
-        os.utime(target, (earlier, earlier))
+        # Never the present time: the clock of a file system is coarse, and would hide an edit in the next milliseconds.
+        mtime = os.stat(target).st_mtime_ns - 2 * 10**9 if mtime_ns is None else int(mtime_ns)
+        os.utime(target, ns=(mtime, mtime))
         self._inputs[target] = os.lstat(target)
 
     def remove_inputs(self) -> None:

@@ -109,7 +109,8 @@ class Runner:
 
     def _place_inputs(self, turn: Turn) -> None:
         for at, name in enumerate(turn.piece["files"]):
-            self._workspace.place(os.path.join(turn.folder, f"in-{at}"), name, "executable" in turn.piece)
+            source = os.path.join(turn.folder, f"in-{at}")
+            self._workspace.place(source, name, "executable" in turn.piece, turn.piece.get("mtimeNs"))
         if "as" in turn.piece:
             copy = shutil.copyfile(os.path.join(turn.folder, "in"), os.path.join(turn.folder, "as"))
             self._workspace.place(copy, turn.piece["as"])

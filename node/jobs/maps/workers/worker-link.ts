@@ -159,9 +159,9 @@ export class WorkerLink {
       try {
         const input = await this.#options.list.read(piece % count)
         const id = `${piece}-${this.#gives++}`
-        if (input.file !== undefined) await this.#sendFile(id, input.file)
+        const mtimeNs = input.file === undefined ? undefined : await this.#sendFile(id, input.file)
         const { text, ...asked } = asAsked(this.#options.command, input)
-        const line = `${JSON.stringify({ piece: id, number: 1 + (piece % count), ...asked, bytes: text.length })}\n`
+        const line = `${JSON.stringify({ piece: id, number: 1 + (piece % count), ...asked, mtimeNs, bytes: text.length })}\n`
         batch.push(Buffer.from(line), text)
         bytes += line.length + text.length
       } catch (error) {
@@ -172,8 +172,10 @@ export class WorkerLink {
     await send()
   }
 
-  async #sendFile(id: string, file: InputFile): Promise<void> {
+  /** Resolves with the file's modification time, as text because a number cannot hold its nanoseconds. */
+  async #sendFile(id: string, file: InputFile): Promise<string> {
     await using handle = await open(file.path)
+    const { mtimeNs } = await handle.stat({ bigint: true })
     const { size, mtimeMs } = await handle.stat()
     if (size !== file.bytes || mtimeMs !== file.changedAt) throw hasChanged(file)
     for (let at = 0; at === 0 || at < size; at += PART_BYTES) {
@@ -181,6 +183,7 @@ export class WorkerLink {
       await handle.read(part, 0, part.length, at)
       await this.#insist(async () => await this.#ask('POST', `/file?piece=${id}&file=0&at=${at}`, part))
     }
+    return String(mtimeNs)
   }
 
   async #fetchAll(answer: Answer): Promise<Arrived> {
