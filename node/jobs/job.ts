@@ -53,6 +53,8 @@ export interface JobSubmission extends PartOf<'job'> {
   packages?: { text: string; python?: string | undefined } | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
+  /** Whether providers mark the program's stderr in its log, for readers that ask for the marks. */
+  marksStderr?: boolean | undefined
   /**
    * Data sets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or folder.
    * Without a path, the node looks for a data set that it knows by this name. `hub` is the address of the hub that has it,

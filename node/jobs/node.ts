@@ -273,8 +273,11 @@ export interface SwarmNode {
   story(job: JobId): Promise<JobStory>
   /** All events of a job in this node's log, oldest first. Other nodes are not asked. */
   history(job: JobId): Promise<LogEvent[]>
-  /** Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gap and no repetition. */
-  logs(job: JobId, options?: { follow?: boolean; offset?: number; signal?: AbortSignal }): AsyncIterable<LogChunk>
+  /** Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gap and no repetition. With `marks`, those around stderr stay in it. */
+  logs(
+    job: JobId,
+    options?: { follow?: boolean; offset?: number; marks?: boolean; signal?: AbortSignal }
+  ): AsyncIterable<LogChunk>
   stop(job: JobId): Promise<void>
   confirm(job: JobId, accept: boolean): Promise<void>
   /**

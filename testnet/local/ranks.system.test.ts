@@ -1,6 +1,7 @@
 /**
  * `--per-node`, which runs the command on every provider: ranks that meet, fail, wait, are lost or run out of memory.
  */
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
@@ -172,4 +173,34 @@ it(`${NEEDS} out of memory is reported as the cause, both for a child process an
   t.deepEqual(starved?.roles, ['head'], 'the provider of the actor is named')
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
+})
+
+const TWO_STREAMS = `
+import sys
+for n in range(300):
+    print('{"n": ', end='', flush=True)
+    print('warning', n, file=sys.stderr, flush=True)
+    print(n, '}', flush=True)
+`
+
+it(`${NEEDS} --quiet keeps stdout and stderr apart, with ranks or without, and the log has both and nothing else`, async (t) => {
+  const local = spawnSync('python3', ['-c', TWO_STREAMS], { encoding: 'utf8' })
+  const lines = (text: string): string[] => text.split('\n').sort()
+  const quiet = async (...flags: string[]) => {
+    const output = stage.output()
+    const where = ['--ray', 'none', '--memory', '800MB', '--working-dir', stage.folder(TWO_STREAMS), '--output', output]
+    const ended = await stage.swarm(stage.requester, 'run', '--quiet', ...flags, ...where, '--', 'python', 'main.py')
+    t.is(ended.code, 0, ended.stderr)
+    return { ...ended, log: readFileSync(join(output, 'log.txt'), 'utf8') }
+  }
+  const alone = await quiet('--name', 'streams')
+  t.deepEqual([alone.stdout, alone.stderr], [local.stdout, local.stderr])
+  t.is(alone.log.replaceAll(/warning \d+\n/g, ''), local.stdout)
+  t.is(alone.log.match(/warning \d+\n/g)?.join(''), local.stderr)
+  t.is((await stage.swarm(stage.requester, 'job', 'logs', '--raw', 'streams')).stdout, alone.log)
+
+  const ranks = await quiet('--nodes', '2', '--per-node')
+  t.deepEqual(lines(ranks.stdout), lines(local.stdout.repeat(2)))
+  t.deepEqual(lines(ranks.stderr), lines(local.stderr.repeat(2)))
+  t.deepEqual(lines(ranks.log.replaceAll(/^\(rank .*?\) /gm, '')), lines(ranks.stdout + ranks.stderr))
 })

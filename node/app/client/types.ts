@@ -1498,6 +1498,7 @@ export interface Operations {
           }
         | undefined
       notify?: Array<string> | undefined
+      marksStderr?: boolean | undefined
     }
     answer: {
       job: string
@@ -1681,7 +1682,7 @@ export interface Operations {
   /** Bytes of the log from an offset on */
   'GET /v1/jobs/:job/logs': {
     params: { job: string }
-    query?: { offset?: string | undefined; follow?: 'true' | 'false' | undefined }
+    query?: { offset?: string | undefined; follow?: 'true' | 'false' | undefined; marks?: 'true' | 'false' | undefined }
     answer: AsyncIterable<Uint8Array>
   }
   /** Wait until a job reaches a phase */

@@ -4,7 +4,7 @@
  */
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../protocol/limits.ts'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { appendFile, copyFile, mkdir, rm, stat, truncate } from 'node:fs/promises'
+import { appendFile, mkdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -12,6 +12,7 @@ import type { Effect } from '../../../protocol/machine.ts'
 import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import type { JobRecord, LogPart } from './job-files.ts'
+import { copyLogFile } from './log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog } from './output-folder.ts'
 
@@ -175,11 +176,11 @@ export class Collector {
 
   /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */
   async #copyLog(file: string, record: JobRecord, outputs: readonly Output[]): Promise<void> {
-    const { output, logName } = record
+    const { output, logName, hasLogMarks = false } = record
     await mkdir(output, { recursive: true })
-    if (logName !== undefined) return await copyFile(file, join(output, logName))
+    if (logName !== undefined) return await copyLogFile(file, join(output, logName), hasLogMarks)
     const folders = outputs.map((each) => outputFolderName(each, outputs))
-    await this.#options.files.save({ ...record, logName: await placeLog(file, output, folders) })
+    await this.#options.files.save({ ...record, logName: await placeLog(file, output, folders, hasLogMarks) })
   }
 
   #reportFailure({ job, attempt }: Pick<FetchResult, 'job' | 'attempt'>, error: unknown, sha256?: string): void {

@@ -11,6 +11,7 @@ import type { JobImage } from '../images/own-images.ts'
 import type { Section } from '../../core/store/database.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
 import { LiveLog } from './live-log.ts'
+import { unmarkedSize } from './log-marks.ts'
 
 /** How the command line was asked for a job, without the values of variables. It is kept, so that `job again` can repeat it. */
 export interface JobRecipe {
@@ -72,6 +73,8 @@ export interface JobRecord {
   logBase?: number
   /** @default none */
   logParts?: LogPart[]
+  /** The log file may have marks around stderr. `logBase` counts them, and the offsets of `logParts` do not. */
+  hasLogMarks?: true
   /** Name of the log in `output`, which differs from `LOG_NAME` if that was taken. Absent until the log is there. */
   logName?: string
   unpacked: UnpackedOutput[]
@@ -164,7 +167,8 @@ export class JobFiles {
     if (record === undefined) return 0
     if (record.logAttempt === attempt) return record.logBase ?? 0
     const { size: logBase } = await stat(this.logFile(job))
-    const logParts = [...(record.logParts ?? []), ...(members === undefined ? [] : [{ offset: logBase, members }])]
+    const offset = record.hasLogMarks === true ? await unmarkedSize(this.logFile(job)) : logBase
+    const logParts = [...(record.logParts ?? []), ...(members === undefined ? [] : [{ offset, members }])]
     await this.save({ ...record, logAttempt: attempt, logBase, logParts })
     return logBase
   }

@@ -1,9 +1,10 @@
 /** The folder that a provider's output is unpacked into, on the requester's disk. */
-import { constants, copyFile, cp, lstat, mkdir, open, rename, rm } from 'node:fs/promises'
+import { constants, cp, lstat, mkdir, open, rename, rm } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { Turns } from '../../core/turns.ts'
 import { LOG_NAME } from './job-files.ts'
+import { copyLogFile } from './log-marks.ts'
 
 /**
  * Files in a result that name what is missing from it. The packer (`pack.py`) writes them, or the provider if packing
@@ -106,14 +107,19 @@ function endOf(peer: string): string {
  * Copies the log of a result to `parent/log.txt`, or to `log-2.txt` and so on if that or one of the result's `folders` is
  * taken. So it is plain which log belongs to which folder. Resolves with the name, of which `numberOf` gives the number.
  */
-export async function placeLog(file: string, parent: string, folders: readonly string[]): Promise<string> {
+export async function placeLog(
+  file: string,
+  parent: string,
+  folders: readonly string[],
+  hasMarks = false
+): Promise<string> {
   const { name, ext } = parse(LOG_NAME)
   for (let number = 1; ; number++) {
     const taken = await Promise.all(folders.map(async (folder) => await exists(join(parent, nthName(number, folder)))))
     if (taken.includes(true)) continue
     const logName = nthName(number, name, ext)
     try {
-      await copyFile(file, join(parent, logName), constants.COPYFILE_EXCL)
+      await copyLogFile(file, join(parent, logName), hasMarks, true)
       return logName
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error

@@ -7,9 +7,11 @@ import { lastWords } from '../../core/text/last-words.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Inside, SERVICES } from '../sandbox/spec.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
+import { withoutMarks } from '../../files/transfer/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { hostPort } from './ray/arguments.ts'
 import { RayPort } from './ray/ports.ts'
+import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
 
 /** How to start a program. */
@@ -25,6 +27,8 @@ export interface DriverOptions {
   headAddress: string
   /** Host file for stdout and stderr. It is append-only, and the job cannot reach it. */
   logFile: string
+  /** Host file through which stderr goes, to be marked in the log. Default: it goes straight to `logFile`. */
+  stderrFile?: string
   /** The working directory, by default `/work`. */
   cwd?: string
   /** Metadata for Ray's own list of jobs. It costs nothing. */
@@ -136,6 +140,7 @@ export function driverSpec(
     argv: options.held === true ? ['python', HELD_SCRIPT, ...options.argv] : options.argv,
     cwd: options.cwd ?? Inside.work,
     stdout: options.logFile,
+    ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
       ...base,
       ...IMPATIENCE,
@@ -195,16 +200,22 @@ export function areHarmless(env: Record<string, string>): boolean {
 export function followDriver(running: SandboxProcess, options: DriverOptions, memoryMib: number): Driver {
   let logLimitHit = false
   const maxBytes = options.maxLogBytes ?? MAX_LOG_BYTES
+  const { stderrFile } = options
+  // A flood on stderr outruns its copy.
+  const stderrBytes = (): number => (stderrFile === undefined ? 0 : sizeOf(stderrFile))
   const stopWatching = watchFile(options.logFile, () => {
-    if (logLimitHit || sizeOf(options.logFile) <= maxBytes) return
+    if (logLimitHit || Math.max(sizeOf(options.logFile), stderrBytes()) <= maxBytes) return
     logLimitHit = true
     running.kill('SIGKILL')
   })
+  const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile, maxBytes)
   const exited = running.exited.then(async (exit) => {
     stopWatching()
+    await endCopy?.()
     // The program can end by itself before its long log is noticed. The rest of the log is lost all the same.
     logLimitHit ||= sizeOf(options.logFile) > maxBytes
-    const log = await lastLines(options.logFile, Infinity, LOOKED_AT_BYTES)
+    const marked = await lastLines(options.logFile, Infinity, LOOKED_AT_BYTES)
+    const log = marked.map(withoutMarks).filter((line) => line !== '')
     const lines = log.slice(-RAY_MESSAGE_LINES)
     const rayKilled = !exit.oomKilled && exit.code !== 0 && lines.some((line) => RAY_OUT_OF_MEMORY.test(line))
     const [, starvedAddress] = (rayKilled && RAY_STARVED_MEMBER.exec(lines.join('\n'))) || []

@@ -42,7 +42,7 @@ export function imageRayEnvironment(
 /** How to start a program in an image. */
 export function imageProgram(
   image: ImageSettings,
-  { argv, cwd, logFile, ...options }: DriverOptions,
+  { argv, cwd, logFile, stderrFile, ...options }: DriverOptions,
   { hasGpus }: { hasGpus: boolean }
 ): ExecSpec {
   const start = isMapWorker(argv) ? workerStart(image, argv) : { argv: [...image.entrypoint, ...argv], env: {} }
@@ -51,6 +51,7 @@ export function imageProgram(
     env: { ...variablesOf(image, options, hasGpus), ...start.env },
     cwd: cwd ?? image.folder,
     inImage: true,
-    stdout: logFile
+    stdout: logFile,
+    ...(stderrFile === undefined ? {} : { stderr: stderrFile })
   }
 }

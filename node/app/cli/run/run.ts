@@ -51,6 +51,8 @@ export interface Given {
   isOpen?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
   isRawLog?: boolean
+  /** Gets the program's stderr. Default: both of its streams are printed as one log. */
+  stderr?: Sink | undefined
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
@@ -60,17 +62,21 @@ export interface Given {
 /** Submits a job and follows it, unless its flags say otherwise. */
 export async function submitAndFollow(invocation: Invocation<RunFlags>, given: Given = {}): Promise<number> {
   const { quiet, ...loud } = invocation.flags
+  // With `--json`, the whole log is held back.
+  const stderr = invocation.output.json ? undefined : invocation.output.err
   if (quiet === true)
     return await quietly(
       invocation.output,
-      async (output) => await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true })
+      async (output) =>
+        await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true, stderr })
     )
   const { flags, args, output, env } = invocation
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const read = readSubmission(flags, args, env, asks, given)
   const dir = 'dir' in read.source ? read.source.dir : ''
   const { job: asked, project } = await withProject(read, dir, given.isOpen)
-  const submission = { ...asked, recipe: recipeOf(flags, read, given.jobFile) }
+  const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
+  const submission = { ...asked, ...marks, recipe: recipeOf(flags, read, given.jobFile) }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   const { needs } = submission
@@ -118,7 +124,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return await printDryRun({ client, output, steps, job, needs })
   }
   const watched = { client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs }
-  return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true })
+  return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true, stderr: given.stderr })
 }
 
 /**

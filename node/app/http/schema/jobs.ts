@@ -128,10 +128,13 @@ const SubmitFields = z.object({
     .optional()
 })
 
-export const SubmitSchema = SubmitFields.refine(({ command, image }) => command.length > 0 || image !== undefined, {
-  path: ['command'],
-  error: 'must name a program, unless an image has one'
-})
+export const SubmitSchema = SubmitFields.extend({ marksStderr: z.boolean().optional() }).refine(
+  ({ command, image }) => command.length > 0 || image !== undefined,
+  {
+    path: ['command'],
+    error: 'must name a program, unless an image has one'
+  }
+)
 
 /** What all jobs of a program have in common that is started again and again: a submission without the fields that differ. */
 export const ProgramJobSchema = SubmitFields.omit(
@@ -373,7 +376,7 @@ export const JobsQuery = z.object({
   text: z.string().max(256).optional(),
   id: z.string().max(18).optional()
 })
-export const LogsQuery = z.object({ offset: Whole.optional(), follow: Flag.optional() })
+export const LogsQuery = z.object({ offset: Whole.optional(), follow: Flag.optional(), marks: Flag.optional() })
 /** `peer` is the provider whose folder has the file. */
 export const FileQuery = z.object({ peer: z.string(), path: z.string().min(1).max(4096), limit: Whole.optional() })
 export const WaitQuery = z.object({ until: z.enum(['planned', 'running', 'ended']).optional() })

@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { JobFiles } from '../../../files/transfer/job-files.ts'
+import { unmarked } from '../../../files/transfer/log-marks.ts'
 import type { LogChunk } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
 import type { FoundJob } from './story.ts'
@@ -13,6 +14,26 @@ const CHUNK_BYTES = 64 * 1024
 export type LogOptions = NonNullable<Parameters<SwarmNode['logs']>[1]>
 
 export async function* readLog(
+  found: FoundJob,
+  files: Pick<JobFiles, 'log' | 'logFile'>,
+  options: LogOptions
+): AsyncGenerator<LogChunk> {
+  if (found.record?.hasLogMarks !== true || options.marks === true) return yield* readStored(found, files, options)
+  // Offsets do not count marks, so only reading from the beginning finds one.
+  const stored = async function* (): AsyncGenerator<Uint8Array> {
+    for await (const { bytes } of readStored(found, files, { ...options, offset: 0 })) yield bytes
+  }
+  const isWhole = (): boolean =>
+    options.signal?.aborted !== true && (options.follow === true || found.view.phase === 'ended')
+  let at = 0
+  for await (const bytes of unmarked(stored(), isWhole)) {
+    const skipped = Math.max(0, (options.offset ?? 0) - at)
+    if (skipped < bytes.length) yield { offset: at + skipped, bytes: bytes.subarray(skipped) }
+    at += bytes.length
+  }
+}
+
+async function* readStored(
   found: FoundJob,
   files: Pick<JobFiles, 'log' | 'logFile'>,
   { follow = false, offset = 0, signal = new AbortController().signal }: LogOptions

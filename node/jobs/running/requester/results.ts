@@ -30,7 +30,7 @@ export async function jobResult(
   const { unpacked = [], logName = LOG_NAME } = record ?? {}
   const here = { log: join(output, logName), providers: unpacked.map(rowOf) }
   const { log, providers } =
-    elsewhere === undefined ? here : await unpackElsewhere(job, unpacked, parts, elsewhere, here.log)
+    elsewhere === undefined ? here : await unpackElsewhere(job, record, parts, elsewhere, here.log)
   const lost = outcome.cause === EndCause.succeeded ? lostOutputs(view, providers) : []
   return { job, outcome, output: elsewhere ?? output, log, providers: [...providers, ...lost] }
 }
@@ -47,16 +47,17 @@ function rowOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['provider
 
 async function unpackElsewhere(
   job: JobId,
-  unpacked: readonly UnpackedOutput[],
+  record: JobRecord | undefined,
   { files, blobs, bulk, stopping }: ResultParts,
   parent: string,
   logBefore: string
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
+  const { unpacked = [], hasLogMarks } = record ?? {}
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))
   // The log is gone earlier than the outputs if a disk was cleaned by hand.
-  const placed = await placeLog(files.logFile(job), parent, folders).catch(() => undefined)
+  const placed = await placeLog(files.logFile(job), parent, folders, hasLogMarks).catch(() => undefined)
   const providers = await Promise.all(
     unpacked.map(async (unpackedRow, index) => {
       const { sha256, kept } = unpackedRow

@@ -30,6 +30,7 @@ import type { NodeParts } from '../parts.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 
 const MIB = 1024 * 1024
@@ -92,8 +93,9 @@ async function packAndKeep(
     const { output, env, recipe, notify } = submission
     const system = systemOf(image, packages)
     const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, image: system }) }
+    const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
     await files.create(
-      { job, output, archive: blob, files: count, data, ...more, logAttempt: 0, unpacked: [] },
+      { job, output, archive: blob, files: count, data, ...more, ...marks, logAttempt: 0, unpacked: [] },
       variablesOf(submission),
       notify
     )
@@ -119,11 +121,12 @@ function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'kee
 }
 
 /** The program's variables: those of its user, and what only the submission knows of it. */
-function variablesOf({ env, modulesIn = [], note }: JobSubmission): Record<string, string> {
+function variablesOf({ env, modulesIn = [], note, marksStderr }: JobSubmission): Record<string, string> {
   const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
   return {
     ...given({ SWARM_NOTE: note }),
     ...env,
+    ...(marksStderr === true ? { [MARKS_VARIABLE]: '1' } : {}),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }
 }

@@ -12,6 +12,7 @@ import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { MARKS_VARIABLE, STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseFiles } from './files.ts'
@@ -171,11 +172,16 @@ export class LeaseProgram {
   async #execute({ command, rank }: Execution, held = false): Promise<Driver> {
     const { ray } = this.#options
     const surroundings = await this.surroundings(rank)
+    const logFile = this.#logFile(rank)
+    const hasMarks = MARKS_VARIABLE in surroundings.env
+    // The log of an earlier attempt may break off in the middle of stderr.
+    if (hasMarks) await appendFile(logFile, STDOUT_MARK)
     return await ray.startDriver({
       held,
       waitsForRay: this.#options.isAheadOfRay(),
       argv: command,
-      logFile: this.#logFile(rank),
+      logFile,
+      ...(hasMarks ? { stderrFile: `${logFile}.stderr` } : {}),
       ...surroundings
     })
   }

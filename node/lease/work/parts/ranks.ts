@@ -5,6 +5,7 @@ import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { markAsStderr, StreamSplitter } from '../../../files/transfer/log-marks.ts'
 import { LineSplitter } from '../../runtime/tail.ts'
 import { Queue } from '../../../core/turns.ts'
 
@@ -89,12 +90,14 @@ export class RankLogs {
 
   async #follow(member: RankMember): Promise<void> {
     const prefix = Buffer.from(rankPrefix(member))
-    const splitter = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines))
+    const stdout = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines, false))
+    const stderr = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines, true))
+    const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
     try {
       if (member.peer !== this.#options.self) return await this.#followOther(member.peer, splitter)
       for await (const piece of this.#options.own.read(0, this.#stop.signal)) splitter.write(piece)
     } finally {
-      splitter.end()
+      for (const each of [splitter, stdout, stderr]) each.end()
     }
   }
 
@@ -102,7 +105,7 @@ export class RankLogs {
    * Follows another member's log. It tries again while there is no log yet. After a broken connection it goes on at the
    * next byte.
    */
-  async #followOther(peer: PeerId, splitter: LineSplitter): Promise<void> {
+  async #followOther(peer: PeerId, splitter: StreamSplitter): Promise<void> {
     const { client, job, attempt } = this.#options
     const { signal } = this.#stop
     let offset = 0
@@ -126,11 +129,12 @@ export class RankLogs {
     await delay(ms, undefined, { signal: this.#draining.signal }).catch(() => {})
   }
 
-  #onLines(peer: PeerId, prefix: Buffer, lines: Buffer[]): void {
+  #onLines(peer: PeerId, prefix: Buffer, lines: Buffer[], isStderr: boolean): void {
     const { self, file, onFull, maxBytes = MAX_LOG_BYTES } = this.#options
     if (peer !== self) this.#keepLastLines(peer, lines)
     if (this.#bytes > maxBytes) return
-    const text = Buffer.concat(lines.flatMap((line) => [prefix, line, NEW_LINE]))
+    const prefixed = Buffer.concat(lines.flatMap((line) => [prefix, line, NEW_LINE]))
+    const text = isStderr ? markAsStderr(prefixed) : prefixed
     this.#bytes += text.length
     if (this.#bytes > maxBytes)
       onFull(`the logs of all ranks together grew beyond ${Math.floor(maxBytes / 1024 / 1024)} MiB`)

@@ -19,6 +19,8 @@ export interface FollowOptions {
   onView: (view: JobView) => void
   /** Receives the log. If undefined, the log is not fetched. */
   log: LogPrinter | undefined
+  /** Whether the log keeps the marks around stderr. */
+  marks?: boolean
 }
 
 /** The end of the log may arrive shortly after the event that the program ended. The event waits this long for it. */
@@ -119,12 +121,12 @@ function eventsAfter(last: LogEvent | undefined, events: readonly LogEvent[]): L
 }
 
 async function copyLog(
-  { client, job, log }: FollowOptions,
+  { client, job, log, marks }: FollowOptions,
   signal: AbortSignal,
   beforeWrite: () => Promise<void>
 ): Promise<void> {
   if (log === undefined) return
-  const query = { follow: 'true' as const }
+  const query = { follow: 'true' as const, ...(marks === true ? { marks: 'true' as const } : {}) }
   try {
     for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal } }))) {
       await beforeWrite()

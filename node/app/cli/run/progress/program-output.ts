@@ -1,4 +1,5 @@
 /** Prints of a job's log what the program wrote, byte for byte, so that it can be piped. */
+import { StreamSplitter } from '../../../../files/transfer/log-marks.ts'
 import { NOTE, SAVING_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from './labels.ts'
@@ -35,5 +36,23 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
       if (held.length > 2 * HELD_BYTES) print(held.length - HELD_BYTES)
     },
     end: () => print(held.length)
+  }
+}
+
+/** Gives each stream of a log with marks to its own printer. */
+export function byStream(stdout: LogPrinter, stderr: LogPrinter, hasRanks: boolean): LogPrinter {
+  let [printer, wasStderr, isLineStart] = [stdout, false, true]
+  const splitter = new StreamSplitter((bytes, isStderr) => {
+    // A lead of 0.3.0 leaves the marks of other ranks within its lines, where they may enclose anybody's stdout.
+    if (isStderr !== wasStderr) printer = isStderr && (isLineStart || !hasRanks) ? stderr : stdout
+    wasStderr = isStderr
+    isLineStart = bytes.at(-1) === 10
+    printer.write(bytes)
+  })
+  return {
+    write: (bytes) => splitter.write(bytes),
+    end() {
+      for (const each of [splitter, stdout, stderr]) each.end()
+    }
   }
 }

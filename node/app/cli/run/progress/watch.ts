@@ -6,13 +6,13 @@ import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
-import { type Output, printJson } from '../../terminal/output.ts'
+import { type Output, printJson, type Sink } from '../../terminal/output.ts'
 import { createConfirmer } from './confirm.ts'
 
 import { followJob } from './follow.ts'
-import { jobLogPrinter } from './labels.ts'
+import { jobLogPrinter, type LogPrinter, logPrinter } from './labels.ts'
 import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
-import { programOutput } from './program-output.ts'
+import { byStream, programOutput } from './program-output.ts'
 import { createProgress } from './progress.ts'
 import type { Steps } from '../../format/steps.ts'
 import type { Submission } from '../submission/submission.ts'
@@ -43,6 +43,8 @@ export interface WatchOptions {
   showsLog?: boolean
   /** Whether the log is printed as the program wrote it. Default: with the provider before each line. */
   isRawLog?: boolean
+  /** Gets the program's stderr, if the job was submitted with `marksStderr`. Only with `isRawLog`. */
+  stderr?: Sink | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
   /** Called if the user leaves, and resolves with the exit code. Default: says how to return to the job. */
@@ -61,14 +63,14 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const lines = jobLogPrinter(
-    { ...logSink, line: (text) => (steps.clear(), logSink.line(text)), isTerminal: logSink.isTerminal },
-    () => latest,
-    options.isRawLog === true ? 'unlabelled' : 'labelled'
-  )
+  const cleared = { ...logSink, line: (text?: string) => (steps.clear(), logSink.line(text)) }
+  const hasRanks = options.needs?.perNode === true
   // A terminal is not handed a stranger's control sequences.
-  const isPiped = options.isRawLog === true && !logSink.isTerminal
-  const printer = isPiped ? programOutput(logSink, output.err, options.needs?.perNode === true) : lines
+  const asWritten = (sink: Sink): LogPrinter =>
+    sink.isTerminal ? logPrinter(sink, () => [], 'unlabelled') : programOutput(sink, output.err, hasRanks)
+  const { stderr } = options
+  const merged = options.isRawLog === true ? asWritten(cleared) : jobLogPrinter(cleared, () => latest, 'labelled')
+  const printer = stderr === undefined ? merged : byStream(merged, asWritten(stderr), hasRanks)
   try {
     const view = await followJob({
       client,
@@ -76,6 +78,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       sinceAt,
       signal: left,
       log: options.showsLog === false ? undefined : printer,
+      marks: stderr !== undefined,
       onView: (view) => {
         latest = view
       },

@@ -1,0 +1,92 @@
+/**
+ * If a job asks for it, its providers put marks around what the program writes to stderr. The log travels and is stored
+ * with them, so they need no transfer of their own. Readers get it without them, and count offsets without them.
+ */
+import { createReadStream, createWriteStream } from 'node:fs'
+import { constants, copyFile } from 'node:fs/promises'
+import { pipeline } from 'node:stream/promises'
+
+/** The variable of a job that asks for marks. Providers of 0.3.0 ignore it. */
+export const MARKS_VARIABLE = 'SWARM_MARK_STDERR'
+
+/** Each names the stream of the bytes after it. Terminals show neither, and both have the same length. */
+const STDERR_MARK = Buffer.from('\x1b_swarm:2\x1b\\')
+export const STDOUT_MARK = Buffer.from('\x1b_swarm:1\x1b\\')
+
+export function markAsStderr(bytes: Uint8Array): Buffer {
+  return Buffer.concat([STDERR_MARK, bytes, STDOUT_MARK])
+}
+
+export function withoutMarks(line: string): string {
+  return line.replaceAll(STDERR_MARK.toString(), '').replaceAll(STDOUT_MARK.toString(), '')
+}
+
+/** Splits a log into its streams, wherever its pieces were cut. A log without marks is all stdout. */
+export class StreamSplitter {
+  /** What may be the beginning of a mark. */
+  #held: Buffer = Buffer.alloc(0)
+  #isStderr = false
+  #onBytes: (bytes: Buffer, isStderr: boolean) => void
+
+  constructor(onBytes: (bytes: Buffer, isStderr: boolean) => void) {
+    this.#onBytes = onBytes
+  }
+
+  write(bytes: Uint8Array): void {
+    const all = Buffer.concat([this.#held, bytes])
+    let [from, to] = [0, all.length]
+    for (let at = all.indexOf(0x1b); at >= 0; at = all.indexOf(0x1b, Math.max(at + 1, from))) {
+      const next = all.subarray(at, at + STDOUT_MARK.length)
+      const mark = [STDOUT_MARK, STDERR_MARK].find((each) => next.equals(each.subarray(0, next.length)))
+      if (mark === undefined) continue
+      if (next.length < mark.length) {
+        to = at
+        break
+      }
+      this.#pass(all.subarray(from, at))
+      this.#isStderr = mark === STDERR_MARK
+      from = at + mark.length
+    }
+    this.#pass(all.subarray(from, to))
+    this.#held = all.subarray(to)
+  }
+
+  end(): void {
+    this.#pass(this.#held)
+    this.#held = Buffer.alloc(0)
+  }
+
+  #pass(bytes: Buffer): void {
+    if (bytes.length > 0) this.#onBytes(bytes, this.#isStderr)
+  }
+}
+
+/** Both streams of a log, in its order. @param isWhole asked at the end: a log that still grows may end within a mark */
+export async function* unmarked(
+  log: AsyncIterable<Uint8Array>,
+  isWhole: () => boolean = () => true
+): AsyncGenerator<Buffer> {
+  const parts: Buffer[] = []
+  const splitter = new StreamSplitter((bytes) => void parts.push(bytes))
+  for await (const piece of log) {
+    splitter.write(piece)
+    if (parts.length > 0) yield Buffer.concat(parts.splice(0))
+  }
+  if (isWhole()) splitter.end()
+  yield* parts
+}
+
+export async function unmarkedSize(file: string): Promise<number> {
+  let size = 0
+  for await (const bytes of unmarked(createReadStream(file))) size += bytes.length
+  return size
+}
+
+/** Copies a stored log for people to read. With `isNew`, rejects with EEXIST if the target exists. */
+export async function copyLogFile(file: string, target: string, hasMarks: boolean, isNew = false): Promise<void> {
+  if (!hasMarks) return await copyFile(file, target, isNew ? constants.COPYFILE_EXCL : 0)
+  await pipeline(
+    unmarked(createReadStream(file)),
+    createWriteStream(target, { flags: isNew ? 'wx' : 'w', mode: 0o600 })
+  )
+}

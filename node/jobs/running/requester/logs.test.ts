@@ -1,0 +1,27 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { markAsStderr } from '../../../files/transfer/log-marks.ts'
+import { type LogOptions, readLog } from './logs.ts'
+import type { FoundJob } from './story.ts'
+
+test('readers of a log with marks neither see nor count them, unless they ask for them', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-logs-'))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  const file = join(dir, 'log')
+  const stored = `one\n${markAsStderr(Buffer.from('two\n')).toString()}three\n`
+  writeFileSync(file, stored)
+  const files = { log: () => new LiveLog(file), logFile: () => file }
+  const read = async (isPast: boolean, options: LogOptions): Promise<string> => {
+    const found = { view: { job: 'j-1', phase: 'ended' }, record: { hasLogMarks: true }, isPast } as unknown as FoundJob
+    const chunks = await Array.fromAsync(readLog(found, files, options))
+    return Buffer.concat(chunks.map(({ bytes }) => bytes)).toString()
+  }
+  for (const isPast of [false, true]) {
+    for (let offset = 0; offset < 16; offset++)
+      t.is(await read(isPast, { offset, follow: true }), 'one\ntwo\nthree\n'.slice(offset))
+    t.is(await read(isPast, { marks: true }), stored)
+  }
+})
