@@ -168,7 +168,8 @@ it(`${NEEDS} a map equals a plain loop over the same program`, async (t) => {
       [['python main.py once'], '']
     ] as const)
     const kept = pick(rng, ['', '', 'append', 'write', 'gzip'])
-    const plan = { seed, kind: inputs.kind, kept, logs: rng.below(2) === 0, failures: pick(rng, [0, 0, 0.2]) }
+    const [logs, failures] = [rng.below(2) === 0, pick(rng, [0, 0, 0.2])]
+    const plan = { seed, kind: inputs.kind, isTable: 'table.csv' in inputs.files, kept, logs, failures }
     const [folder, output] = [stage.folder(PROGRAM), stage.output()]
     write(folder, { 'plan.json': JSON.stringify(plan), 'sent.txt': 'as it was sent\n' })
     const expected = await plainLoop(folder, inputs.pieces, args)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import csv
 import gzip
 import json
 import logging
@@ -43,6 +44,16 @@ def work(name: str, data: bytes, lines: list[str], kept: IO[str] | None, noise: 
     return rng.choice([said, said + b"\n", said + b"\n", b"", said + rng.randbytes(400_000)])
 
 
+def lines_of(data: bytes) -> list[str]:
+    """Python's own idea of a line, and in a table the csv module's idea of a row."""
+    lines = [line.decode() for line in data.splitlines(keepends=True)]
+    if PLAN["isTable"]:
+        reader = csv.reader(lines)
+        ends = [reader.line_num for _ in reader]
+        lines = ["".join(lines[start:end]) for start, end in zip([0, *ends], ends)]
+    return [line.removesuffix("\r\n").removesuffix("\n") for line in lines]
+
+
 def once(kept: IO[str] | None) -> None:
     name, data = "", b""
     if len(sys.argv) == 2:
@@ -53,9 +64,7 @@ def once(kept: IO[str] | None) -> None:
         name = json.dumps(sys.argv[2:]) if PLAN["kind"] == "files" else ""
         with open(sys.argv[2], "rb") as file:
             data = file.read()
-    # Python's own idea of a line.
-    lines = [line.decode().removesuffix("\r\n").removesuffix("\n") for line in data.splitlines(keepends=True)]
-    sys.stdout.buffer.write(work(name, data, lines, kept, [sys.stderr]))
+    sys.stdout.buffer.write(work(name, data, lines_of(data), kept, [sys.stderr]))
 
 
 def loop(kept: IO[str] | None) -> None:
