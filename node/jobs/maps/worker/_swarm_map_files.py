@@ -43,7 +43,7 @@ class Workspace:
         # Folders stay for later pieces, since a loop may have made them before it began. These are no news any more.
         self._folders: set[str] = set()
         # Each kind of loss is named once, or it would crowd out other warnings.
-        self._has_named_folders = self._has_named_outside = False
+        self._has_named_folders = self._has_named_caches = self._has_named_outside = False
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
@@ -155,14 +155,20 @@ class Workspace:
                     f"files outside of the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
                     "write results to the working directory or to $SWARM_OUTPUT"
                 )
-        if not self._has_named_folders:
-            empty = sorted(self._empty_folders())
-            if empty:
-                self._has_named_folders = True
-                warnings.append(f"empty folders are not returned, such as {', '.join(empty[:MAX_NAMED])}")
+        made = sorted(self._new_folders())
+        empty = [name for name, path in made if not os.path.basename(path).startswith(".") and _is_empty(path)]
+        if empty and not self._has_named_folders:
+            self._has_named_folders = True
+            warnings.append(f"empty folders are not returned, such as {', '.join(empty[:MAX_NAMED])}")
+        caches = [name for name, path in made if _is_cache(path) and not path.startswith(f"{self._output}/")]
+        if caches and not self._has_named_caches:
+            self._has_named_caches = True
+            warnings.append(
+                f"caches are not returned, such as {', '.join(caches[:MAX_NAMED])}: write results to another folder"
+            )
 
-    def _empty_folders(self) -> Iterator[str]:
-        """The names of those that this piece has made. A layer is quicker to search, since it has only what was written."""
+    def _new_folders(self) -> Iterator[tuple[str, str]]:
+        """The names and paths of those that this piece has made. A layer is quicker to search, since it has only what was written."""
         has_layer = os.path.isdir(LAYER) and bool(os.listdir(LAYER))
         places = [(self._output, self._output), (self._work, LAYER if has_layer else self._work)]
         # The root folder also has Swarm's own mount points.
@@ -172,13 +178,13 @@ class Workspace:
             places.append((self._workdir, image.LAYER + self._workdir))
         for root, searched in places:
             for parent, folders, _ in os.walk(searched):
-                folders[:] = [name for name in folders if not name.startswith(".") and name != "__pycache__"]
-                for folder in folders:
+                for folder in [name for name in folders if name not in ("__pycache__", ".swarm-map")]:
                     name = os.path.relpath(os.path.join(parent, folder), searched)
                     path = os.path.join(root, name)
-                    if path not in self._folders and not os.path.isdir(self._as_sent(path)) and _is_empty(path):
-                        yield f"{name}/"
+                    if path not in self._folders and not os.path.isdir(self._as_sent(path)):
+                        yield f"{name}/", path
                     self._folders.add(path)
+                folders[:] = [name for name in folders if not name.startswith(".") and name != "__pycache__"]
 
     def _copy_new_part(self, path: str, info: os.stat_result, kept: str) -> bool:
         inode, start = self._taken.get(path, (0, 0))
@@ -233,6 +239,11 @@ class Workspace:
             return False
         now = os.lstat(path)
         return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
+
+
+def _is_cache(folder: str) -> bool:
+    """Providers of 0.3.0 have no `changes.is_cache`."""
+    return os.path.basename(folder) == ".cache" or os.path.isfile(os.path.join(folder, "CACHEDIR.TAG"))
 
 
 def _is_empty(folder: str) -> bool:

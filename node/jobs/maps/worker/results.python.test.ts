@@ -154,6 +154,15 @@ test('empty folders are named, but not those that were sent, or whose files were
   t.like(await ended(), { done: 2, warnings: ['empty folders are not returned, such as logs/, plots/b/'] })
 })
 
+test('a cache is named, unless it is in $SWARM_OUTPUT and so returned', async (t) => {
+  const { node, begin, ended } = setUp(t)
+  node.room = 1
+  const line = 'for at in . "$SWARM_OUTPUT/kept"; do mkdir -p "$at/.cache"; touch "$at/.cache/{}.npy"; done'
+  await begin(['1..2'], ['sh', '-c', line])
+  const warnings = ['caches are not returned, such as .cache/: write results to another folder']
+  t.like(await ended(), { done: 2, warnings })
+})
+
 /** Answers each piece with a file that is longer than announced. */
 function brokenWorker(): RequestListener {
   const results: object[] = []
