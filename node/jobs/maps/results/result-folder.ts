@@ -49,6 +49,8 @@ export class ResultFolder {
   /** Files on their way to another name, by their old one. */
   readonly #moving = new Map<string, Owner & { path: string; at: string; keep: 'once' | 'always' | undefined }>()
   readonly #blocked = new Set<string>()
+  /** A name that several pieces have written. Its file looks like the result of all, but has only the first piece's. */
+  #shared: string | undefined
 
   /** @param dir the folder of the map */
   constructor(dir: string, { output, earlier = earlierResultsOf(output) }: Pick<MapSetup, 'output' | 'earlier'>) {
@@ -63,7 +65,9 @@ export class ResultFolder {
       (name) =>
         `${this.written.pathOf(name)} was not written by this map and stays; ${TABLE_FILE} says where the new file is`
     )
-    return [...this.written.warnings, ...blocked]
+    if (this.#shared === undefined) return [...this.written.warnings, ...blocked]
+    const shared = `several pieces wrote ${this.#shared}: files/ has the first piece's, and files/piece-N/ has the others`
+    return [...this.written.warnings, ...blocked, shared]
   }
 
   /** Whether all results are still as the map left them. */
@@ -159,6 +163,11 @@ export class ResultFolder {
     const all = owners.flatMap((one) =>
       this.namesOf(one.owner).map((name) => ({ ...one, name, path: written.files.get(name)?.path ?? '' }))
     )
+    const paths = new Set<string>()
+    for (const { path } of all) {
+      if (paths.has(path)) this.#shared ??= path
+      paths.add(path)
+    }
     const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
     const contested = new Set(all.flatMap(({ name, path }) => (name === join('files', path) ? [] : topOf(path))))
     for (const [at, { name, ...file }] of contested.size === 0 ? [] : all.entries()) {
