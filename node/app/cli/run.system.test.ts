@@ -80,6 +80,21 @@ test('with --quiet, a run that went well says nothing of its own, and one that f
   t.regex(failed.stderr, /^job j-[^]*\[9\/9\][^]*ValueError: bad/)
 })
 
+test('with --quiet, a run that went well still warns of a changed version and of a restart', async (t) => {
+  const place = makePlace(t)
+  const node = await serveDouble(t, place.dataDir)
+  const { result } = node
+  node.result = async (...args) => ({ ...(await result(...args)), packageChanges: ['six 1.17.0 instead of 1.16.0'] })
+  node.onSubmit = () => {
+    node.change({ logParts: [0, 4].map((offset) => ({ offset, members: MEMBERS })) })
+    play(node, outcome({}), 'one\none\ntwo\n')
+  }
+  const args = ['run', '--quiet', '--', 'python', 'train.py']
+  const { code, stdout, stderr } = await swarm(args, { cwd: place.workDir, env: place.env })
+  t.deepEqual([code, stdout], [0, 'one\none\ntwo\n'])
+  t.regex(stderr, /^warning: packages differ .*: six 1\.17\.0 instead of 1\.16\.0\nwarning: .* started again.*\n$/)
+})
+
 const ENDS: Array<[Partial<Outcome>, number]> = [
   [{ cause: 'provider-lost', peer: OTHER }, 123],
   [{ cause: 'driver-lost' }, 123],

@@ -43,6 +43,16 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
     )
 }
 
+/** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
+export function printDifferences(err: Sink, { job, logParts }: JobView, result: JobResult | undefined): void {
+  const warn = (text: string): void => err.line(`${err.colors.yellow('warning:')} ${text}`)
+  const changes = result?.packageChanges ?? []
+  if (changes.length > 0) warn(`packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+  if (logParts?.some(({ offset }) => offset > 0) === true)
+    warn(`the program was started again, and its output has that of every attempt; see \`swarm job show ${job}\``)
+  printLeftBehind(err, result)
+}
+
 /** The folders and the log of a result, one line each. */
 export function resultLines({ job, providers, log }: JobResult): string {
   const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt }) => {

@@ -19,6 +19,7 @@ import type { Submission } from '../submission/submission.ts'
 import {
   endLines,
   missingOutputs,
+  printDifferences,
   printJobFailure,
   printJobGoesOn,
   printLeftBehind,
@@ -43,7 +44,7 @@ export interface WatchOptions {
   showsLog?: boolean
   /** Whether the log is printed as the program wrote it. Default: with the provider before each line. */
   isRawLog?: boolean
-  /** Gets the program's stderr, if the job was submitted with `marksStderr`. Only with `isRawLog`. */
+  /** Gets the program's stderr, if the job was submitted with `marksStderr`, and final warnings. Only with `isRawLog`. */
   stderr?: Sink | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
@@ -127,6 +128,7 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
   err.line(endLines(err, view, started ? result : undefined, receipts))
+  if (options.stderr !== undefined && exitCode === ExitCode.ok) printDifferences(options.stderr, view, result)
   return exitCode
 }
 
