@@ -305,3 +305,40 @@ reads(flat[:2]), apart(flat[::2], flat[1::2]), writes(flat[:2]), pick("flat")
   t.deepEqual(stderr.match(/(?<=make the views inside of )\w+/g), ['writes'])
   t.regex(stderr, /`globals\(\)` in `pick` has only/)
 })
+
+test('a call names the files here that keep their old content', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'out/model.txt': 'old',
+    'same.txt': 'same',
+    'main.py': `import os, pathlib, swarm
+@swarm.job
+def train():
+    # The double of the node returns only this folder.
+    os.chdir(os.environ["SWARM_OUTPUT"])
+    os.mkdir("out")
+    for name, text in {"out/model.txt": "new", "same.txt": "same", "other.txt": ""}.items():
+        pathlib.Path(name).write_text(text)
+train()
+`
+  })
+  const { stderr, exitCode } = await node.python(['main.py'])
+  t.is(exitCode, 0)
+  t.regex(stderr, /train has written out\/model\.txt in the job, but not here: the new version is in \S+/)
+})
+
+test('the items of a map are what a generator held when it yielded them', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import os, pickle
+from swarm._client.calls import Items
+def configs():
+    config = {}
+    for rate in (1, 2, 3):
+        config["rate"] = rate
+        yield config
+print([pickle.loads(each)["rate"] for each in Items(configs(), os.getcwd()).pickles])
+`
+  })
+  t.is((await node.python(['main.py'])).stdout, '[1, 2, 3]')
+})

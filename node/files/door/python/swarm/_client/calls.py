@@ -65,27 +65,33 @@ class Packed:
 
 
 class Items:
-    """The items of a map, each pickled by itself, unless they are files."""
+    """The items of a map, each pickled by itself. If all are files, these travel instead."""
 
-    def __init__(self, items: Sequence[Any], folder: str) -> None:
-        are_files = all(isinstance(item, pathlib.Path) and item.is_file() for item in items)
-        self.files = [str(item) for item in items] if are_files else []
+    def __init__(self, items: Iterable[Any], folder: str) -> None:
+        self.given: list[Any] = []
         self.pickles: list[bytes] = []
         self.needs_same_python = False
         # Of the modules and attributes that they use.
         self.names: set[str] = set()
-        modules = project.own_modules()
-        with pickling.by_value(_modules_outside(folder)):
-            for number, item in enumerate(() if are_files else items, 1):
-                file = io.BytesIO()
+        imported = 0
+        # Each is pickled before the next is taken: a generator may yield one object again and again, changed in between.
+        for number, item in enumerate(items, 1):
+            # It may import modules too.
+            if imported != len(sys.modules):
+                imported, modules, outside = len(sys.modules), project.own_modules(), _modules_outside(folder)
+            file = io.BytesIO()
+            with pickling.by_value(outside):
                 pickler = pickling.Pickler(file, folder, modules=modules)
                 try:
                     pickler.dump(item)
                 except Exception as error:
                     raise TypeError(_advice(f"item {number}", item, error)) from error
-                self.pickles.append(file.getvalue())
-                self.needs_same_python |= pickler.needs_same_python
-                self.names |= pickler.touched | sources.names_in(pickler.codes)
+            self.given.append(item)
+            self.pickles.append(file.getvalue())
+            self.needs_same_python |= pickler.needs_same_python
+            self.names |= pickler.touched | sources.names_in(pickler.codes)
+        are_files = all(isinstance(item, pathlib.Path) and item.is_file() for item in self.given)
+        self.files = [str(item) for item in self.given] if are_files else []
 
 
 def pickled(value: Any, folder: str) -> tuple[bytes, bool]:

@@ -213,6 +213,8 @@ def result_of(job: Job[Any], computed: Mapping[str, str] | None = None) -> Any:
     job._outcome = ended
     if job._is_awaited:
         _tidy(result, paths)
+    for path in paths:
+        notices.say(notices.of_files(os.path.dirname(path), job.name))
     return returned(ended, value)
 
 

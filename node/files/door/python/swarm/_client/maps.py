@@ -145,6 +145,7 @@ class _Run:
                 status.clear()
                 yield from ended
         self._is_over = True
+        notices.say(notices.of_files(os.path.join(self._output, "files"), self.name.rpartition("-")[0]))
 
     def value_of(self, ended: dict[str, Any]) -> Any:
         notices.say(notices.after(ended, self.name.rpartition("-")[0], self._computed))
@@ -221,10 +222,10 @@ def start_map(
     if chunksize is not None and chunksize < 1:
         raise ValueError(f"chunksize is {chunksize}, and must be 1 or more")
     folder = submission.working_folder(fields)
-    given = list(items)
+    pickled = Items(items, folder)
+    given = pickled.given
     if not given:
         return Map("nothing", "", 0, False)
-    pickled = Items(given, folder)
     packed = Packed(function, folder, pickled)
     # A map with the same name would go on where an earlier one was.
     name = f"{_plain_name(fields.get('name') or name_of(function))}-{secrets.token_hex(4)}"

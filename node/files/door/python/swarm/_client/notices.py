@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import ast
+import contextlib
+import filecmp
 import linecache
 import os
 import re
@@ -76,6 +78,20 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
     changes = [each for each in result.get("packageChanges", ()) if each.isprintable()]
     if changes:
         yield f"packages differ from those of the project: {'; '.join(changes)}"
+
+
+def of_files(folder: str, name: str) -> Iterator[str]:
+    """Of files here that a local call would have overwritten. `folder` has those that came back."""
+    stale = []
+    for parent, _, files in os.walk(folder):
+        for path in (os.path.join(parent, file) for file in files):
+            here = os.path.relpath(path, folder)
+            with contextlib.suppress(OSError):
+                if here.isprintable() and os.path.isfile(here) and not filecmp.cmp(here, path, shallow=False):
+                    stale.append(here)
+    if stale:
+        more = f" and {len(stale) - 3} more" if len(stale) > 3 else ""
+        yield f"{name} has written {', '.join(sorted(stale)[:3])}{more} in the job, but not here: the new version is in {folder}"
 
 
 def _nodes_of(script: Mapping[str, Any], sent: set[str]) -> Iterator[ast.AST]:
