@@ -77,10 +77,14 @@ def _skeleton(make: Any, arguments: tuple[Any, ...]) -> Any:
     for cls, name in hidden:
         delattr(cls, name)
     try:
-        return make(*arguments)
+        made = make(*arguments)
     finally:
         for (cls, name), hook in hidden.items():
             setattr(cls, name, hook)
+    # Its state can contain instances of it, which are made before its methods and the true value of this are set.
+    if inspect.isabstract(made) and made not in _complete:
+        made.__abstractmethods__ = frozenset()
+    return made
 
 
 def _is_sunder(name: str) -> bool:
