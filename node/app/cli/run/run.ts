@@ -1,4 +1,5 @@
 /** `swarm run`: submits a program as a job, follows it, and ends with the program's exit code. */
+import { fstatSync } from 'node:fs'
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
@@ -34,9 +35,10 @@ const ID_TIMEOUT_MS = 500
 export async function run(given: Invocation<RunFlags>): Promise<number> {
   const { invocation, file } = await withJobFile(given)
   const { flags, args, output } = invocation
-  // Cron gives every command a pipe as input, and mails all that it prints.
-  if (flags.quiet !== true || output.err.isTerminal)
-    for (const warning of [inputWarning(), timesWarning(args)]) if (warning !== undefined) warn(output.err, warning)
+  // Cron gives every command an empty pipe as input, and mails all that it prints.
+  const mayBeCron = flags.quiet === true && !output.err.isTerminal && fstatSync(0).isFIFO()
+  for (const warning of [mayBeCron ? undefined : inputWarning(), timesWarning(args)])
+    if (warning !== undefined) warn(output.err, warning)
   return await submitAndFollow(invocation, file)
 }
 
