@@ -23,7 +23,7 @@ const COPIED_FILES = [
   'proto/gen/swarm.js',
   'node/**/*.{py,json,mjs}',
   'node/lease/environment/python-lock.txt',
-  'node/jobs/fine-tuning/program/requirements.txt',
+  'node/workloads/fine-tuning/program/requirements.txt',
   'node/app/cli/serve/engine/**/*.txt',
   'testnet/{experiment,sim,scenarios}/**/*.{json,yaml}',
   'testnet/scenarios/modules/*.ts',

@@ -16,8 +16,8 @@ import { dirname, join, relative } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { unpackArchive } from '../../node/files/archive/unpack.ts'
 import type { JobSubmission } from '../../node/jobs/job.ts'
-import { setUp, type Stage } from '../../node/jobs/maps/_maps.ts'
-import { Steps, type StepsOptions } from '../../node/jobs/steps/steps.ts'
+import { setUp, type Stage } from '../../node/workloads/maps/_maps.ts'
+import { Steps, type StepsOptions } from '../../node/workloads/pipelines/steps.ts'
 
 /** A shim, as that of pyenv, takes longer to start than the programs of these tests take to run. */
 const PYTHON = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim()

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import type { MapView } from '../../node/jobs/maps/setup.ts'
+import type { MapView } from '../../node/workloads/maps/setup.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { until } from './process.ts'

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import type { LogEvent } from '../../node/core/events/events.ts'
-import type { StudyView } from '../../node/jobs/tune/view.ts'
+import type { StudyView } from '../../node/workloads/studies/view.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
 const TRIALS = 8

@@ -1,8 +1,8 @@
 /** Adds to the answer of a submission which credential files stay out of its data sets, its image and its inputs. */
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
-import { leftOutOfInputs } from '../../jobs/maps/inputs/sources.ts'
-import { resultPaths } from '../../jobs/maps/results/result-folder.ts'
+import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
+import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 
 type Uploading = Pick<JobSubmission, 'data' | 'image'>

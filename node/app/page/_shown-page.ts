@@ -1,7 +1,7 @@
 /** The page of a made-up node, in a real browser: for tests of its looks, for pictures and for measurements. */
-import type { ServiceView } from '../../jobs/serving/setup.ts'
-import type { MapView } from '../../jobs/maps/setup.ts'
-import type { StudyView } from '../../jobs/tune/view.ts'
+import type { ServiceView } from '../../workloads/serving/setup.ts'
+import type { MapView } from '../../workloads/maps/setup.ts'
+import type { StudyView } from '../../workloads/studies/view.ts'
 import { createApi } from '../http/app.ts'
 import type { ApiContext } from '../http/context.ts'
 import type { NodeDouble } from '../http/_node-double.ts'

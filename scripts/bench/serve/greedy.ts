@@ -4,7 +4,7 @@
  * is that of the gateway.
  */
 import { setImmediate } from 'node:timers/promises'
-import { WaitingLine } from '../../../node/jobs/serving/gateway/waiting-line.ts'
+import { WaitingLine } from '../../../node/workloads/serving/gateway/waiting-line.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Bench } from '../bench.ts'
 

@@ -5,9 +5,9 @@
  * second is the part of all steps that were done. There are 20 seeds, at most 27 steps for a trial, and four providers
  * of different speed.
  */
-import { ensureOptuna } from '../../../node/jobs/tune/environment.ts'
-import { openOptuna } from '../../../node/jobs/tune/optuna.ts'
-import type { Searcher } from '../../../node/jobs/tune/searcher-queue.ts'
+import { ensureOptuna } from '../../../node/workloads/studies/environment.ts'
+import { openOptuna } from '../../../node/workloads/studies/optuna.ts'
+import type { Searcher } from '../../../node/workloads/studies/searcher-queue.ts'
 import { createRng } from '../../../protocol/rng.ts'
 import { powerLaw, simulateStudy, type StudyRun, type StudyWorld } from '../../../protocol/tune/_simulate.ts'
 import { plainPoint } from '../../../protocol/tune/searcher.ts'

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ensureOptuna } from '../../../node/jobs/tune/environment.ts'
-import type { StudyView } from '../../../node/jobs/tune/view.ts'
+import { ensureOptuna } from '../../../node/workloads/studies/environment.ts'
+import type { StudyView } from '../../../node/workloads/studies/view.ts'
 import type { Example } from '../runner/definition.ts'
 
 /** The same search twice: with Ray Tune in one job, and as a study on three providers, one of which is killed. */

@@ -1,7 +1,7 @@
 /** Programs that answer requests, such as models: how they are, and a place to talk to them. */
 import type { JSX } from 'preact'
-import type { ServiceList } from '../../../jobs/serving/services.ts'
-import type { ServiceView } from '../../../jobs/serving/setup.ts'
+import type { ServiceList } from '../../../workloads/serving/services.ts'
+import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { count, duration } from '../../cli/format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'

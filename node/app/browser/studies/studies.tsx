@@ -1,7 +1,7 @@
 /** Searches for good parameters, each trial with its curve, and maps. */
 import type { JSX } from 'preact'
-import type { MapView } from '../../../jobs/maps/setup.ts'
-import type { StudyView, TrialView } from '../../../jobs/tune/view.ts'
+import type { MapView } from '../../../workloads/maps/setup.ts'
+import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { count } from '../../cli/format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Button, Confirm } from '../parts/controls.tsx'

@@ -1,7 +1,7 @@
 /** Reads the two places of `swarm job copy`: one of them is `JOB:PATH`. */
 import { existsSync } from 'node:fs'
 import { basename, posix, resolve } from 'node:path'
-import { PROGRAM_NAME } from '../../../jobs/entries/entry-folder.ts'
+import { PROGRAM_NAME } from '../../../workloads/base/workload-folder.ts'
 import { UsageError } from '../command/errors.ts'
 
 /** What is copied where. */

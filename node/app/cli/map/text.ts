@@ -1,5 +1,5 @@
 /** Maps in words. */
-import { MapState, type MapView } from '../../../jobs/maps/setup.ts'
+import { MapState, type MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { count, credits, duration, listed, roughly } from '../format/units.ts'

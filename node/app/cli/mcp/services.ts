@@ -1,7 +1,7 @@
 /** The tool of `swarm mcp` that serves a model, and what agents read of a service. */
 import * as z from 'zod'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
-import type { ServiceView } from '../../../jobs/serving/setup.ts'
+import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { credits, dateTime } from '../format/units.ts'

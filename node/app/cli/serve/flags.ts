@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { type AsFlags, reworded } from '../../../jobs/fields/parts.ts'
 import { DEFAULT_TERM, MACHINE_FIELDS, PROGRAM_FIELDS, SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
-import type { ServicePlan } from '../../../jobs/serving/setup.ts'
+import type { ServicePlan } from '../../../workloads/serving/setup.ts'
 import { addFlags } from '../run/submission/flags.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 

@@ -1,7 +1,7 @@
 /** `swarm serve list`, `show`, `scale`, `stop` and `schema`. */
 import { answer } from '../../http/client.ts'
-import type { JoinedView } from '../../../jobs/serving/joined.ts'
-import type { ServiceView } from '../../../jobs/serving/setup.ts'
+import type { JoinedView } from '../../../workloads/serving/joined.ts'
+import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Invocation } from '../command/command.ts'
 import { asking, connect } from '../connection/connect.ts'
 import { fieldList, printTable, tableOf } from '../format/table.ts'

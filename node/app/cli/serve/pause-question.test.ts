@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { ApiClient } from '../../http/client.ts'
-import type { ServiceView } from '../../../jobs/serving/setup.ts'
+import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Sink } from '../terminal/output.ts'
 import { PauseQuestion } from './pause-question.ts'
 

@@ -1,7 +1,7 @@
 /** `swarm serve`: starts or changes a service, and ends with its address once it is ready. */
 import { answer, type ApiClient } from '../../http/client.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
-import type { ServiceView } from '../../../jobs/serving/setup.ts'
+import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
 import { findNode } from '../connection/connect.ts'

@@ -1,6 +1,6 @@
 import test from 'ava'
 import picocolors from 'picocolors'
-import type { FigureRow } from '../../../jobs/serving/figures.ts'
+import type { FigureRow } from '../../../workloads/serving/metrics.ts'
 import { usedTable } from './used.ts'
 
 const idle = { requests: 0, running: 0, waiting: 0, promptTokens: 0, completionTokens: 0 }

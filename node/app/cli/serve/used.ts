@@ -1,5 +1,5 @@
 /** What the requests of each key to a service took, as a table. */
-import type { FigureRow } from '../../../jobs/serving/figures.ts'
+import type { FigureRow } from '../../../workloads/serving/metrics.ts'
 import { table, type TableSink } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { duration } from '../format/units.ts'

@@ -1,5 +1,5 @@
 /** `swarm run steps.yaml` and `swarm steps watch`: start or continue steps, and follow them to their end. */
-import { StepsState, type StepsView } from '../../../jobs/steps/setup.ts'
+import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../connection/background-work.ts'

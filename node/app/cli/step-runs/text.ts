@@ -1,6 +1,6 @@
 /** Steps in words. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { StepsState, type StepsView, type StepView } from '../../../jobs/steps/setup.ts'
+import { StepsState, type StepsView, type StepView } from '../../../workloads/pipelines/setup.ts'
 import { tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { duration } from '../format/units.ts'

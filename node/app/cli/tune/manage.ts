@@ -1,7 +1,7 @@
 /** `swarm tune list`, `show`, `stop`, `remove` and `schema`. */
 import { answer, type ApiClient } from '../../http/client.ts'
-import { shortNumber } from '../../../jobs/tune/tables.ts'
-import type { StudyView } from '../../../jobs/tune/view.ts'
+import { shortNumber } from '../../../workloads/studies/tables.ts'
+import type { StudyView } from '../../../workloads/studies/view.ts'
 import type { Invocation } from '../command/command.ts'
 import { asking, connect } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'

@@ -1,7 +1,7 @@
 /** Shows a study: its trials as a table, its progress in one line, and a summary. */
 
-import { parameterNames, ranked, shortNumber, summary } from '../../../jobs/tune/tables.ts'
-import type { StudyView, TrialView } from '../../../jobs/tune/view.ts'
+import { parameterNames, ranked, shortNumber, summary } from '../../../workloads/studies/tables.ts'
+import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { fieldList, tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { duration } from '../format/units.ts'

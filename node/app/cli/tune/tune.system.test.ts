@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import type { StudyView } from '../../../jobs/tune/view.ts'
+import type { StudyView } from '../../../workloads/studies/view.ts'
 import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 import { outcome, play } from '../_play.ts'
 

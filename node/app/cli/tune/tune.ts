@@ -1,7 +1,7 @@
 /** `swarm tune study.yaml`, `resume` and `watch`: start or continue a study, and follow it to its end. */
 import { answer, type ApiClient } from '../../http/client.ts'
 import { withShipped } from '../../../core/installation.ts'
-import { StudyState, type StudyView } from '../../../jobs/tune/view.ts'
+import { StudyState, type StudyView } from '../../../workloads/studies/view.ts'
 import { followWork } from '../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'

@@ -1,7 +1,7 @@
 /** Routes below `/v1/people`: friends, whose jobs may run here, and bans. */
 import { Hono } from 'hono'
 import { isSame } from '../../../jobs/people/people.ts'
-import type { KeyView } from '../../../jobs/serving/keys.ts'
+import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { ApiContext } from '../context.ts'
 import { BanSchema, FriendInviteSchema, FriendJoinSchema, ProjectAddSchema, WhoParam } from '../schema/people.ts'
 import { accept } from '../validate.ts'

@@ -1,6 +1,6 @@
 /** Schemas of maps, and of the request that starts one. */
 import * as z from 'zod'
-import { MapState, type MapView } from '../../../jobs/maps/setup.ts'
+import { MapState, type MapView } from '../../../workloads/maps/setup.ts'
 import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 

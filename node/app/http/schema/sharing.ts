@@ -1,6 +1,6 @@
 /** Schemas of keys and invitations for services. */
 import * as z from 'zod'
-import type { KeyView } from '../../../jobs/serving/keys.ts'
+import type { KeyView } from '../../../workloads/serving/keys.ts'
 import { all, Count } from './common.ts'
 import { ProgramName } from './jobs.ts'
 

@@ -1,7 +1,7 @@
 /** Schemas of steps, and of the request that starts them. */
 import * as z from 'zod'
 import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { StepsState, type StepsView } from '../../../jobs/steps/setup.ts'
+import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
 import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
 

@@ -7,7 +7,7 @@ import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
-import { endDetail } from '../../tune/job-end.ts'
+import { endDetail } from '../../job-end.ts'
 
 export interface EarlierJobsOptions {
   listJobs: (query: JobQuery) => Promise<JobPage>

@@ -1,0 +1,31 @@
+/** Translates the end of a job into the end of its trial. */
+import { EndCause, type Outcome } from '../../protocol/messages/messages.ts'
+import type { JobEnd } from '../../protocol/tune/decide.ts'
+import { reasonIn } from '../core/text/last-words.ts'
+
+/** All other ends are losses. */
+const ENDS: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
+  [EndCause.succeeded]: 'succeeded',
+  [EndCause.failed]: 'failed',
+  [EndCause.outOfMemory]: 'failed',
+  [EndCause.termOver]: 'failed',
+  [EndCause.environmentFailed]: 'failed',
+  [EndCause.dataFailed]: 'failed',
+  [EndCause.stopped]: 'stopped',
+  [EndCause.notStarted]: 'unplaced',
+  [EndCause.noProvider]: 'unplaced',
+  [EndCause.preparing]: 'unplaced'
+})
+
+/** A cause that only newer versions know counts as a loss. The trial then gets another job, but only a limited number of times. */
+export function jobEnd({ cause }: Outcome): JobEnd {
+  return ENDS[cause] ?? 'lost'
+}
+
+/** The reason in a few words. If the program failed, this is its exit code and the line of its log that says why. */
+export function endDetail({ cause, exitCode, signal, detail, lastLines }: Outcome): string {
+  const reason = reasonIn(lastLines)
+  if (cause === EndCause.failed)
+    return `${signal === '' ? `exit code ${exitCode}` : signal}${reason === undefined ? '' : `: ${reason}`}`
+  return `${cause}${detail === '' ? '' : `, ${detail}`}`
+}

@@ -1,0 +1,38 @@
+/** The job of a program that is started again and again, as studies, maps and services do it. */
+import { isPlace } from '../../files/data/address.ts'
+import { given } from '../../core/given.ts'
+import { imageFiles } from '../../files/images/own-images.ts'
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+
+/** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
+export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
+
+/** What fixes an image or packages of Debian. */
+export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'>
+
+/**
+ * Names the image and the packages of Debian as they are now, so that all jobs of a program get the same, whatever their names
+ * mean later. @throws ImageError, PackageError
+ */
+export async function withPinnedSystem(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
+  const { image, apt } = job
+  const pinned = { image: image && (await node.pinImage(image)), apt: apt && (await node.pinPackages(apt)) }
+  return { ...job, ...given(pinned) }
+}
+
+/** Its data sets, and the file of its image. They travel by themselves, and are not packed with the folder of the program. */
+export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' | 'image'>): Promise<string[]> {
+  const sets = data.flatMap(({ path }) => (path === undefined || !isPlace(path) ? [] : path))
+  return [...sets, ...(await imageFiles(image))]
+}
+
+/** A job, unless it ended long ago. */
+export function knownJob(node: Pick<SwarmNode, 'job'>, job: JobId): JobView | undefined {
+  try {
+    return node.job(job)
+  } catch {
+    return undefined
+  }
+}

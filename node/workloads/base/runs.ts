@@ -1,0 +1,113 @@
+/** Studies, maps and steps: each has a name, runs until it is done, and is shown, followed, stopped and forgotten the same way. */
+import { type Entry, Entries } from './workloads.ts'
+import { EntryError, type EntryFault } from './errors.ts'
+
+export interface RunView {
+  state: string
+  openedAt: number
+  /** Grows with each change, so that `wait` can wait for the next one. */
+  version: number
+}
+
+export interface Run<View> extends Entry {
+  readonly view: View
+  /** Resolves when it has ended, or is left. */
+  readonly left: Promise<void>
+  /** Whether nothing of it is left to do, so that its folder can tell of it. That needs no memory. */
+  isOver: () => boolean | Promise<boolean>
+  /** Ends it and its jobs, as its user wants. What is done stays. */
+  stop: () => void | Promise<void>
+}
+
+/** What people call them, and the command for them. */
+const WORDS = {
+  study: { are: 'is', a: 'a study', they: 'it', them: 'it', their: 'its', all: 'studies', command: 'tune' },
+  map: { are: 'is', a: 'a map', they: 'it', them: 'it', their: 'its', all: 'maps', command: 'map' },
+  steps: { are: 'are', a: 'steps', they: 'they', them: 'them', their: 'their', all: 'steps', command: 'steps' }
+}
+
+export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Entries<R, State> {
+  declare protected readonly kind: keyof typeof WORDS
+
+  /** How one is shown that nobody looks after. */
+  protected abstract viewOf(state: State): View | Promise<View>
+
+  /** All of them, the latest first. */
+  async list(): Promise<View[]> {
+    const names = await this.folders()
+    const views = await Promise.all(names.map(async (name) => await this.view(name).catch(() => undefined)))
+    return views.filter((view) => view !== undefined).sort((a, b) => b.openedAt - a.openedAt)
+  }
+
+  /** @throws EntryError UNKNOWN, DAMAGED */
+  async view(name: string): Promise<View> {
+    await this.opened()
+    return this.get(name)?.view ?? (await this.viewOf(await this.read(name)))
+  }
+
+  /** Resolves with the view once it is newer than `since`, or at once if nothing runs. */
+  async wait(name: string, since: number, signal: AbortSignal): Promise<View> {
+    const isNews = ({ version, state }: View): boolean => version > since || state !== 'running'
+    return await this.changes.until(async () => await this.view(name), isNews, signal)
+  }
+
+  /** @throws EntryError UNKNOWN, OVER */
+  async stop(name: string): Promise<View> {
+    return await this.take(name, async () => {
+      const run = this.get(name)
+      const { state } = await this.view(name)
+      const { are, they } = WORDS[this.kind]
+      if (run === undefined || state !== 'running')
+        throw this.error('OVER', `the ${this.kind} ${name} ${are} not running: ${they} ${are} ${state}`)
+      await run.stop()
+      return run.view
+    })
+  }
+
+  /** Forgets one that does not run. Its results stay. @throws EntryError UNKNOWN, RUNNING */
+  async remove(name: string): Promise<void> {
+    await this.take(name, async () => {
+      const { are, them, command } = WORDS[this.kind]
+      if ((await this.view(name)).state === 'running') {
+        const next = `stop ${them} first with \`swarm ${command} stop ${name}\``
+        throw this.error('RUNNING', `the ${this.kind} ${name} ${are} running: ${next}`)
+      }
+      await this.get(name)?.left
+      this.drop(name)
+      await this.clear(name)
+      await this.folder(name).remove()
+    })
+  }
+
+  /** Removes what lies outside of its folder. Called before that goes, so that it can be tried again. */
+  protected async clear(_name: string): Promise<void> {}
+
+  /** Looks after one that has begun, until there is nothing to do any more. */
+  protected override add(name: string, run: R): void {
+    super.add(name, run)
+    void run.left.then(async () => {
+      if (await run.isOver()) this.drop(name, run)
+      this.changes.tell()
+    })
+  }
+
+  /** @throws EntryError UNKNOWN, DAMAGED */
+  protected async read(name: string): Promise<State> {
+    const state = await this.folder(name).read()
+    if (state !== undefined) return state
+    const { all, command } = WORDS[this.kind]
+    throw this.error('UNKNOWN', `this node has no ${this.kind} ${name}; \`swarm ${command} list\` shows its ${all}`)
+  }
+
+  /** Refuses to write results elsewhere than before. @throws EntryError DIFFERS */
+  protected checkOutput(name: string, output: string, before = output): void {
+    if (output === before) return
+    const { are, a, them, their, command } = WORDS[this.kind]
+    const next = `name that folder with --output to go on with ${them}, choose another --name, or forget ${them} with \`swarm ${command} remove ${name}\` (${their} results stay)`
+    throw this.error('DIFFERS', `there ${are} ${a} ${name} already, with ${their} results in ${before}: ${next}`)
+  }
+
+  protected error(fault: EntryFault, message: string): EntryError {
+    return new EntryError(this.kind, fault, message)
+  }
+}

@@ -1,0 +1,48 @@
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { EntryFolder } from './workload-folder.ts'
+
+interface State {
+  version: number
+}
+
+async function setUp(t: ExecutionContext) {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-entry-'))
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }))
+  const make = async (name: string, version: number) => {
+    const folder = new EntryFolder<State>(join(dir, name), 'map')
+    const archive = join(dir, `${name}.packed`)
+    writeFileSync(archive, `program ${version}`)
+    await folder.save({ version }, { archive, env: { VERSION: String(version) } })
+    return folder
+  }
+  const all = async (folder: EntryFolder<State>) => [
+    await folder.read(),
+    await folder.env(),
+    readFileSync(folder.archive, 'utf8')
+  ]
+  return { dir, make, all }
+}
+
+test('a crash while a changed program is put in place leaves no mix of it with the one before', async (t) => {
+  const { dir, make, all } = await setUp(t)
+  const folder = await make('entry', 1)
+  // The files of the next version are complete, and the first of them is in place.
+  const next = await make('other', 2)
+  renameSync(next.archive, folder.archive)
+  renameSync(next.dir, join(folder.dir, '.next'))
+  const again = new EntryFolder<State>(join(dir, 'entry'), 'map')
+  t.deepEqual(await all(again), [{ version: 2 }, { VERSION: '2' }, 'program 2'])
+})
+
+test('a program that cannot be saved leaves state, variables and program as they were', async (t) => {
+  const { dir, make, all } = await setUp(t)
+  const folder = await make('entry', 1)
+  const program = { archive: join(dir, 'missing'), env: { VERSION: '2' } }
+  await t.throwsAsync(folder.save({ version: 2 }, program), { code: 'ENOENT' })
+  t.deepEqual(await all(folder), [{ version: 1 }, { VERSION: '1' }, 'program 1'])
+  await folder.save({ version: 3 })
+  t.deepEqual(await all(folder), [{ version: 3 }, { VERSION: '1' }, 'program 1'])
+})

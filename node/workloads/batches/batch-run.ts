@@ -1,0 +1,244 @@
+/** The life of one batch: its file is checked, each line is asked, and the results become files. */
+import { rm } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Semaphore } from '../../core/semaphore.ts'
+import { Queue } from '../../core/turns.ts'
+import { type ClientFiles, nowS } from '../client-files/client-files.ts'
+import type { EntryFolder } from '../base/workload-folder.ts'
+import type { Entry } from '../base/workloads.ts'
+import { SavedState } from '../base/saved-state.ts'
+import type { Refusal } from '../serving/api-errors.ts'
+import type { Figures } from '../serving/metrics.ts'
+import type { Guest } from '../serving/guest.ts'
+import type { Served } from '../serving/gateway/target.ts'
+import type { ShownBatches } from '../serving/shown-batches.ts'
+import { Access } from './access.ts'
+import { type Batch, type BatchError, type BatchRecord, BatchStatus, hasEnded } from './batch.ts'
+import { type Ask, asksOf, checkInput } from './input.ts'
+import { type Admission, LineRun } from './line-run.ts'
+import type { ResultFile } from './result-file.ts'
+import { Results } from './results.ts'
+
+/** The questions under way have so much memory. Each takes this much at least, with its answer. */
+const [MAX_HELD_BYTES, LEAST_HELD_BYTES] = [128 * 1024 * 1024, 64 * 1024]
+/** A question waits for memory until the batch ends. Timers of Node can wait for 24 days. */
+const NO_LIMIT_MS = 86_400_000 * 20
+/** How soon it is tried again on a full disk. */
+const RETRY_MS = 1000
+
+export interface BatchParts {
+  files: ClientFiles
+  /** The service that has a model, among those that the owner of a batch may use. */
+  find: (model: string, guest: Guest | undefined) => Served | Refusal
+  /** Shows batches whose service was stopped. */
+  orphans: Pick<ShownBatches, 'join'>
+  figures: () => Promise<Figures>
+  /** Undefined if the key was removed. */
+  guest: (owner: string) => Promise<Guest | undefined>
+}
+
+/** Why a batch ends before all lines have a result. */
+type End = 'expired' | 'cancelled' | 'left'
+const NOT_ASKED = {
+  expired: {
+    code: 'batch_expired',
+    message: 'This request could not be executed before the completion window expired.'
+  },
+  cancelled: { code: 'batch_cancelled', message: 'This request was not executed, because the batch was cancelled.' }
+}
+
+export class BatchRun implements Entry {
+  readonly #parts: BatchParts
+  readonly #state: SavedState<BatchRecord>
+  readonly #results: Results
+  readonly #over = new AbortController()
+  #access: Access | undefined
+  #end: End | undefined
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(parts: BatchParts, folder: EntryFolder<BatchRecord>, record: BatchRecord) {
+    this.#parts = parts
+    this.#state = new SavedState(folder, record)
+    this.#results = new Results(folder.dir)
+  }
+
+  get owner(): string {
+    return this.#state.value.owner
+  }
+
+  get batch(): Batch {
+    const { batch } = this.#state.value
+    if (hasEnded(batch)) return batch
+    const { completed, failed, usage } = this.#results
+    const waits = this.#state.trouble || this.#access?.waits
+    const request_counts = { ...batch.request_counts, completed, failed }
+    return { ...batch, request_counts, usage, ...(waits === undefined ? {} : { waits }) }
+  }
+
+  start(): void {
+    if (hasEnded(this.batch)) return
+    this.#running = this.#run().catch(async (error: Error) => {
+      if (this.#end === 'left') return
+      await this.#fail([{ code: 'internal_error', message: error.message, param: null, line: null }])
+    })
+  }
+
+  /** Resolves when that is saved. What is under way ends soon after. */
+  async cancel(): Promise<void> {
+    await this.#state.change(({ batch, ...record }) =>
+      hasEnded(batch) || batch.status === BatchStatus.cancelling
+        ? undefined
+        : { ...record, batch: { ...batch, status: BatchStatus.cancelling, cancelling_at: nowS() } }
+    )
+    this.#stop('cancelled')
+  }
+
+  async leave(): Promise<void> {
+    this.#stop('left')
+    await Promise.all([this.#results.close(), this.#state.close()])
+    await this.#running
+  }
+
+  #stop(end: End): void {
+    // A node that stops leaves the rest to its next life.
+    if (end === 'left') this.#end = end
+    else this.#end ??= end
+    this.#over.abort()
+  }
+
+  async #run(): Promise<void> {
+    const { owner, batch } = this.#state.value
+    const guest = owner === '' ? undefined : await this.#parts.guest(owner)
+    const isRevoked = owner !== '' && guest === undefined
+    if (batch.status === BatchStatus.cancelling || isRevoked) this.#stop('cancelled')
+    const onRevoked = (): void => this.#stop('cancelled')
+    guest?.revoked.addEventListener('abort', onRevoked)
+    const endsAt = Math.min(batch.expires_at * 1000, guest?.record.expiresAt ?? Number.POSITIVE_INFINITY)
+    const late = setTimeout(() => this.#stop('expired'), Math.max(0, endsAt - Date.now()))
+    try {
+      if (batch.status === BatchStatus.validating && !(await this.#check(guest))) return
+      await this.#results.open()
+      if (this.#end === undefined) await this.#answer(guest)
+      if (this.#end !== 'left') await this.#finish()
+    } finally {
+      clearTimeout(late)
+      guest?.revoked.removeEventListener('abort', onRevoked)
+    }
+  }
+
+  /** @returns false if there is something wrong with the file */
+  async #check(guest: Guest | undefined): Promise<boolean> {
+    const { files, find } = this.#parts
+    const { input_file_id: file, endpoint } = this.batch
+    const faultOf = (model: string): string | undefined => {
+      const found = find(model, guest)
+      return 'status' in found ? found.message : undefined
+    }
+    const input = await checkInput(files.path(file), endpoint, faultOf)
+    if ('errors' in input) {
+      await this.#fail(input.errors)
+      return false
+    }
+    const { total, model } = input
+    await this.#save(({ request_counts: counts, status, ...batch }) => ({
+      ...{ ...batch, model, request_counts: { ...counts, total }, in_progress_at: nowS() },
+      // It may have been cancelled meanwhile.
+      status: status === BatchStatus.validating ? BatchStatus.inProgress : status
+    }))
+    return true
+  }
+
+  async #answer(guest: Guest | undefined): Promise<void> {
+    const { files, find, figures, orphans } = this.#parts
+    const { id, endpoint, model: asked, input_file_id: file } = this.batch
+    const { signal } = this.#over
+    const model = asked ?? ''
+    const access = new Access({
+      ...{ path: endpoint, model, guest, signal, orphans, figures: await figures() },
+      find: () => {
+        const found = find(model, guest)
+        return 'status' in found ? undefined : found
+      },
+      view: () => {
+        const { total, completed, failed } = this.batch.request_counts
+        return { batch: id, key: guest?.record.name, total, done: completed + failed }
+      }
+    })
+    this.#access = access
+    const held = new Semaphore(MAX_HELD_BYTES)
+    const suspects = new Queue()
+    const lines = new Set<Promise<void>>()
+    const run = async (ask: Ask, admission: Admission): Promise<void> => {
+      const result = await new LineRun(access, suspects).run(ask, admission)
+      if (result !== undefined) await this.#results.add(result)
+    }
+    try {
+      for await (const ask of asksOf(files.path(file))) {
+        if (this.#results.has(ask.customId)) continue
+        const bytes = Math.max(LEAST_HELD_BYTES, ask.body.length)
+        const admission = (await held.acquire(bytes, NO_LIMIT_MS, signal)) ? await access.admit() : undefined
+        if (admission === undefined) break
+        const line: Promise<void> = run(ask, admission).finally(() => {
+          held.release(bytes)
+          lines.delete(line)
+        })
+        lines.add(line)
+      }
+      await Promise.all(lines)
+    } finally {
+      access.close()
+    }
+  }
+
+  async #finish(): Promise<void> {
+    const { input_file_id: file, request_counts: counts, status } = this.batch
+    const isWhole = counts.completed + counts.failed === counts.total && status !== BatchStatus.cancelling
+    const end = this.#end === 'expired' || this.#end === 'cancelled' ? this.#end : undefined
+    if (isWhole) await this.#save((batch) => ({ ...batch, status: BatchStatus.finalizing, finalizing_at: nowS() }))
+    else if (end !== undefined) await this.#refuseRest(this.#parts.files.path(file), NOT_ASKED[end])
+    const { outputId, errorId } = this.#state.value
+    const output_file_id = await this.#adopt(outputId, this.#results.output, 'output')
+    const error_file_id = await this.#adopt(errorId, this.#results.errors, 'error')
+    // Its next life goes on here.
+    if (this.#end === 'left') return
+    const ended = isWhole ? BatchStatus.completed : (end ?? BatchStatus.cancelled)
+    const { request_counts, usage } = this.batch
+    const results = { request_counts, usage, output_file_id, error_file_id }
+    await this.#save((batch) => ({ ...batch, ...results, status: ended, [`${ended}_at`]: nowS() }))
+    if (!hasEnded(this.#state.value.batch)) return
+    for (const { path } of [this.#results.output, this.#results.errors]) await rm(path, { force: true })
+  }
+
+  async #refuseRest(path: string, error: { code: string; message: string }): Promise<void> {
+    let last: Promise<void> | undefined
+    for await (const { customId } of asksOf(path))
+      if (!this.#results.has(customId)) last = this.#results.add({ customId, error })
+    // They are written in this order.
+    await last
+  }
+
+  /** Makes results a file of the client. Null if there are none. */
+  async #adopt(id: string, { path, size }: ResultFile, kind: 'output' | 'error'): Promise<string | null> {
+    if (size === 0) return null
+    const { owner, keptS, batch } = this.#state.value
+    const file = { filename: `${batch.id}_${kind}.jsonl`, purpose: 'batch_output', owner, keptS }
+    while (this.#end !== 'left')
+      try {
+        await this.#parts.files.adopt(id, file, path, size)
+        return id
+      } catch {
+        // The disk is full. It can have room again at any time.
+        await delay(RETRY_MS)
+      }
+    return null
+  }
+
+  async #fail(data: BatchError[]): Promise<void> {
+    const errors = { object: 'list' as const, data }
+    await this.#save((batch) => ({ ...batch, errors, status: BatchStatus.failed, failed_at: nowS() }))
+  }
+
+  async #save(change: (batch: Batch) => Batch): Promise<void> {
+    await this.#state.settle(({ batch, ...record }) => ({ ...record, batch: change(batch) }))
+  }
+}

@@ -1,0 +1,353 @@
+import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
+import test, { type ExecutionContext } from 'ava'
+import OpenAI, { toFile } from 'openai'
+import { openAiRoutes } from '../openai/routes.ts'
+import type { Program } from '../serving/_fake-node.ts'
+import { Services, type ServiceSubmission } from '../serving/services.ts'
+import type { TuningPlan } from '../serving/setup.ts'
+import { type Trainer, TuningNode, trainer } from './_tuning-node.ts'
+
+/** Between questions that have the same answer until something happens. */
+const PAUSE_MS = 20
+const needs = { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }
+const job = { needs, command: ['python', 'main.py'] } as unknown as ServiceSubmission['job']
+const EXAMPLE = {
+  messages: [
+    { role: 'user', content: 'Hi' },
+    { role: 'assistant', content: 'Arr!' }
+  ]
+}
+const LINES = `${JSON.stringify(EXAMPLE)}\n`.repeat(3)
+
+/** Answers with the path of the adapter that a question asks for. @param loadPath where it takes adapters at run time */
+const engine =
+  (loadPath?: string): Program =>
+  (_, { data = [] }): RequestListener => {
+    const adapters = new Map<string, string>()
+    const respond = async (req: IncomingMessage, res: ServerResponse): Promise<void> => {
+      const body = req.method === 'POST' ? JSON.parse(await text(req)) : {}
+      if (req.url === '/health') return void res.end('ok')
+      if (req.url === '/v1/models') {
+        const given = data.find(({ name }) => name === 'adapters')?.path
+        const names = given === undefined ? '{}' : await readFile(join(given, 'adapters.json'), 'utf8')
+        for (const [model, folder] of Object.entries(JSON.parse(names))) adapters.set(model, String(folder))
+        return void res.end(JSON.stringify({ data: ['tiny', ...adapters.keys()].map((id) => ({ id })) }))
+      }
+      if (req.url === loadPath) {
+        if (body.lora_name.endsWith('refused')) return void res.writeHead(400).end('the rank 64 is too large')
+        adapters.set(body.lora_name, body.lora_path)
+        return void res.end('Success')
+      }
+      if (req.url !== '/v1/chat/completions') return void res.writeHead(404).end('{"detail":"Not Found"}')
+      const content = body.model === 'tiny' ? 'Hello' : basename(adapters.get(body.model) ?? 'no such adapter')
+      res.setHeader('content-type', 'application/json')
+      res.end(JSON.stringify({ choices: [{ message: { role: 'assistant', content } }] }))
+    }
+    return (req, res) => void respond(req, res)
+  }
+
+async function setUp(t: ExecutionContext, program: Program, train: Trainer = trainer) {
+  const dir = await mkdtemp(join(tmpdir(), 'swarm-tuning-'))
+  await writeFile(join(dir, 'main.py'), '')
+  const node = new TuningNode(program, train)
+  t.teardown(async () => {
+    node.close()
+    await rm(dir, { recursive: true, force: true })
+  })
+  const tuning: TuningPlan = { model: 'base', engine: 'vllm', job: { ...job, data: [{ name: 'base', path: dir }] } }
+  const open = async () => {
+    const services = new Services({ node, dataDir: join(dir, 'data'), maxArchiveBytes: () => 1_000_000 })
+    const own = openAiRoutes({ node, services, dataDir: join(dir, 'data') })
+    await services.open()
+    await own.open()
+    const close = async () => {
+      await own.close()
+      await services.close()
+    }
+    t.teardown(close)
+    return { services, close }
+  }
+  const opened = await open()
+  const begin = async (change: Partial<ServiceSubmission> = {}) => {
+    const plan = { job, port: 8000, replicas: 1, maxRequests: 256, loadMs: 60_000, dir, env: { TOKEN: 'secret' } }
+    return await opened.services.begin({ name: 'chat', ...plan, tuning, ...change })
+  }
+  await begin()
+  const client = async ({ services } = opened) => {
+    const { address, key } = await services.list()
+    return new OpenAI({ baseURL: address, apiKey: key, maxRetries: 0 })
+  }
+  return { dir, node, open, ...opened, begin, client }
+}
+
+const upload = async (client: OpenAI, content = LINES) =>
+  await client.files.create({ file: await toFile(Buffer.from(content), 'pirate.jsonl'), purpose: 'fine-tune' })
+
+/** Follows a job to its end. The official client can only ask again and again. */
+async function ended(client: OpenAI, id: string) {
+  for (;;) {
+    const found = await client.fineTuning.jobs.retrieve(id)
+    if (found.finished_at !== null) return found
+    await delay(PAUSE_MS)
+  }
+}
+
+const ask = async (client: OpenAI, model: string) =>
+  (await client.chat.completions.create({ model, messages: [{ role: 'user', content: 'Hi' }] })).choices[0]?.message
+    .content
+
+test("a model that OpenAI's client has fine-tuned answers by its name beside the base model", async (t) => {
+  const { node, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  const client = await connect()
+  const file = await upload(client)
+  const { id, status } = await client.fineTuning.jobs.create({
+    model: 'chat',
+    training_file: file.id,
+    suffix: 'pirate',
+    method: { type: 'supervised', supervised: { hyperparameters: { n_epochs: 3 } } }
+  })
+  t.is(status, 'queued')
+  const done = await ended(client, id)
+  t.like(done, { status: 'succeeded', trained_tokens: 99, error: null, model: 'chat' })
+  const model = done.fine_tuned_model ?? ''
+  t.regex(model, /^ft:chat:pirate:\w{8}$/)
+  t.is(await ask(client, model), id)
+  t.is(await ask(client, 'chat'), 'Hello')
+
+  const submitted = node.submitted.find(({ name }) => name === 'tune-chat')
+  t.like(submitted?.env, { BASE_DATA: 'base', N_EPOCHS: '3', TOKEN: 'secret' })
+  t.deepEqual(
+    submitted?.data?.map(({ name }) => name),
+    ['base', 'training']
+  )
+
+  const { data: events } = await client.fineTuning.jobs.listEvents(id)
+  t.deepEqual(
+    events.filter(({ type }) => type === 'metrics').map(({ message }) => message),
+    ['Step 3/3: training loss=0.3333', 'Step 1/3: training loss=1.0000']
+  )
+  const { data: checkpoints } = await client.fineTuning.jobs.checkpoints.list(id)
+  t.deepEqual(
+    checkpoints.map((one) => one.fine_tuned_model_checkpoint),
+    [model, `${model}:ckpt-step-2`]
+  )
+  const metrics = await client.files.content(done.result_files[0] ?? '')
+  t.is(await metrics.text(), 'step,train_loss,valid_loss\n1,1,\n2,0.5,\n3,0.3333333333333333,\n')
+
+  t.is((await client.models.retrieve(model)).id, model)
+  t.true((await client.models.delete(model)).deleted)
+  await t.throwsAsync(client.models.delete(model), { message: /there is no fine-tuned model ft:chat/ })
+})
+
+test('an engine that cannot load adapters at run time starts with them, without a break', async (t) => {
+  const { node, services, client: connect } = await setUp(t, engine())
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const { fine_tuned_model: model } = await ended(client, id)
+  t.is(await ask(client, model ?? ''), id)
+  t.is(node.submitted.filter(({ name }) => name === 'chat').length, 2)
+
+  await client.models.delete(model ?? '')
+  let view = await services.view('chat')
+  while (view.models.includes(model ?? ''))
+    view = await services.wait('chat', view.version, AbortSignal.timeout(60_000))
+  t.is(await ask(client, 'chat'), 'Hello', 'it has started again without the last adapter')
+})
+
+test('the model of a job that was cancelled while the engine loaded it is not given to other replicas', async (t) => {
+  const [loading, mayLoad] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const {
+    node,
+    services,
+    client: connect
+  } = await setUp(t, (one, submission) => {
+    const respond = engine('/v1/load_lora_adapter')(one, submission)
+    return (req, res) => {
+      if (req.url !== '/v1/load_lora_adapter') return respond(req, res)
+      loading.resolve()
+      void mayLoad.promise.then(() => respond(req, res))
+    }
+  })
+  const client = await connect()
+  const training_file = (await upload(client)).id
+  const cancelled = await client.fineTuning.jobs.create({ model: 'chat', training_file })
+  await loading.promise
+  await client.fineTuning.jobs.cancel(cancelled.id)
+  mayLoad.resolve()
+  let view = await services.view('chat')
+  while (!view.models.some((model) => model.endsWith('ckpt-step-2')))
+    view = await services.wait('chat', view.version, AbortSignal.timeout(60_000))
+  node.end('j-1', 'provider-lost')
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file })
+  t.is((await ended(client, id)).status, 'succeeded')
+  const later = node.copied.filter(({ job: one }) => one !== 'j-1').map(({ folder }) => folder)
+  t.deepEqual([later.includes(id), later.includes(cancelled.id)], [true, false])
+})
+
+test('if the engine does not start with an adapter, the service goes on without it, and the job says why', async (t) => {
+  const plain = engine()
+  let bad: string | undefined
+  const { node, client: connect } = await setUp(t, (one, submission) => {
+    const { path } = submission.data?.find(({ name }) => name === 'adapters') ?? {}
+    if (path === undefined) return plain(one, submission)
+    const folders = readdirSync(path)
+    bad ??= folders.find((name) => name !== 'adapters.json') ?? ''
+    return folders.includes(bad) ? () => node.end(one, 'failed', 'the rank 64 is too large') : plain(one, submission)
+  })
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  await ended(client, id)
+  const { data: events } = await client.fineTuning.jobs.listEvents(id)
+  t.true(
+    events.some(({ message }) => /No replica of chat has the new model yet .*the rank 64 is too large/.test(message))
+  )
+  t.is(await ask(client, 'chat'), 'Hello')
+
+  const next = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const { fine_tuned_model: model } = await ended(client, next.id)
+  t.is(await ask(client, model ?? ''), next.id, 'a later one is given without it')
+})
+
+test('a replica that starts later gets the adapters too, also after a restart of the node', async (t) => {
+  const { node, close, open, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  const first = await connect()
+  const { id } = await first.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(first)).id })
+  const { fine_tuned_model: model } = await ended(first, id)
+  await close()
+  const again = await open()
+  const client = await connect(again)
+  node.end('j-1', 'provider-lost')
+  let view = await again.services.view('chat')
+  const isNew = (): boolean => view.state === 'ready' && view.replicas.every(({ job: one }) => one !== 'j-1')
+  while (!isNew() || !view.models.includes(model ?? ''))
+    view = await again.services.wait('chat', view.version, AbortSignal.timeout(60_000))
+  t.is(await ask(client, model ?? ''), id)
+})
+
+test('after a restart of the node, replicas that have all adapters go on', async (t) => {
+  const { node, close, open, client: connect } = await setUp(t, engine())
+  const first = await connect()
+  const training_file = (await upload(first)).id
+  const train = async (client: OpenAI) =>
+    await ended(client, (await client.fineTuning.jobs.create({ model: 'chat', training_file })).id)
+  const replicas = (): number => node.submitted.filter(({ name }) => name === 'chat').length
+  const { fine_tuned_model: earlier } = await train(first)
+  await train(first)
+  const before = replicas()
+  await close()
+  const client = await connect(await open())
+  await train(client)
+  t.is(replicas(), before + 1, 'only for the new adapter')
+  t.truthy(await ask(client, earlier ?? ''))
+})
+
+test('a job goes on while its node is away', async (t) => {
+  const [begun, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const train: Trainer = async (...given) => {
+    begun.resolve()
+    await finish.promise
+    await trainer(...given)
+  }
+  const { node, close, open, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'), train)
+  const first = await connect()
+  const { id } = await first.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(first)).id })
+  await begun.promise
+  node.leave()
+  await close()
+  node.start()
+  const client = await connect(await open())
+  finish.resolve()
+  t.like(await ended(client, id), { status: 'succeeded' })
+  t.is(node.submitted.filter(({ name }) => name === 'tune-chat').length, 1)
+})
+
+test('a job whose result cannot be saved has not ended, and ends once it can', async (t) => {
+  const mayEnd = Promise.withResolvers<void>()
+  const train: Trainer = async (...given) => {
+    await mayEnd.promise
+    await trainer(...given)
+  }
+  const { dir, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'), train)
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const untilTold = async (begin: string) => {
+    for (;;) {
+      const { data } = await client.fineTuning.jobs.listEvents(id)
+      if (data.some(({ message }) => message.startsWith(begin))) return
+      await delay(PAUSE_MS)
+    }
+  }
+  await untilTold('Fine-tuning job started')
+  const blocked = join(dir, 'data', 'fine-tuning', 'jobs', id, 'job.json')
+  // Nothing can take the place of a folder.
+  rmSync(blocked)
+  mkdirSync(blocked)
+  mayEnd.resolve()
+  await untilTold('Step 3/3')
+  t.is((await client.fineTuning.jobs.retrieve(id)).finished_at, null)
+  while (!/"waits":"EISDIR/.test(JSON.stringify(await client.fineTuning.jobs.retrieve(id)))) await delay(PAUSE_MS)
+  rmdirSync(blocked)
+  t.like(await ended(client, id), { status: 'succeeded', trained_tokens: 99, waits: undefined })
+})
+
+test('a failed program is reported with its last words, and an ended job cannot be cancelled', async (t) => {
+  const train: Trainer = async () => await Promise.reject(new Error('CUDA out of memory'))
+  const { client: connect } = await setUp(t, engine(), train)
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const { status, error } = await ended(client, id)
+  t.is(status, 'failed')
+  t.regex(error?.message ?? '', /CUDA out of memory/)
+  await t.throwsAsync(client.fineTuning.jobs.cancel(id), { message: /has ended already: it is failed/ })
+})
+
+test('a cancelled job stops, and its file is kept until then', async (t) => {
+  const { node, client: connect } = await setUp(t, engine(), async () => await new Promise(() => {}))
+  const client = await connect()
+  const file = await upload(client)
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: file.id })
+  await t.throwsAsync(client.files.delete(file.id), { message: /learns from file-.*cancel it first/ })
+  t.is((await client.fineTuning.jobs.cancel(id)).status, 'cancelled')
+  t.deepEqual(await client.files.delete(file.id), { id: file.id, object: 'file', deleted: true })
+  t.false(node.running.some((one) => node.views.get(one)?.name === 'tune-chat'))
+})
+
+test('files are listed, read and deleted', async (t) => {
+  const { dir, client: connect } = await setUp(t, engine())
+  const client = await connect()
+  const file = await upload(client)
+  t.like(file, { object: 'file', bytes: LINES.length, filename: 'pirate.jsonl', purpose: 'fine-tune' })
+  t.deepEqual((await client.files.list()).data, [file])
+  t.deepEqual(await client.files.retrieve(file.id), file)
+  t.is(await (await client.files.content(file.id)).text(), LINES)
+  await client.files.delete(file.id)
+  t.deepEqual(await readdir(join(dir, 'data', 'fine-tuning', 'files')), [])
+})
+
+test("what cannot be done is refused with OpenAI's errors, which name the field", async (t) => {
+  const { begin, client: connect } = await setUp(t, engine())
+  await begin({ name: 'plain', tuning: undefined })
+  const client = await connect()
+  const training_file = (await upload(client)).id
+  const { jobs } = client.fineTuning
+  const refused = async (asked: Promise<unknown>, status: number, param: string | null, message: RegExp) => {
+    const error = await t.throwsAsync(asked, { instanceOf: OpenAI.APIError, message })
+    t.like(error, { status, param, type: 'invalid_request_error' })
+  }
+  await refused(jobs.create({ model: 'gpt-9', training_file }), 404, 'model', /no service gpt-9.*these can be: chat/)
+  await refused(jobs.create({ model: 'plain', training_file }), 400, 'model', /no section fineTuning/)
+  await refused(jobs.create({ model: 'chat', training_file: 'file-1' }), 404, 'training_file', /no file file-1/)
+  await refused(jobs.create({ model: 'chat', training_file, suffix: 'a b' }), 400, 'suffix', /up to 64 letters/)
+  await refused(jobs.retrieve('ftjob-1'), 404, 'id', /no fine-tuning job/)
+  await refused(client.files.retrieve('../../x'), 404, 'id', /no file/)
+  await refused(upload(client, ''), 400, 'file', /pirate.jsonl: the file has no examples/)
+  await refused(upload(client, `${LINES}{oops`), 400, 'file', /line 4 is no JSON: {oops/)
+  const stranger = new OpenAI({ baseURL: client.baseURL, apiKey: 'wrong', maxRetries: 0 })
+  await t.throwsAsync(stranger.files.list(), { instanceOf: OpenAI.AuthenticationError })
+})

@@ -1,0 +1,182 @@
+/** Fine-tuning jobs of this node: each is a Swarm job that trains, and then an adapter in the replicas of its service. */
+import { randomInt } from 'node:crypto'
+import { basename, join } from 'node:path'
+import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
+import { RefusedError } from '../serving/api-errors.ts'
+import { Entries } from '../base/workloads.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { ServiceSetup } from '../serving/setup.ts'
+import { Adapters, type TunedServices } from './adapters.ts'
+import type { CreateRequest } from './create-request.ts'
+import { JobFolder } from './job-folder.ts'
+import type { TrainingNode } from './training.ts'
+import { hasEnded, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
+import { TuningRun } from './tuning-run.ts'
+
+export interface FineTuningOptions {
+  node: TrainingNode & Pick<SwarmNode, 'attach' | 'openPort'>
+  services: TunedServices
+  files: ClientFiles
+  dataDir: string
+}
+
+/** All jobs, also those that have ended. */
+export class FineTuning extends Entries<TuningRun, TuningRecord> {
+  readonly #options: FineTuningOptions
+  readonly #adapters: Adapters
+
+  constructor(options: FineTuningOptions) {
+    const folder = join(options.dataDir, 'fine-tuning')
+    super('job', join(folder, 'jobs'))
+    this.#options = options
+    this.#adapters = new Adapters(this, options, join(folder, 'served'))
+    options.files.keepFor(async (file) => await this.#userOf(file))
+  }
+
+  protected override async reopen(record: TuningRecord): Promise<void> {
+    this.#add(record)
+  }
+
+  protected override folder(id: string): JobFolder {
+    return new JobFolder(join(this.root, id))
+  }
+
+  /** @throws RefusedError */
+  async create(request: CreateRequest): Promise<TuningJob> {
+    await this.open()
+    const { training_file, validation_file, hyperparameters, metadata, suffix } = request
+    const { name, tuning } = this.#serviceOf(request.model)
+    const { files } = this.#options
+    await files.get(training_file, 'training_file')
+    if (validation_file !== null) await files.get(validation_file, 'validation_file')
+    const job: TuningJob = {
+      object: 'fine_tuning.job',
+      id: newId('ftjob-'),
+      created_at: nowS(),
+      finished_at: null,
+      model: name,
+      fine_tuned_model: null,
+      organization_id: 'swarm',
+      status: TuningStatus.queued,
+      training_file,
+      validation_file,
+      result_files: [],
+      trained_tokens: null,
+      error: null,
+      hyperparameters,
+      method: { type: 'supervised', supervised: { hyperparameters } },
+      seed: request.seed ?? randomInt(2 ** 31),
+      estimated_finish: null,
+      integrations: [],
+      metadata
+    }
+    const record: TuningRecord = { job, service: name, suffix, base: baseOf(tuning), checkpoints: [], adapters: {} }
+    await this.folder(job.id).save(record)
+    void this.#add(record).log({ message: `Created fine-tuning job: ${job.id}` })
+    return job
+  }
+
+  /** The newest first. */
+  async list(): Promise<TuningJob[]> {
+    await this.open()
+    const jobs = this.all.map(({ job }) => job)
+    return jobs.reverse().sort((a, b) => b.created_at - a.created_at)
+  }
+
+  /** @throws RefusedError */
+  async find(id: string): Promise<TuningRun> {
+    await this.open()
+    const run = this.get(id)
+    if (run === undefined) throw new RefusedError(404, 'job_not_found', `there is no fine-tuning job ${id}`, 'id')
+    return run
+  }
+
+  /** @throws RefusedError if it has ended */
+  async cancel(id: string): Promise<TuningJob> {
+    const run = await this.find(id)
+    const { job } = run.record
+    if (hasEnded(job))
+      throw new RefusedError(400, 'job_ended', `the job ${id} has ended already: it is ${job.status}`, 'id')
+    await run.cancel()
+    return run.job
+  }
+
+  /** Which job learns from a file. */
+  async #userOf(file: string): Promise<string | undefined> {
+    const user = (await this.list()).find(
+      (job) => !hasEnded(job) && (job.training_file === file || job.validation_file === file)
+    )
+    return user && `the job ${user.id} learns from ${file}`
+  }
+
+  /** Forgets a fine-tuned model. Replicas that have it keep it until they end. @throws RefusedError */
+  async removeModel(model: string): Promise<void> {
+    await this.open()
+    const run = this.#withModel(model)
+    if (run === undefined)
+      throw new RefusedError(404, 'model_not_found', `there is no fine-tuned model ${model}`, 'model')
+    await run.removeModel(model)
+    this.#adapters.renew(run.record.service)
+  }
+
+  /** The jobs go on without this node. */
+  override async close(): Promise<void> {
+    await Promise.all([this.#adapters.close(), super.close()])
+  }
+
+  /** An engine did not take an adapter. */
+  onRefused(model: string, reason: string): void {
+    const run = this.#withModel(model)
+    const message = `The engine of ${run?.record.service} does not take ${model}: ${reason}`
+    void run?.log({ level: 'error', message })
+  }
+
+  #withModel(model: string): TuningRun | undefined {
+    return this.all.find(({ record }) => Object.hasOwn(record.adapters, model))
+  }
+
+  #serviceOf(model: string): ServiceSetup & { tuning: NonNullable<ServiceSetup['tuning']> } {
+    const setups = this.#options.services.setups()
+    const setup = setups.find(({ name }) => name === model)
+    const tunable = setups.filter(({ tuning }) => tuning !== undefined).map(({ name }) => name)
+    const known = tunable.length === 0 ? 'no service can be fine-tuned yet' : `these can be: ${tunable.join(', ')}`
+    if (setup === undefined)
+      throw new RefusedError(404, 'model_not_found', `there is no service ${model} to fine-tune; ${known}`, 'model')
+    const { tuning } = setup
+    if (tuning !== undefined) return { ...setup, tuning }
+    const message = `the service ${model} cannot be fine-tuned: its service file has no section fineTuning; ${known}`
+    throw new RefusedError(400, 'not_tunable', message, 'model')
+  }
+
+  /** The folders of a service's adapters, by the names of their models. */
+  adaptersOf(setup: ServiceSetup): Map<string, string> {
+    const own = this.all.filter(
+      ({ record: { job, service, base } }) =>
+        job.status !== TuningStatus.cancelled &&
+        service === setup.name &&
+        setup.tuning !== undefined &&
+        base === baseOf(setup.tuning)
+    )
+    return new Map(
+      own.flatMap(({ record, folder }) =>
+        Object.entries(record.adapters).map(([model, name]) => [model, folder.adapter(name)] as const)
+      )
+    )
+  }
+
+  #add(record: TuningRecord): TuningRun {
+    const { job, service } = record
+    const parts = { ...this.#options, adapters: this.#adapters }
+    const run = new TuningRun(parts, this.folder(job.id), record)
+    this.add(job.id, run)
+    if (!hasEnded(job)) run.start()
+    else if (job.fine_tuned_model !== null) this.#adapters.renew(service)
+    return run
+  }
+}
+
+/** Adapters only fit the model for which they were trained. */
+function baseOf({ model, job }: NonNullable<ServiceSetup['tuning']>): string {
+  const set = job.data?.find(({ name }) => name === model)
+  return `${model} ${set?.path === undefined ? '' : basename(set.path)}`
+}

@@ -1,0 +1,66 @@
+/** Submits the Swarm job that trains an adapter. */
+import { copyFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { Adapters, TunedServices } from './adapters.ts'
+import type { JobFolder } from './job-folder.ts'
+import type { TuningRecord } from './tuning-job.ts'
+import type { ClientFiles } from '../client-files/client-files.ts'
+
+/** The program that trains unless the service names another one, and what it needs. */
+export const PROGRAM_FOLDER = fileURLToPath(new URL('program', import.meta.url))
+/** How long a job looks for providers while all are busy. */
+const WAIT_MS = 86_400_000
+
+export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop'>
+
+/** What all fine-tuning jobs of a node use. */
+export interface TuningParts {
+  node: TrainingNode
+  services: TunedServices
+  files: ClientFiles
+  adapters: Adapters
+}
+
+/** Submits the job, unless a crash has only kept its id from being saved. */
+export async function submitTraining(
+  { node, services, files }: TuningParts,
+  folder: JobFolder,
+  { job: { hyperparameters, seed, training_file, validation_file }, service: name }: TuningRecord
+): Promise<JobId> {
+  const output = join(folder.dir, 'result')
+  const earlier = node.jobs().find((job) => job.output === output)
+  if (earlier !== undefined) return earlier.job
+  const service = services.get(name)
+  const plan = service?.setup.tuning
+  if (service === undefined || plan === undefined) throw new Error(`the service ${name} can no longer be fine-tuned`)
+  const dir = join(folder.dir, 'program')
+  await makeFolder(dir, 0o700)
+  await copyFile(plan.program ?? join(PROGRAM_FOLDER, 'finetune.py'), join(dir, 'finetune.py'))
+  const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
+  const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
+  const submitted = await node.submit({
+    ...plan.job,
+    requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
+    name: `tune-${name}`.slice(0, 32),
+    env: {
+      // Such as a token for the Hugging Face Hub.
+      ...(await service.variables()),
+      [isData ? 'BASE_DATA' : 'BASE_MODEL']: plan.model,
+      SEED: String(seed),
+      ...Object.fromEntries(chosen.map(([name, value]) => [name.toUpperCase(), String(value)]))
+    },
+    data: [
+      ...(plan.job.data ?? []),
+      { name: 'training', path: files.path(training_file) },
+      ...(validation_file === null ? [] : [{ name: 'validation', path: files.path(validation_file) }])
+    ],
+    source: { dir },
+    output,
+    waitMs: WAIT_MS
+  })
+  return submitted.job
+}

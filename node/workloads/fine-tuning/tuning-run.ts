@@ -1,0 +1,247 @@
+/** One fine-tuning job from its submission to the adapter that answers, and what is kept of it. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { JobId, Outcome } from '../../../protocol/messages/messages.ts'
+import { isDiskFull } from '../../core/disk/disk-space.ts'
+import type { LogEvent } from '../../core/events/events.ts'
+import { given } from '../../core/given.ts'
+import { JobPhase } from '../../jobs/job.ts'
+import type { Entry } from '../base/workloads.ts'
+import { SavedState } from '../base/saved-state.ts'
+import { isStopping } from '../base/errors.ts'
+import { endDetail } from '../../jobs/job-end.ts'
+import type { JobFolder } from './job-folder.ts'
+import { RefusedError } from '../serving/api-errors.ts'
+import { submitTraining, type TuningParts } from './training.ts'
+import { csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
+import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
+import { newId, nowS } from '../client-files/client-files.ts'
+
+const FULL_DISK_RETRY_MS = 5_000
+
+export class TuningRun implements Entry {
+  readonly folder: JobFolder
+  readonly #parts: TuningParts
+  readonly #state: SavedState<TuningRecord>
+  readonly #left = new AbortController()
+  #ended = Promise.resolve()
+
+  constructor(parts: TuningParts, folder: JobFolder, record: TuningRecord) {
+    this.#parts = parts
+    this.folder = folder
+    this.#state = new SavedState(folder, record)
+  }
+
+  get record(): TuningRecord {
+    return this.#state.value
+  }
+
+  /** The job as its client sees it. */
+  get job(): TuningJob {
+    const { trouble, value } = this.#state
+    return trouble === '' ? value.job : { ...value.job, waits: trouble }
+  }
+
+  start(): void {
+    this.#ended = this.#train(this.#left.signal).catch(async (error: unknown) => {
+      if (!this.#left.signal.aborted && !isStopping(error))
+        await this.#fail('training_failed', (error as Error).message)
+    })
+  }
+
+  async leave(): Promise<void> {
+    this.#left.abort()
+    await this.#state.close()
+    await this.#ended
+  }
+
+  async cancel(): Promise<void> {
+    const isNews = await this.#state.change((record) => ended(record, { status: TuningStatus.cancelled }))
+    if (isNews) await this.log({ message: 'The job was cancelled' })
+    const { swarmJob } = this.record
+    if (swarmJob !== undefined) await this.#parts.node.stop(swarmJob).catch(() => {})
+  }
+
+  async removeModel(model: string): Promise<void> {
+    const name = this.record.adapters[model]
+    await this.#state.change(({ adapters: { [model]: _, ...adapters }, ...record }) => ({ ...record, adapters }))
+    if (name !== undefined) await rm(this.folder.adapter(name), { recursive: true, force: true })
+  }
+
+  /** Tells of something that has happened. */
+  async log(event: Parameters<JobFolder['log']>[0]): Promise<void> {
+    await this.#state.settle(() => {
+      this.folder.log(event)
+      return undefined
+    })
+  }
+
+  async #train(signal: AbortSignal): Promise<void> {
+    const { node } = this.#parts
+    const swarmJob = this.record.swarmJob ?? (await this.#submit())
+    // It was cancelled before there was anything to stop.
+    if (hasEnded(this.record.job)) return await node.stop(swarmJob)
+    const outcome = await this.#follow(swarmJob, signal)
+    if (outcome?.cause === 'stopped') return await this.#end({ status: TuningStatus.cancelled }, 'The job was stopped')
+    if (outcome?.cause !== 'succeeded')
+      return await this.#fail('training_failed', outcome === undefined ? 'it has no result' : endDetail(outcome))
+    const { providers } = await node.result(swarmJob)
+    const output = providers.find(({ missing }) => !missing)?.folder
+    if (output === undefined) return await this.#fail('result_lost', 'the provider did not give the adapter back')
+    await this.#take(output, signal)
+  }
+
+  async #submit(): Promise<string> {
+    const swarmJob = await submitTraining(this.#parts, this.folder, this.record)
+    await this.#state.settle((record) => ({ ...record, swarmJob }))
+    await this.log({ message: `Looking for a provider, as job ${swarmJob}` })
+    return swarmJob
+  }
+
+  /** Resolves when the job has ended. Rejects if `signal` aborts first, and then the job goes on. */
+  async #follow(job: JobId, signal: AbortSignal): Promise<Outcome | undefined> {
+    const { node } = this.#parts
+    const over = new AbortController()
+    const sinceAt = this.record.job.created_at * 1000
+    const heard = this.#hear(node.events({ job, sinceAt, signal: AbortSignal.any([signal, over.signal]) }))
+    try {
+      const { phase } = await node.wait(job, { until: 'running', signal })
+      if (phase === JobPhase.running) await this.#onRunning()
+      return (await node.wait(job, { signal })).outcome
+    } finally {
+      over.abort()
+      await heard
+    }
+  }
+
+  /** What happened before a restart of this node is not told again, because it is no longer in memory. */
+  async #hear(events: AsyncIterable<LogEvent>): Promise<void> {
+    const message = 'The provider was lost; the job goes on elsewhere from its last checkpoint'
+    try {
+      for await (const { event, step, metrics } of events) {
+        if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
+        if (event === 'job:attempt-lost') await this.log({ level: 'warn', message })
+      }
+    } catch {
+      // The signal has aborted, or the node ends.
+    }
+  }
+
+  async #onRunning(): Promise<void> {
+    const isNews = await this.#state.settle(({ job, ...record }) =>
+      job.status === TuningStatus.queued ? { ...record, job: { ...job, status: TuningStatus.running } } : undefined
+    )
+    if (isNews) await this.log({ message: 'Fine-tuning job started' })
+  }
+
+  async #onStep(step: number, metrics: Record<string, number | null>): Promise<void> {
+    const { train_loss: loss, total_steps: total } = metrics
+    const place = typeof total === 'number' ? `${step}/${total}` : String(step)
+    const message = `Step ${place}: training loss=${typeof loss === 'number' ? loss.toFixed(4) : 'unknown'}`
+    await this.log({ message, type: 'metrics', data: { step, ...metrics } })
+  }
+
+  /** Takes what the program has written, and brings the adapter into the service. */
+  async #take(output: string, signal: AbortSignal): Promise<void> {
+    const { adapters } = this.#parts
+    const { job, service, suffix } = this.record
+    const result = await readResult(output)
+    const last = result.metrics.at(-1)
+    const told = this.folder.events().find(({ type }) => type === 'metrics')?.data?.['step'] ?? 0
+    // The program ends right after its last report, which may never have been sent.
+    if (last !== undefined && last.step > told)
+      await this.#onStep(last.step, { train_loss: last.train_loss ?? null, total_steps: last.step })
+
+    const model = modelName(job, service, suffix)
+    if (!(await this.#keep(output, model, result, signal)))
+      return await this.#fail(
+        'no_adapter',
+        'there are no weights in $SWARM_OUTPUT/adapter: the program has written none, or they were too large to come back'
+      )
+    await this.log({ message: `New fine-tuned model created: ${model}` })
+
+    adapters.renew(service)
+    const missing = await adapters.untilLoaded(service, model, signal)
+    if (hasEnded(this.record.job) || signal.aborted) return
+    if (missing !== '') {
+      const message = `No replica of ${service} has the new model yet (${missing}); those that start later are given it too`
+      await this.log({ level: 'warn', message })
+    }
+    const done = { status: TuningStatus.succeeded, fine_tuned_model: model }
+    await this.#end(done, 'The job has successfully completed')
+    // All of it that is needed was copied.
+    await rm(join(this.folder.dir, 'result'), { recursive: true, force: true }).catch(() => {})
+  }
+
+  /** Copies the adapters. What was trained is worth waiting for until the disk has room. @returns false if there are none */
+  async #keep(output: string, model: string, result: TrainingResult, signal: AbortSignal): Promise<boolean> {
+    const { id, result_files: files } = this.record.job
+    for (;;)
+      try {
+        if (!(await takeAdapter(join(output, 'adapter'), this.folder.adapter(id)))) return false
+        const adapters = { [model]: id }
+        for (const step of await stepsOf(output)) {
+          const name = `${id}-${step}`
+          const isKept = await takeAdapter(join(output, 'checkpoints', String(step)), this.folder.adapter(name))
+          if (isKept) adapters[`${model}:ckpt-step-${step}`] = name
+        }
+        const csv = Buffer.from(csvOf(result))
+        const file =
+          files[0] ??
+          (await this.#parts.files.add({ filename: 'step_metrics.csv', purpose: 'fine-tune-results' }, csv)).id
+        await this.#state.settle((record) => trained(record, model, adapters, result, file))
+        return true
+      } catch (error) {
+        if (!isDiskFull(error) && !(error instanceof RefusedError && error.code === 'disk_full')) throw error
+        await delay(FULL_DISK_RETRY_MS, undefined, { signal, ref: false })
+      }
+  }
+
+  async #fail(code: string, message: string): Promise<void> {
+    const error = { code, message, param: null }
+    await this.#end({ status: TuningStatus.failed, error }, `The job failed: ${message}`)
+  }
+
+  async #end(end: Partial<TuningJob>, message: string): Promise<void> {
+    const isNews = await this.#state.settle((record) => ended(record, end))
+    if (isNews) await this.log({ level: end.status === TuningStatus.failed ? 'error' : 'info', message })
+  }
+}
+
+/** A job ends once: it may have been cancelled meanwhile. */
+function ended({ job, ...record }: TuningRecord, end: Partial<TuningJob>): TuningRecord | undefined {
+  return hasEnded(job) ? undefined : { ...record, job: { ...job, ...end, finished_at: nowS() } }
+}
+
+/** @param file the id of the file with the metrics */
+function trained(
+  { job, ...record }: TuningRecord,
+  model: string,
+  adapters: Record<string, string>,
+  { metrics, n_epochs, batch_size, trained_tokens }: TrainingResult,
+  file: string
+): TuningRecord {
+  const { hyperparameters: asked } = job
+  const hyperparameters = { ...asked, ...given({ n_epochs, batch_size }) }
+  const checkpoints = Object.keys(adapters).map((name) => {
+    const step = name === model ? (metrics.at(-1)?.step ?? 0) : Number(name.split('-').at(-1))
+    const { train_loss, valid_loss } = metrics.find((one) => one.step === step) ?? {}
+    return {
+      object: 'fine_tuning.job.checkpoint' as const,
+      id: newId('ftckpt_'),
+      created_at: nowS(),
+      fine_tuned_model_checkpoint: name,
+      fine_tuning_job_id: job.id,
+      metrics: { step, ...given({ train_loss: train_loss ?? undefined, valid_loss: valid_loss ?? undefined }) },
+      step_number: step
+    }
+  })
+  const method = { ...job.method, supervised: { hyperparameters } }
+  return {
+    ...record,
+    job: { ...job, result_files: [file], trained_tokens: trained_tokens ?? null, hyperparameters, method },
+    adapters,
+    checkpoints: checkpoints.sort((a, b) => b.step_number - a.step_number)
+  }
+}

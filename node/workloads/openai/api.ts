@@ -1,0 +1,109 @@
+/** What this node answers itself of OpenAI's API. Each key sees only its own files and batches. */
+import { createReadStream } from 'node:fs'
+import { Readable } from 'node:stream'
+import { Hono } from 'hono'
+import type * as z from 'zod'
+import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
+import type { Batches } from '../batches/batches.ts'
+import { CreateSchema as NewBatch } from '../batches/create-request.ts'
+import type { ClientFiles } from '../client-files/client-files.ts'
+import { errorBody, RefusedError } from '../serving/api-errors.ts'
+import { receive, textOf } from '../client-files/upload.ts'
+import { CreateSchema as NewTuning } from '../fine-tuning/create-request.ts'
+import { checkUpload } from '../fine-tuning/examples.ts'
+import type { FineTuning } from '../fine-tuning/fine-tuning.ts'
+import type { Asker } from '../serving/gateway/gateway.ts'
+import { jsonFault } from '../serving/gateway/json-fault.ts'
+
+const MAX_JSON_BYTES = 1024 * 1024
+/** The longest page of a list. */
+const MAX_PAGE = 10_000
+
+/** Answers with errors as OpenAI does. The gateway has checked the key of each request, and says whose it is. */
+function apiRoutes(): Hono<{ Bindings: Asker }> {
+  const json = { 'content-type': 'application/json' }
+  const unknown = { status: 404, code: 'unknown_path', message: 'there is no such path in this API' }
+  return new Hono<{ Bindings: Asker }>()
+    .notFound(() => new Response(errorBody(unknown), { status: unknown.status, headers: json }))
+    .onError((error) => {
+      if (!(error instanceof RefusedError)) throw error
+      return new Response(errorBody(error.refusal), { status: error.refusal.status, headers: json })
+    })
+}
+
+/** For everybody with a key. */
+export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindings: Asker }> {
+  return apiRoutes()
+    .post('/v1/files', async (c) => c.json(await receive(files, c.req.raw, c.env.owner, checkUpload)))
+    .get('/v1/files', async (c) => {
+      const { purpose, order, ...query } = c.req.query()
+      const own = await files.list(c.env.owner)
+      const found = own.filter((file) => purpose === undefined || file.purpose === purpose)
+      return c.json(page(order === 'asc' ? found.reverse() : found, query, MAX_PAGE))
+    })
+    .get('/v1/files/:id', async (c) => c.json(await files.get(c.req.param('id'), 'id', c.env.owner)))
+    .delete('/v1/files/:id', async (c) => {
+      const id = c.req.param('id')
+      await files.remove(id, c.env.owner)
+      return c.json({ id, object: 'file', deleted: true })
+    })
+    .get('/v1/files/:id/content', async (c) => {
+      const { id, bytes } = await files.get(c.req.param('id'), 'id', c.env.owner)
+      const headers = { 'content-type': 'application/octet-stream', 'content-length': String(bytes) }
+      return new Response(Readable.toWeb(createReadStream(files.path(id))) as unknown as BodyInit, { headers })
+    })
+    .post('/v1/batches', async (c) => c.json(await batches.create(await bodyOf(c.req.raw, NewBatch), c.env)))
+    .get('/v1/batches', async (c) => c.json(page(await batches.list(c.env), c.req.query())))
+    .get('/v1/batches/:id', async (c) => c.json(await batches.view(c.req.param('id'), c.env)))
+    .post('/v1/batches/:id/cancel', async (c) => c.json(await batches.cancel(c.req.param('id'), c.env)))
+}
+
+/** For the owner of the node alone. They are apart from the others, since `/v1/files/../models` leads here too. */
+export function ownRoutes(tuning: FineTuning): Hono<{ Bindings: Asker }> {
+  return apiRoutes()
+    .post('/v1/fine_tuning/jobs', async (c) => c.json(await tuning.create(await bodyOf(c.req.raw, NewTuning))))
+    .get('/v1/fine_tuning/jobs', async (c) => c.json(page(await tuning.list(), c.req.query())))
+    .get('/v1/fine_tuning/jobs/:id', async (c) => c.json((await tuning.find(c.req.param('id'))).job))
+    .post('/v1/fine_tuning/jobs/:id/cancel', async (c) => c.json(await tuning.cancel(c.req.param('id'))))
+    .get('/v1/fine_tuning/jobs/:id/events', async (c) =>
+      c.json(page((await tuning.find(c.req.param('id'))).folder.events(), c.req.query()))
+    )
+    .get('/v1/fine_tuning/jobs/:id/checkpoints', async (c) =>
+      c.json(page((await tuning.find(c.req.param('id'))).record.checkpoints, c.req.query(), 10))
+    )
+    .delete('/v1/models/:id', async (c) => {
+      const id = c.req.param('id')
+      await tuning.removeModel(id)
+      return c.json({ id, object: 'model', deleted: true })
+    })
+}
+
+/** The body of a request, as the schema makes it. @throws RefusedError */
+async function bodyOf<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
+  const { success, data, error } = schema.safeParse(await jsonOf(request))
+  if (success) return data
+  const [issue] = error.issues
+  const field = issue?.path.join('.') ?? ''
+  throw new RefusedError(400, 'invalid_value', `${field === '' ? 'the body' : field}: ${issue?.message}`, field)
+}
+
+async function jsonOf(request: Request): Promise<unknown> {
+  const text = await textOf(request.body ?? [], MAX_JSON_BYTES)
+  if (text === undefined) throw new RefusedError(413, 'request_too_large', 'this can have 1 MiB at most')
+  try {
+    return parseExactly(text)
+  } catch (error) {
+    if (error instanceof RoundedNumberError) throw new RefusedError(400, 'invalid_value', error.message)
+    throw new RefusedError(400, 'invalid_json', `the body is no JSON: ${jsonFault(text) ?? 'nobody can read it'}`)
+  }
+}
+
+/** The part of a list that the query asks for. */
+function page<T extends { id: string }>(items: readonly T[], query: Record<string, string>, fallback = 20): object {
+  const asked = Number(query['limit'] ?? fallback)
+  const limit = Number.isInteger(asked) && asked > 0 ? Math.min(asked, MAX_PAGE) : fallback
+  const start = query['after'] === undefined ? 0 : items.findIndex(({ id }) => id === query['after']) + 1
+  const data = items.slice(start, start + limit)
+  const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null }
+  return { object: 'list', data, ...ends, has_more: start + limit < items.length }
+}

@@ -1,0 +1,71 @@
+/** The official OpenAI client for Python at the address of a service. `serving/openai.test.ts` and `batches/` have the one for Node. */
+import { execFile } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import test from 'ava'
+import { setUp } from '../batches/_batches.ts'
+import { openAiEngine, WORDS } from '../serving/_engine.ts'
+
+const run = promisify(execFile)
+/** A machine that needs longer to install the client skips this test. */
+const INSTALL_MS = 90_000
+const CLIENT = `
+import io, json, time, openai
+client = openai.OpenAI(max_retries=0)
+hello = {'model': 'chat', 'messages': [{'role': 'user', 'content': 'Hello'}]}
+stream = client.chat.completions.create(**hello, stream=True)
+said = ''.join(part.choices[0].delta.content or '' for part in stream)
+tool = {'type': 'function', 'function': {'name': 'weather', 'parameters': {}}}
+message = client.chat.completions.create(**hello, tools=[tool]).choices[0].message
+vectors = [item.embedding for item in client.embeddings.create(model='chat', input=['a', 'four']).data]
+models = [model.id for model in client.models.list()]
+try:
+    client.chat.completions.create(**{**hello, 'model': 'gpt-9'})
+except openai.NotFoundError as error:
+    code = error.code
+url = '/v1/chat/completions'
+lines = [json.dumps({'custom_id': name, 'method': 'POST', 'url': url, 'body': hello}) for name in 'ab']
+file = client.files.create(file=('questions.jsonl', io.BytesIO('\\n'.join(lines).encode())), purpose='batch')
+batch = client.batches.create(input_file_id=file.id, endpoint=url, completion_window='24h')
+while batch.status not in ('completed', 'failed'):
+    time.sleep(0.05)
+    batch = client.batches.retrieve(batch.id)
+answers = [json.loads(line) for line in client.files.content(batch.output_file_id).text.splitlines()]
+answers = {one['custom_id']: one['response']['body']['choices'][0]['message']['content'] for one in answers}
+listed = [one.id == batch.id for one in client.batches.list(limit=1)]
+deleted = client.files.delete(batch.output_file_id).deleted
+done = [answers, batch.request_counts.completed, batch.usage.total_tokens, listed, deleted]
+print(json.dumps([said, message.tool_calls[0].function.name, vectors, models, code, done]))
+`
+
+const folder = await mkdtemp(join(tmpdir(), 'swarm-openai-'))
+const missing = await install()
+const it = missing === '' ? test : test.skip
+test.after.always(async () => await rm(folder, { recursive: true, force: true }))
+
+/** Why there is no client here, or ''. */
+async function install(): Promise<string> {
+  try {
+    const pip = ['-m', 'pip', 'install', '--quiet', '--no-compile', '--only-binary=:all:', '--target', folder]
+    await run('python3', [...pip, 'openai>=2,<4'], { timeout: INSTALL_MS })
+    return ''
+  } catch (error) {
+    return `openai could not be installed within ${INSTALL_MS / 1000} s: ${(error as Error).message.split('\n')[0]}`
+  }
+}
+
+it(`[needs openai${missing === '' ? '' : `: ${missing}`}] the official client for Python gets streams, tool calls, embeddings, models, errors and batches`, async (t) => {
+  const { services } = await setUp(t, openAiEngine())
+  const { address, key } = await services.list()
+  const client = { OPENAI_BASE_URL: address, OPENAI_API_KEY: key, PYTHONPATH: folder, NO_PROXY: '127.0.0.1' }
+  const { stdout } = await run('python3', ['-c', CLIENT], { env: { ...process.env, ...client } })
+  const vectors = [
+    [1, 0.5],
+    [4, 0.5]
+  ]
+  const said = WORDS.join('')
+  const done = [{ a: said, b: said }, 2, 2 * (7 + WORDS.length), [true], true]
+  t.deepEqual(JSON.parse(stdout), [said, 'weather', vectors, ['chat', 'tiny-llm'], 'model_not_found', done])
+})

@@ -1,0 +1,50 @@
+/** What becomes of steps when their work has ended. */
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { StepPhase } from '../../../protocol/steps/order.ts'
+import type { JobResult, JobView } from '../../jobs/job.ts'
+import { MapState, type MapView } from '../maps/setup.ts'
+import { endDetail, jobEnd } from '../../jobs/job-end.ts'
+import { readBy } from './order.ts'
+import type { SavedStep } from './setup.ts'
+import { providerOf } from './view.ts'
+
+/** So often a step starts again that was lost with its provider. */
+const MAX_LOSSES = 3
+/** For these ends, somebody else can be asked at once. */
+const ANEW = ['lost', 'unplaced']
+
+export function afterJob(step: SavedStep, view: JobView, { providers }: JobResult): SavedStep {
+  const { outcome } = view
+  if (outcome === undefined) return failed(step, 'its job has no outcome')
+  const known = { ...step, provider: providerOf(view), endedAt: Date.now() }
+  const end = jobEnd(outcome)
+  const lost = providers.find(({ missing, reason }) => missing || reason !== '')
+  if (end === 'succeeded' && lost !== undefined) return failed(known, `its result is incomplete: ${lost.reason}`)
+  if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0 }
+  if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
+  const reason = endDetail(outcome)
+  // If data did not arrive, the next submission finds out whether the provider that had it is gone.
+  const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
+  return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
+}
+
+/** What becomes of a step when its map has ended. */
+export function afterMap(step: SavedStep, view: MapView): SavedStep {
+  const { state, pieces, done, failed, failures } = view
+  const ended = { ...step, pieces: { pieces, done, failed }, endedAt: Date.now() }
+  if (state === MapState.stopped) return { ...ended, phase: StepPhase.stopped, reason: 'its map was stopped' }
+  if (state === MapState.completed && failed === 0) return { ...ended, phase: StepPhase.done }
+  const [first] = failures
+  const why = first === undefined ? '' : `, the first of them ${first.input}: ${first.reason}`
+  const reason = state === MapState.failed ? view.reason : `${failed} of ${pieces} pieces have failed${why}`
+  return { ...ended, phase: StepPhase.failed, reason }
+}
+
+export function again(step: SavedStep, reason: string): SavedStep {
+  if (step.losses >= MAX_LOSSES) return failed(step, `${reason}, and this was the ${MAX_LOSSES + 1}th time`)
+  return { ...step, phase: StepPhase.waiting, reason, losses: step.losses + 1 }
+}
+
+export function failed(step: SavedStep, reason: string): SavedStep {
+  return { ...step, phase: StepPhase.failed, reason, endedAt: Date.now() }
+}

@@ -1,0 +1,235 @@
+import { globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import type { ExecutionContext } from 'ava'
+import { ResultGoneError } from '../../files/data/errors.ts'
+import type { JobSubmission } from '../../jobs/job.ts'
+import { FakeNode } from '../serving/_fake-node.ts'
+import type { StepsSubmission, StepsView } from './setup.ts'
+import { Steps, type StepsOptions } from './steps.ts'
+
+const needs = { termMs: 1000, nodes: 1 }
+
+/** `train.py < prepare` reads the result of `prepare`, and `tell, evaluate` comes after it. */
+function stepOf(dir: string, text: string): StepsSubmission['steps'][number] {
+  const [, name = '', program = '', reads, after] = /^(\w+)(?:: ([^<,]+?))?(?: < (\w+))?(?:, (\w+))?$/.exec(text) ?? []
+  const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
+  const job = { needs, command: ['python', program || `${name}.py`], data, waitMs: 0 }
+  return { name, after: after === undefined ? [] : [after], job, dir, env: {} } as never
+}
+
+function setUp(t: ExecutionContext) {
+  const top = mkdtempSync(join(tmpdir(), 'swarm-steps-'))
+  const [dir, output] = [join(top, 'program'), join(top, 'results')]
+  mkdirSync(dir)
+  const node = new FakeNode(() => () => {})
+  /** Submissions that are refused, by the name of their step. */
+  const refused = new Map<string, Error>()
+  const submit = async (job: JobSubmission) => {
+    const error = refused.get(job.name)
+    refused.delete(job.name)
+    if (error !== undefined) throw error
+    mkdirSync(job.output, { recursive: true })
+    return await FakeNode.prototype.submit.call(node, job)
+  }
+  const more = {
+    submit,
+    events: async function* () {},
+    findNamed: async (word: string) => (word === 'earlier' ? 'j-earlier' : undefined),
+    result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] }),
+    data: { ...node.data, digest: async () => 'same' }
+  }
+  const open = (): Steps => {
+    const made = new Steps({
+      node: Object.assign(node, more) as unknown as StepsOptions['node'],
+      maps: undefined as never,
+      dataDir: join(top, 'data'),
+      maxArchiveBytes: () => 1e6
+    })
+    t.teardown(async () => await made.close())
+    return made
+  }
+  t.teardown(() => {
+    node.close()
+    rmSync(top, { recursive: true, force: true, maxRetries: 5 })
+  })
+  const stage = {
+    ...{ node, refused, top, open, steps: open() },
+    write: (name: string, text: string) => writeFileSync(join(dir, name), text),
+    begin: async (...texts: string[]) =>
+      await stage.steps.begin({ name: 'all', output, steps: texts.map((text) => stepOf(dir, text)) }),
+    /** Resolves once all steps are in these phases, like `done running waiting`, and so many jobs were submitted. */
+    async until(phases: string, jobs = 0): Promise<StepsView> {
+      const { signal } = new AbortController()
+      const textOf = ({ steps }: StepsView): string =>
+        steps.map(({ phase, doing }) => (doing === '' && phase === 'running' ? 'starting' : phase)).join(' ')
+      for (let view = await stage.steps.view('all'); ; view = await stage.steps.wait('all', view.version, signal)) {
+        const isOpen = /ing/.test(phases)
+        if (textOf(view) === phases && node.submitted.length >= jobs && isOpen === (view.state === 'running'))
+          return view
+        if (view.state !== 'running') throw new Error(`it has ended before: ${JSON.stringify(view)}`)
+      }
+    },
+    end(name: string, cause = 'succeeded') {
+      const { job = '' } = node.jobs().findLast((view) => view.name === name) ?? {}
+      node.end(job, cause)
+    },
+    submitted: () => node.submitted.map(({ name }) => name).join(' ')
+  }
+  return stage
+}
+
+test('a step reads the result of the job before, and the same steps again repeat only what has changed or failed', async (t) => {
+  const { node, begin, until, end, submitted, write } = setUp(t)
+  write('prepare.py', 'one')
+  await begin('prepare', 'train < prepare', 'tell, train', 'apart')
+  await until('running waiting waiting running')
+  end('prepare')
+  end('apart')
+  await until('done running waiting done')
+  t.like(node.submitted[2], { name: 'train', result: 'here', data: [{ name: 'input', path: 'job:j-1' }] })
+  t.is(node.submitted[0]?.result, 'provider')
+  end('train', 'failed')
+  const failed = await until('done failed skipped done')
+  t.deepEqual([failed.state, failed.steps[2]?.reason], ['failed', 'train has not ended well'])
+  await begin('prepare', 'train < prepare', 'tell, train', 'apart')
+  await until('done running waiting done', 4)
+  end('train')
+  await until('done done running done')
+  end('tell')
+  t.is((await until('done done done done')).state, 'completed')
+  t.is(submitted(), 'prepare apart train train tell')
+  await begin('prepare', 'train: other.py < prepare', 'tell, train', 'apart')
+  await until('done running waiting done')
+  t.is(submitted(), 'prepare apart train train tell train')
+})
+
+test('steps in many layers, each of which needs both steps of the one before, begin as quickly as others', async (t) => {
+  const { begin, until } = setUp(t)
+  const layers = Array.from({ length: 30 }, (_, at) =>
+    ['a', 'b'].map((name) => (at === 0 ? `${name}0` : `${name}${at} < a${at - 1}, b${at - 1}`))
+  )
+  await begin(...layers.flat())
+  t.is((await until(`running running${' waiting'.repeat(58)}`)).steps.length, 60)
+})
+
+test('if a result is gone with its provider, the step before is repeated first', async (t) => {
+  const { refused, begin, until, end, submitted } = setUp(t)
+  refused.set('train', new ResultGoneError('input', 'j-1'))
+  await begin('prepare', 'train < prepare')
+  await until('running waiting')
+  end('prepare')
+  await until('running waiting', 2)
+  end('prepare')
+  await until('done running', 3)
+  end('train', 'provider-lost')
+  await until('done running', 4)
+  end('train')
+  await until('done done')
+  t.is(submitted(), 'prepare prepare train train')
+})
+
+test('steps go on with their jobs after a restart of the node, and stop with them', async (t) => {
+  const stage = setUp(t)
+  const { node, begin, until, end, submitted } = stage
+  await begin('one', 'two, one')
+  await until('running waiting')
+  node.leave()
+  await stage.steps.close()
+  end('one')
+  node.start()
+  stage.steps = stage.open()
+  await stage.steps.open()
+  await until('done running')
+  t.is(submitted(), 'one two')
+  const { state, steps } = await stage.steps.stop('all')
+  t.deepEqual([state, ...steps.map(({ phase }) => phase)], ['stopped', 'done', 'stopped'])
+  t.deepEqual(node.running, [])
+})
+
+test('a circle, an unknown name and a name that is there twice are named before anything runs', async (t) => {
+  const { node, begin } = setUp(t)
+  const refuses = async (message: RegExp, ...steps: string[]): Promise<void> =>
+    void (await t.throwsAsync(begin(...steps), { code: 'ERR_STEPS_ORDER', message }))
+  await refuses(/in a circle: a → b → a/, 'a < b', 'b, a')
+  await refuses(/a waits for itself/, 'a, a')
+  await refuses(/b needs prepar, .* the steps are a, b/, 'a', 'b < prepar')
+  await refuses(/two steps are called a/, 'a', 'a')
+  t.deepEqual(node.submitted, [])
+  await begin('a < earlier')
+})
+
+test('a changed Python file repeats only steps whose program starts or imports it, and any other file all of them', async (t) => {
+  const { begin, until, end, submitted, write } = setUp(t)
+  write('a.py', 'print(1)')
+  write('b.py', 'import common')
+  write('common.py', '')
+  const again = async (expected: string): Promise<void> => {
+    const before = submitted().length
+    await begin('a', 'b')
+    await until(['a', 'b'].map((name) => (expected.includes(name) ? 'running' : 'done')).join(' '))
+    t.is(submitted().slice(before).trim(), expected)
+    for (const name of expected.split(' ')) end(name)
+    await until('done done')
+  }
+  await again('a b')
+  write('common.py', 'x = 1')
+  await again('b')
+  write('a.py', 'print(2)')
+  await again('a')
+  write('settings.json', '{}')
+  await again('a b')
+})
+
+test('a step that changes while it runs gets its own folder again, and what was there is moved aside', async (t) => {
+  const { top, node, begin, until, write } = setUp(t)
+  await begin('train')
+  await until('running')
+  const folder = join(top, 'results', 'train')
+  mkdirSync(join(folder, 'amber'))
+  for (const name of ['log.txt', 'amber/model', 'notes.txt']) writeFileSync(join(folder, name), '')
+  write('train.py', 'changed')
+  await begin('train')
+  const { warnings } = await until('running', 2)
+  t.deepEqual([node.submitted[1]?.output, readdirSync(folder), node.running], [folder, ['notes.txt'], ['j-2']])
+  t.deepEqual(readdirSync(join(top, 'results', 'earlier-1', 'train')).sort(), ['amber', 'log.txt'])
+  t.regex(warnings?.join() ?? '', /were moved to .+earlier-1/)
+})
+
+test('a step that has read a data set which changed after the command is not reused, even if the change is undone', async (t) => {
+  const { node, steps, top, until, end } = setUp(t)
+  let content = 'first'
+  Object.assign(node.data, { digest: async () => content })
+  const [prepare, train] = [stepOf('', 'prepare'), stepOf('', 'train, prepare')]
+  train.job.data = [{ name: 'corpus' }]
+  const submission = { name: 'all', output: join(top, 'results'), steps: [prepare, train] }
+  await steps.begin(submission)
+  await until('running waiting')
+  content = 'second'
+  end('prepare')
+  await until('done running')
+  end('train')
+  t.regex(
+    (await until('done done')).warnings?.join() ?? '',
+    /the data set corpus changed before the step train started/
+  )
+  content = 'first'
+  await steps.begin(submission)
+  await until('done running', 3)
+})
+
+test('steps whose state cannot be saved say why, and go on once it can', async (t) => {
+  const { top, steps, begin, until, end } = setUp(t)
+  await begin('prepare', 'train, prepare')
+  let view = await until('running waiting')
+  const [file = ''] = globSync(join(top, 'data', '**', 'steps.json'))
+  // Nothing can take the place of a folder.
+  rmSync(file)
+  mkdirSync(file)
+  end('prepare')
+  while (view.note === undefined) view = await steps.wait('all', view.version, new AbortController().signal)
+  t.regex(view.note, /EISDIR/)
+  rmSync(file, { recursive: true })
+  t.is((await until('done running')).note, undefined)
+})

@@ -1,0 +1,213 @@
+/** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
+import { readdir, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
+import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import { filesBeside } from '../base/program-job.ts'
+import { Runs } from '../base/runs.ts'
+import { filesOfPieces } from '../maps/inputs/sources.ts'
+import type { Maps } from '../maps/maps.ts'
+import { resultPaths } from '../maps/results/result-folder.ts'
+import { digestOfCode } from '../maps/reruns/code.ts'
+import { contentsOf, digestOf, identityOf, pinJob } from '../maps/reruns/identity.ts'
+import { addDigests, contentText } from '../maps/reruns/inputs.ts'
+import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
+import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
+import { StepFolders } from './step-folders.ts'
+import { StepMaps } from './step-maps.ts'
+import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
+import { viewOf } from './view.ts'
+
+export interface StepsOptions {
+  node: StepRunOptions['node']
+  maps: Maps
+  dataDir: string
+  maxArchiveBytes: () => number
+}
+
+/** Those that run. All others are read from their folders. */
+export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
+  readonly #options: StepsOptions
+
+  constructor(options: StepsOptions) {
+    super('steps', join(options.dataDir, 'steps'))
+    this.#options = options
+  }
+
+  protected override async reopen(setup: StepsSetup): Promise<void> {
+    // The node was killed before it could end these.
+    const left = setup.steps.filter(({ phase }) => phase !== StepPhase.running)
+    await stopWork({ node: this.#options.node, maps: this.#maps(setup.name) }, left)
+    if (setup.end === undefined) this.#start(setup)
+  }
+
+  protected override viewOf(setup: StepsSetup): StepsView {
+    return { ...viewOf(setup, this.#maps(setup.name), () => undefined), version: setup.end?.at ?? setup.openedAt }
+  }
+
+  /**
+   * Starts steps. If there are some with this name, only those are repeated that have failed or changed, and what comes after
+   * them. @throws EntryError ORDER, DIFFERS; ArchiveError
+   */
+  async begin(submission: StepsSubmission): Promise<StepsView> {
+    const { name, output, steps } = submission
+    return await this.take(name, async () => {
+      await checkOrder(steps, async (job) => (await this.#options.node.findNamed(job)) !== undefined)
+      const before = await this.folder(name).read()
+      this.checkOutput(name, output, before?.output)
+      await makeResultFolder(output)
+      const { packed, leftOut } = await this.#pack(submission)
+      const current = this.get(name)
+      await current?.leave()
+      this.drop(name)
+      const known = current?.setup ?? before
+      const all = await this.#merge(submission, packed, known)
+      const setup: StepsSetup = { name, output, openedAt: Date.now(), steps: all }
+      await this.folder(name).save(setup)
+      // Those of steps that have changed, or are no longer there.
+      const goesOn = ({ name: step, key }: SavedStep): boolean =>
+        setup.steps.some((one) => one.name === step && one.key === key && one.phase !== StepPhase.waiting)
+      const left = (known?.steps ?? []).filter((step) => !goesOn(step))
+      await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
+      await this.#prune(setup)
+      const warnings = await this.#removeResults(setup, left)
+      this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
+      return { ...(await this.view(name)), leftOut }
+    })
+  }
+
+  /** Forgets the maps of steps. */
+  protected override async clear(name: string): Promise<void> {
+    const { steps } = await this.read(name)
+    for (const step of steps) if (step.map !== undefined) await this.#maps(name).remove(step)
+  }
+
+  #start(setup: StepsSetup): void {
+    const run = new StepRun({
+      ...{ node: this.#options.node, folder: this.folder(setup.name), setup, maps: this.#maps(setup.name) },
+      folders: this.#folders(setup),
+      archive: (digest) => this.#archive(setup.name, digest),
+      onChange: () => this.changes.tell()
+    })
+    this.add(setup.name, run)
+  }
+
+  /** The steps as they go on: what is done stays done and what runs goes on, unless it or a step before it has changed. */
+  async #merge(submission: StepsSubmission, packed: readonly Packed[], known?: StepsSetup): Promise<SavedStep[]> {
+    const merged = new Map<string, SavedStep>()
+    for (const { step, after } of ordered(packed)) {
+      const before = known?.steps.find(({ name }) => name === step.name)
+      const isSame = before?.key === step.key && before.isStale !== true
+      const isKept =
+        isSame &&
+        after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
+        (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
+      // A map does only the pieces that are missing or have changed, so it stays in its folder.
+      const folder = step.map !== undefined && before?.map !== undefined ? { output: before.output } : {}
+      merged.set(
+        step.name,
+        isKept ? { ...before, ...step } : { ...step, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
+      )
+    }
+    return packed.map(({ name }) => merged.get(name)!)
+  }
+
+  /** Whether a step has its result, or will. @param isNeeded whether that has to be on this machine */
+  async #holds(pipeline: StepsSubmission, step: SavedStep, isNeeded: boolean): Promise<boolean> {
+    if (step.phase === StepPhase.running) return !(isNeeded && step.isOnlyAtProvider === true)
+    if (step.phase !== StepPhase.done) return false
+    if (step.map === undefined) return await this.#folders(pipeline).isIntact(step, isNeeded)
+    return await this.#maps(pipeline.name).isIntact(step.name)
+  }
+
+  /** Removes the results of steps that are repeated or gone, also if a failure keeps new ones from coming. @returns warnings */
+  async #removeResults(setup: StepsSetup, left: readonly SavedStep[]): Promise<string[]> {
+    const folders = this.#folders(setup)
+    const warnings: string[] = []
+    for (const step of left) {
+      const isMap = step.map !== undefined
+      const isGone = !setup.steps.some(({ name, map }) => name === step.name && (map !== undefined) === isMap)
+      try {
+        if (isGone && isMap) await this.#maps(setup.name).remove(step)
+        if (isGone) warnings.push(...(await folders.retire(step)))
+        // The results of a job that was only just stopped may still arrive. They go when the step starts.
+        else if (!isMap && step.phase !== StepPhase.running) warnings.push(...(await folders.clear(step)))
+      } catch (error) {
+        warnings.push(`the earlier results of ${step.name} could not be removed: ${(error as Error).message}`)
+      }
+    }
+    return warnings
+  }
+
+  /** Packs all programs, and finds out what decides about their results. */
+  async #pack({
+    name,
+    output,
+    steps,
+    file: pipelineFile
+  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[] }> {
+    const { node } = this.#options
+    const names = steps.map((step) => step.name)
+    const { packDirectory } = await import('../../files/archive/pack.ts')
+    const into = join(this.root, name, '.packed')
+    const leftOut = new Set<string>()
+    const packed: Packed[] = []
+    try {
+      for (const { dir, without = [], ...step } of steps) {
+        const job = await pinJob(node, step.job, names)
+        const sources = await sourcesOf(step, resultPaths(output, steps))
+        if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
+        const limits = {
+          maxBytes: this.#options.maxArchiveBytes(),
+          // Each provider gets only the files of its own pieces.
+          without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, step.env)]
+        }
+        const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
+        await makeFolder(join(this.root, name, 'programs'), 0o700)
+        await rename(file, this.#archive(name, archive))
+        for (const one of left) leftOut.add(one)
+        const { env, map } = step
+        const given = [...Object.values(env), ...(map?.inputs ?? [])]
+        const otherCommands = steps.map((other) => other.job.command)
+        const program = { dir, command: job.command, given, pipelineFile, otherCommands }
+        const code = await digestOfCode(program, archive, { ...limits, into })
+        const contents = await contentsOf(node, job, names)
+        const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
+        packed.push({ ...step, job, archive, code, contents, key })
+      }
+    } finally {
+      await rm(into, { recursive: true, force: true })
+    }
+    const keys = new Map<string, string>()
+    for (const { step, after } of ordered(packed))
+      keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
+    return { packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })), leftOut: [...leftOut] }
+  }
+
+  async #prune({ name, steps }: StepsSetup): Promise<void> {
+    const folder = join(this.root, name, 'programs')
+    const needed = new Set(steps.map(({ archive }) => this.#archive(name, archive)))
+    for (const file of await readdir(folder))
+      if (!needed.has(join(folder, file))) await rm(join(folder, file), { recursive: true, force: true })
+  }
+
+  #maps(name: string): StepMaps {
+    return new StepMaps(this.#options.maps, name)
+  }
+
+  #folders({ name, output }: Pick<StepsSetup, 'name' | 'output'>): StepFolders {
+    return new StepFolders(join(this.root, name), output)
+  }
+
+  #archive(name: string, digest: string): string {
+    return join(this.root, name, 'programs', `${digest}.tar.zst`)
+  }
+}
+
+/** A step that is packed, with all that decides about its result. */
+type Packed = Pick<SavedStep, 'name' | 'after' | 'job' | 'map' | 'env' | 'archive' | 'key' | 'code' | 'contents'>
+
+/** Each step comes after those that it needs. */
+function ordered(steps: readonly Packed[]): Array<{ step: Packed; after: string[] }> {
+  return inOrder(steps.map((step) => ({ step, name: step.name, after: stepsBefore(step, steps) })))
+}

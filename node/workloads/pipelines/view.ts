@@ -1,0 +1,49 @@
+/** Steps as people see them. */
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import { StepPhase } from '../../../protocol/steps/order.ts'
+import { JobPhase, type JobView } from '../../jobs/job.ts'
+import type { MapView } from '../maps/setup.ts'
+import { readBy } from './order.ts'
+import { type StepsSetup, StepsState, type StepsView, type StepView } from './setup.ts'
+import type { StepMaps } from './step-maps.ts'
+import { given } from '../../core/given.ts'
+
+/** @param jobOf undefined for a job that ended long ago */
+export function viewOf(
+  setup: StepsSetup,
+  maps: Pick<StepMaps, 'nameOf' | 'viewOf'>,
+  jobOf: (job: JobId) => JobView | undefined
+): Omit<StepsView, 'version'> {
+  const { name, output, openedAt, end, warnings } = setup
+  const steps = setup.steps.map((step): StepView => {
+    const { phase, reason, provider, startedAt, endedAt, pieces, jobId, map } = step
+    const view = jobId === undefined || step.phase !== StepPhase.running ? undefined : jobOf(jobId)
+    return {
+      ...{ name: step.name, phase, reason, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
+      ...given({ job: jobId, provider: view && providerOf(view) }),
+      after: [...new Set([...step.after, ...readBy(step)])],
+      doing: view?.phase ?? '',
+      ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })
+    }
+  })
+  return {
+    name,
+    state: end?.state ?? StepsState.running,
+    steps,
+    output,
+    openedAt,
+    ...given({ endedAt: end?.at, warnings })
+  }
+}
+
+/** How far the map of a step is. */
+function running(map: MapView | undefined): Partial<StepView> {
+  if (map === undefined) return {}
+  const { pieces, done, failed, note, workers } = map
+  const isReady = workers.some(({ state }) => state === 'ready')
+  return { pieces: { pieces, done, failed }, reason: note, doing: isReady ? JobPhase.running : JobPhase.waiting }
+}
+
+export function providerOf({ members }: JobView): string {
+  return members.map(({ name }) => name).join(', ')
+}

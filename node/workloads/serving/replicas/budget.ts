@@ -1,0 +1,54 @@
+/** Keeps the replicas of a service within what they may cost in an hour. Prices are in millionths of a credit. */
+import type { Requirements } from '../../../../protocol/messages/messages.ts'
+import type { JobMember } from '../../../jobs/job.ts'
+
+/** A new replica may cost so much more than the dearest one that runs. So several can start at one time. */
+const DEARER = 1.5
+
+/** What providers bill for an hour. */
+export function hourlyCost(members: ReadonlyArray<Pick<JobMember, 'units' | 'priceMicroPerGpuHour'>>): number {
+  return members.reduce((sum, { units, priceMicroPerGpuHour }) => sum + units.length * priceMicroPerGpuHour, 0)
+}
+
+/** A replica that is not over. */
+export interface Cost {
+  /** The most that it may cost in an hour. */
+  mostMicro: number
+  /** Whether its providers are known for good, and so its price. */
+  isSettled: boolean
+}
+
+/** How many replicas the budget allows, if new ones cost as much as the dearest one that runs. */
+export function affordable(budgetMicro: number | undefined, costs: readonly Cost[]): number {
+  if (budgetMicro === undefined) return Infinity
+  // After a restart of the node, the prices of its replicas are not known at once.
+  if (spent(costs) === Infinity) return costs.length
+  const dearest = dearestOf(costs)
+  return dearest === 0 ? Infinity : costs.length + Math.floor((budgetMicro - spent(costs)) / dearest)
+}
+
+/**
+ * The highest price of a GPU hour for the next replica, so that the budget holds whichever provider takes it. 0: any price.
+ * Undefined if nothing is left.
+ */
+export function priceLimit(
+  budgetMicro: number | undefined,
+  costs: readonly Cost[],
+  { gpus, nodes, maxPriceMicroPerGpuHour: own }: Pick<Requirements, 'gpus' | 'nodes' | 'maxPriceMicroPerGpuHour'>
+): number | undefined {
+  if (budgetMicro === undefined) return own
+  const dearest = dearestOf(costs)
+  const leftMicro = budgetMicro - spent(costs)
+  const most = dearest === 0 ? leftMicro : Math.min(leftMicro, dearest * DEARER)
+  const limit = Math.floor(most / (nodes * (gpus?.count ?? 1)))
+  if (limit <= 0) return undefined
+  return own === 0 ? limit : Math.min(own, limit)
+}
+
+export function spent(costs: readonly Cost[]): number {
+  return costs.reduce((sum, { mostMicro }) => sum + mostMicro, 0)
+}
+
+function dearestOf(costs: readonly Cost[]): number {
+  return Math.max(0, ...costs.flatMap(({ mostMicro, isSettled }) => (isSettled ? [mostMicro] : [])))
+}

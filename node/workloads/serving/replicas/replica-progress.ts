@@ -1,0 +1,90 @@
+/** What a replica does that takes no requests, and since when, for people. */
+import { RefusalCode } from '../../../../protocol/messages/messages.ts'
+import { JobPhase, type JobView } from '../../../jobs/job.ts'
+import { isHubAddress } from '../../../files/models/address.ts'
+import { preparingText } from '../../../core/preparing.ts'
+import { type ReplicaPlan, ReplicaState, type ReplicaView } from '../setup.ts'
+
+const MAX_NAMES = 3
+
+export class ReplicaProgress {
+  readonly #plan: Pick<ReplicaPlan, 'job' | 'port'>
+  #step = ''
+  #doing = ''
+  #sinceAt = 0
+
+  constructor(plan: Pick<ReplicaPlan, 'job' | 'port'>) {
+    this.#plan = plan
+  }
+
+  get view(): Pick<ReplicaView, 'doing' | 'sinceAt'> {
+    return this.#doing === '' ? {} : { doing: this.#doing, sinceAt: this.#sinceAt }
+  }
+
+  /**
+   * @param jobs all jobs of this node
+   * @returns whether it does something else than before
+   */
+  note(state: ReplicaState, job: JobView, jobs: () => readonly JobView[] = () => []): boolean {
+    const isPreparing = isPlaced(job) && (state === ReplicaState.placing || state === ReplicaState.waiting)
+    const step = isPreparing ? 'preparing' : state === ReplicaState.waiting ? ReplicaState.placing : state
+    const doing = isPreparing ? prepared(job) : this.#textOf(state, job, jobs)
+    if (step === this.#step && doing === this.#doing) return false
+    if (step !== this.#step) this.#sinceAt = beganAt(state, job, this.#step === '')
+    this.#step = step
+    this.#doing = doing
+    return true
+  }
+
+  #textOf(state: ReplicaState, { funnel }: JobView, jobs: () => readonly JobView[]): string {
+    const { job, port } = this.#plan
+    switch (state) {
+      case ReplicaState.placing:
+        return 'looking for a provider'
+      case ReplicaState.waiting:
+        return `waiting for a free provider${crowdText(funnel, jobs())}`
+      case ReplicaState.loading:
+        return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
+          ? 'loading the model'
+          : `waiting for the program to answer at port ${port}`
+      case ReplicaState.silent:
+        return 'does not answer'
+      case ReplicaState.leaving:
+        return 'ending, after the requests that it has'
+      case ReplicaState.ready:
+        return ''
+    }
+  }
+}
+
+/** Why no provider is free, with the user's own jobs: often they have them all, and only the user can end those. */
+function crowdText(funnel: JobView['funnel'] | undefined, jobs: readonly JobView[]): string {
+  const busy = funnel?.refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
+  if (busy === 0) return ''
+  const crowd = `: ${busy} that would fit ${busy === 1 ? 'is' : 'are'} busy`
+  const running = jobs.filter(({ phase }) => phase === JobPhase.running)
+  if (running.length === 0) return crowd
+  const names = new Set(running.map(({ name }) => name))
+  const providers = new Set(running.flatMap(({ members }) => members.map(({ name }) => name)))
+  return `${crowd}; your ${listed(names)} ${names.size === 1 ? 'runs' : 'run'} on ${listed(providers)}`
+}
+
+function listed(names: ReadonlySet<string>): string {
+  const shown = [...names].slice(0, MAX_NAMES)
+  return [...shown, ...(names.size > MAX_NAMES ? [`${names.size - MAX_NAMES} more`] : [])].join(', ')
+}
+
+/** Whether the providers of a job have said yes, and prepare it. */
+export function isPlaced({ phase }: JobView): boolean {
+  return phase === JobPhase.forming || phase === JobPhase.running
+}
+
+function prepared({ preparing }: JobView): string {
+  return preparing === undefined ? 'starting' : preparingText(preparing)
+}
+
+/** @param isFirst whether nothing was known of the replica before, which may have begun in an earlier life of this node */
+function beganAt(state: ReplicaState, { submittedAt, startedAt }: JobView, isFirst: boolean): number {
+  if (state === ReplicaState.loading && startedAt !== undefined) return startedAt
+  return isFirst ? submittedAt : Date.now()
+}

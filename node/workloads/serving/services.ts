@@ -1,0 +1,255 @@
+/** All services of this node: starts, changes, shows and stops them, and has one address for all. */
+import { join } from 'node:path'
+import type { DataNode } from '../../files/data/data-node.ts'
+import { isHubAddress } from '../../files/models/address.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { EntryFolder } from '../base/workload-folder.ts'
+import { Entries } from '../base/workloads.ts'
+import { EntryError } from '../base/errors.ts'
+import { filesBeside, type PinningNode, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
+import { type Access, type Listener, ServiceAddress } from './address.ts'
+import { JoinedServices } from './joined-services.ts'
+import type { JoinedView } from './joined.ts'
+import type { ServingNode } from './replicas/replica.ts'
+import { Service } from './service.ts'
+import { Sharing } from './sharing.ts'
+import { ShownBatches } from './shown-batches.ts'
+import type { BatchView, ServiceChange, ServicePlan, ServiceSetup, ServiceView } from './setup.ts'
+import type { Served } from './gateway/target.ts'
+
+/** A service as a user submits it. */
+export interface ServiceSubmission extends ServicePlan {
+  name: string
+  /** The absolute path of the program's working directory. */
+  dir: string
+  /** Paths in it that hold secrets and are not packed. */
+  without?: string[]
+  env: Record<string, string>
+  /** The model of a hub from which its name was made. Other models can have the same name, and keep their services. */
+  namedAfter?: string | undefined
+}
+
+export interface ServicesOptions {
+  node: ServingNode & Pick<SwarmNode, 'invited'> & PinningNode & { data: Pick<DataNode, 'pin'> }
+  dataDir: string
+  maxArchiveBytes: () => number
+  /** Web pages that may ask services, besides those of this machine. Default: none */
+  webOrigins?: readonly string[]
+}
+
+/** Services, and how programs of this machine reach them. `address` is for clients of OpenAI's API, and '' without services. */
+export interface ServiceList {
+  address: string
+  key: string
+  services: ServiceView[]
+  /** Services of other nodes that this one may use. */
+  joined: JoinedView[]
+  /** Batches whose service was stopped. Absent if there are none. */
+  batches?: BatchView[]
+  /** Where programs of other machines reach the services. Absent if the owner has not opened it. */
+  network?: Listener
+}
+
+export class Services extends Entries<Service, ServiceSetup> {
+  /** Where programs reach the services. Other parts of the API can add their paths to it. */
+  readonly address: ServiceAddress
+  readonly joined: JoinedServices
+  readonly sharing: Sharing
+  /** Batches whose service was stopped. They go on when there is one again, and need the address until then. */
+  readonly orphans = new ShownBatches(() => void this.settleAddress().catch(() => {}))
+  readonly #options: ServicesOptions
+
+  constructor(options: ServicesOptions) {
+    super('service', join(options.dataDir, 'services'))
+    this.#options = options
+    this.address = new ServiceAddress({
+      folder: this.root,
+      services: () => this.served(),
+      webOrigins: options.webOrigins ?? []
+    })
+    this.joined = new JoinedServices(options.node, join(this.root, '.joined.json'))
+    this.sharing = new Sharing(this, options.node)
+  }
+
+  /** Goes on with the services that there were when the node last ended. Their replicas have run all the time. */
+  override async open(): Promise<void> {
+    this.#options.node.invited.onConnection(async (key, from) => {
+      await this.opened()
+      return await this.address.admit(key, from)
+    })
+    try {
+      await super.open()
+    } finally {
+      if (this.#isUsed && !this.isClosed) await this.address.open()
+    }
+  }
+
+  protected override async prepare(): Promise<void> {
+    await this.joined.open()
+  }
+
+  protected override async reopen(setup: ServiceSetup): Promise<void> {
+    this.#start(this.folder(setup.name), setup)
+  }
+
+  get #isUsed(): boolean {
+    return this.all.length + this.joined.all.length + this.orphans.all.length > 0
+  }
+
+  /** Opens the address of services if it is needed, and closes it if not. */
+  async settleAddress(): Promise<void> {
+    if (this.#isUsed) await this.address.open()
+    else await this.address.pause()
+  }
+
+  /** Starts a service, or changes the one with this name without a break. @throws ArchiveError; EntryError NAME_TAKEN */
+  async begin(submission: ServiceSubmission): Promise<ServiceView> {
+    return await this.take(submission.name, async () => await this.#begin(submission))
+  }
+
+  async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
+    const { name } = plan
+    if (this.joined.all.some((joined) => joined.name === name)) {
+      const message = `this node uses a service ${name} of another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
+      throw new EntryError('service', 'NAME_TAKEN', message)
+    }
+    const known = this.get(name)
+    if (namedAfter !== undefined && known?.isGiven(namedAfter) === false) {
+      const message = `there is a service ${name} already, and it does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to change it`
+      throw new EntryError('service', 'NAME_TAKEN', message)
+    }
+    const asked = { ...plan, job: await this.#withCommits(plan.job) }
+    const folder = this.folder(name)
+    const limits = {
+      maxBytes: this.#options.maxArchiveBytes(),
+      without: [...without, ...(await filesBeside(asked.job))]
+    }
+    const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+      if (known !== undefined) return await known.replace(() => asked, { archive, env })
+      const setup = { ...asked, generation: 1, openedAt: Date.now() }
+      await folder.save(setup, { archive, env })
+      this.#start(folder, setup, true)
+    })
+    return { ...(await this.view(name)), leftOut }
+  }
+
+  /** Names the commit of each model, the image and the packages as they are now, so that later replicas get the same. @throws SwarmError */
+  async #withCommits(job: ProgramJob): Promise<ProgramJob> {
+    const data: ProgramJob['data'] = []
+    for (const set of job.data ?? []) {
+      const { path = '', hub } = set
+      const { command } = job
+      data.push(isHubAddress(path) ? { ...set, path: await this.#options.node.data.pin(path, { command, hub }) } : set)
+    }
+    return { ...(await withPinnedSystem(this.#options.node, job)), data }
+  }
+
+  async list(): Promise<ServiceList> {
+    await this.opened()
+    if (!this.#isUsed) return { address: '', key: '', services: [], joined: [] }
+    const access = await this.address.open()
+    const services = this.all.map((service) => service.view(originOf(access)))
+    const batches = this.orphans.all
+    return {
+      address: `${originOf(access)}/v1`,
+      key: access.key,
+      services: services.sort((a, b) => b.openedAt - a.openedAt),
+      joined: this.joined.all.map(({ view }) => view),
+      ...(batches.length === 0 ? {} : { batches }),
+      ...(access.network === undefined ? {} : { network: access.network })
+    }
+  }
+
+  /** @throws EntryError UNKNOWN */
+  async view(name: string): Promise<ServiceView> {
+    return { ...(await this.#view(name)), figures: await this.address.figuresOf(name) }
+  }
+
+  async #view(name: string): Promise<ServiceView> {
+    await this.opened()
+    const service = this.#find(name)
+    return service.view(originOf(await this.address.open()))
+  }
+
+  /** Resolves with the view once it is newer than `since`, or when the signal aborts. */
+  async wait(name: string, since: number, signal: AbortSignal): Promise<ServiceView> {
+    const isNews = ({ version }: ServiceView): boolean => version > since
+    return await this.changes.until(async () => await this.#view(name), isNews, signal)
+  }
+
+  /** Changes what needs no other program. @throws EntryError UNKNOWN */
+  async change(name: string, change: ServiceChange): Promise<ServiceView> {
+    return await this.take(name, async () => {
+      await this.#find(name).change(change)
+      return await this.view(name)
+    })
+  }
+
+  async names(): Promise<string[]> {
+    await this.opened()
+    return this.setups().map(({ name }) => name)
+  }
+
+  /** What the services are to be, in no order. */
+  setups(): ServiceSetup[] {
+    return this.all.map(({ setup }) => setup)
+  }
+
+  /** Ends the replicas and forgets the service. Their logs stay. @throws EntryError UNKNOWN */
+  async stop(name: string): Promise<void> {
+    await this.take(name, async () => {
+      const service = this.#find(name)
+      this.drop(name)
+      await service.end()
+      await this.folder(name).remove()
+      await this.settleAddress()
+      this.changes.tell()
+    })
+  }
+
+  /** Closes the address. The replicas go on, and calls of `wait` until their signals abort. */
+  override async close(): Promise<void> {
+    await super.close()
+    this.joined.close()
+    await this.address.close()
+  }
+
+  #start(folder: EntryFolder<ServiceSetup>, setup: ServiceSetup, isNew = false): void {
+    const { node } = this.#options
+    const now = (): number => performance.now()
+    const results = join(this.#options.dataDir, 'replicas', setup.name)
+    const onChange = (): void => this.changes.tell()
+    const service = new Service({ node, folder, results, setup, isNew, now, onChange })
+    this.add(setup.name, service)
+    service.start()
+  }
+
+  /** The services as requests see them. */
+  served(): Served[] {
+    const own = this.all.map((service) => servedAs(service.setup.name, service))
+    const joined = this.joined.all.map((one) => ({ ...servedAs(one.name, one), isJoined: true }))
+    return [...own, ...joined]
+  }
+
+  #find(name: string): Service {
+    const service = this.get(name)
+    if (service !== undefined) return service
+    const message = `this node has no service ${name}; \`swarm serve list\` shows its services`
+    throw new EntryError('service', 'UNKNOWN', message)
+  }
+}
+
+function servedAs(name: string, backends: Omit<Served, 'name'>): Served {
+  const { models, prefixes, line, spare } = backends
+  return {
+    ...{ name, models, prefixes, line, spare },
+    isGiven: (model) => backends.isGiven(model),
+    hold: async (signal) => await backends.hold(signal),
+    limits: () => backends.limits(),
+    ready: () => backends.ready()
+  }
+}
+
+function originOf({ port }: Access): string {
+  return `http://127.0.0.1:${port}`
+}

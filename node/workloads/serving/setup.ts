@@ -1,0 +1,179 @@
+/** Services as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import type { ProgramJob } from '../base/program-job.ts'
+import type { FigureRow } from './metrics.ts'
+
+/** From so many replicas to so many, as requests need them. */
+export interface ReplicaRange {
+  min: number
+  max: number
+}
+
+/** What a service runs, and how many times. */
+export interface ServicePlan {
+  /** The jobs of all replicas. */
+  job: ProgramJob
+  /** The port at which the program answers HTTP. */
+  port: number
+  /** A path that answers with 2xx once the program can take requests. Without one, any answer counts that is no error. */
+  health?: string | undefined
+  /** With 0 the service rests: it keeps its name, its address and its keys, and answers nothing. */
+  replicas: number | ReplicaRange
+  /** The most requests that a replica gets at one time. */
+  maxRequests: number
+  /** How many of them its program answers at one time. The others wait, and keys take turns. Default: all */
+  parallelRequests?: number | undefined
+  /** Replicas that follow demand: another one starts if each has more requests than this. Default: see `scaling.ts`. */
+  targetRequests?: number | undefined
+  /** Replicas that follow demand: the last one ends after this time without a request, if none has to be kept. */
+  idleMs?: number | undefined
+  /** The most that all replicas together may cost in an hour, in millionths of a credit. Default: no limit. */
+  budgetMicroPerHour?: number | undefined
+  /** When all replicas end, so that the service rests. Default: when its user stops it. */
+  endsAt?: number | undefined
+  /** How long the program may take until it answers. */
+  loadMs: number
+  /** Whether the service may pause while its program is changed, if no provider has room for the old and the new one. */
+  mayPause?: boolean | undefined
+  /** Absent if its model cannot be fine-tuned. */
+  tuning?: TuningPlan | undefined
+}
+
+/** What can change while the replicas go on. */
+export type ServiceChange = Partial<Pick<ServicePlan, 'replicas' | 'parallelRequests' | 'mayPause' | 'endsAt'>>
+
+/** The content of `service.json`. */
+export interface ServiceSetup extends ServicePlan {
+  name: string
+  openedAt: number
+  /** Grows with each change of the program. Replicas of earlier ones are replaced. */
+  generation: number
+  /** The programs before, whose replicas may still run, also after a restart of the node. */
+  earlier?: ReplicaPlan[]
+  /** Whether this program has ever answered. The one before is kept until then. */
+  hasAnswered?: boolean
+  /** The last change did not run, and this program took its place again. Absent after another change. */
+  takenBack?: { generation: number; failure: string }
+  /** Why the service was given up. Absent while it is kept up. */
+  failure?: string
+  /** Names of its models when a replica was last ready. Requests name them also while no replica runs. */
+  models?: string[]
+}
+
+/** The least and the most replicas that a plan allows. */
+export function rangeOf({ replicas }: Pick<ServicePlan, 'replicas'>): ReplicaRange {
+  return typeof replicas === 'number' ? { min: replicas, max: replicas } : replicas
+}
+
+/** Whether its user has ended all replicas, and no request starts one. */
+export function isResting(plan: Pick<ServicePlan, 'replicas'>): boolean {
+  return rangeOf(plan).max === 0
+}
+
+/** What it takes to follow the replicas of one generation. */
+export type ReplicaPlan = Pick<ServiceSetup, 'generation' | 'port' | 'health' | 'loadMs' | 'job'>
+
+export const ReplicaState = {
+  /** Its job looks for a provider, or is being prepared there. */
+  placing: 'placing',
+  /** All providers that fit are busy. Its job asks them again and again. */
+  waiting: 'waiting',
+  /** The program runs and does not answer yet. */
+  loading: 'loading',
+  ready: 'ready',
+  /** It was ready, and does not answer its health check. It gets no requests. */
+  silent: 'silent',
+  /** It gets no new requests, and ends when it has answered those that it has. */
+  leaving: 'leaving'
+} as const
+export type ReplicaState = (typeof ReplicaState)[keyof typeof ReplicaState]
+
+export interface ReplicaView {
+  job: JobId
+  state: ReplicaState
+  generation: number
+  /** Names of its providers. Empty until they are found. */
+  providers: string[]
+  /** What it does, such as `fetching model: 26 % of 8.0 GB`. Absent if it takes requests. */
+  doing?: string
+  /** When it began with that. Present with `doing`. */
+  sinceAt?: number
+  /** Requests under way. */
+  outstanding: number
+  /** Requests that it has answered. */
+  answered: number
+  /** How long requests wait for the first byte. Absent before the first. */
+  firstByteMs?: number
+}
+
+/** A batch that a service answers. */
+export interface BatchView {
+  batch: string
+  /** Whose it is. Absent for programs of this machine. */
+  key?: string | undefined
+  /** How many lines it has, and how many of them have their result. */
+  total: number
+  done: number
+  /** Why it does nothing at the moment, and needs no replica: a limit of its key. */
+  waits?: string | undefined
+}
+
+export interface ServiceView {
+  name: string
+  /** `idle`: no replica runs, and the next request starts one. `resting`: its user has ended all replicas. */
+  state: 'starting' | 'ready' | 'idle' | 'resting' | 'failed'
+  /** What is wrong, or why it is not ready. Empty if all is well. */
+  note: string
+  /** The address for clients that takes all paths of the program. */
+  url: string
+  /** Names of the models that it answers to, if it speaks OpenAI's API. */
+  models: string[]
+  wanted: number
+  /** Present if the number of replicas follows demand. */
+  range?: ReplicaRange
+  /** Why so many replicas are wanted now. Present with `range`. */
+  reason?: string
+  /** What the replicas cost in an hour and may cost, in millionths of a credit. Present if there is a budget. */
+  budget?: { spentMicroPerHour: number; mostMicroPerHour: number }
+  /** When it ends by itself. Absent if it goes on until its user stops it. */
+  endsAt?: number
+  generation: number
+  /** Why the last change did not run, so that the program before it took its place again. Absent after another change. */
+  takenBack?: string
+  /** The job whose program failed last. Present if the service was given up, or the last change was taken back. */
+  failedJob?: JobId
+  /** The changed program waits, since no provider has room for it beside the one that answers. `mayPause` lets it begin. */
+  lacksRoom?: true
+  replicas: ReplicaView[]
+  /** Batches under way that it answers. Absent if there are none. */
+  batches?: BatchView[]
+  /** What its requests took since this node has started, by model, key and replica. Absent in lists, and while somebody waits for a change. */
+  figures?: FigureRow[]
+  openedAt: number
+  /** Grows with each change that `wait` tells. */
+  version: number
+  /** What was not packed of the working directory. Only after a submission. */
+  leftOut?: string[]
+}
+
+/** How an engine gets an adapter. */
+export const TuningEngine = {
+  /** At run time by `/v1/load_lora_adapter`, as vLLM has it. */
+  vllm: 'vllm',
+  /** At run time by `/load_lora_adapter`. */
+  sglang: 'sglang',
+  /** Only when it starts, from the data set `adapters`. Each adapter replaces the replicas one by one. */
+  restart: 'restart'
+} as const
+export type TuningEngine = (typeof TuningEngine)[keyof typeof TuningEngine]
+
+/** What a service says about its fine-tuning: the section `fineTuning` of a service file. */
+export interface TuningPlan {
+  /** The base model: a data set of `job`, or a name at the Hugging Face Hub. */
+  model: string
+  engine: TuningEngine
+  /** What trains. Its data sets are those of the base model. */
+  job: ProgramJob
+  /** Absolute path of a program that is used instead of Swarm's own. */
+  program?: string | undefined
+}

@@ -1,0 +1,121 @@
+/** Estimates how many trials can run at once, and decides how long to wait while no provider takes one. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { JobView } from '../../jobs/job.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { type JobId, PLAIN_PROGRAM, type Requirements } from '../../../protocol/messages/messages.ts'
+import type { ProgramJob } from '../base/program-job.ts'
+
+/** How many providers a search returns at most, which is more than a study has trials at a time. */
+const SEARCH_LIMIT = 64
+/** How often the network is searched for providers, and how often until it finds the first ones. */
+const SEARCH_INTERVAL_MS = 15_000
+const FIRST_SEARCH_INTERVAL_MS = 1_000
+/** A trial without a provider is submitted again after this time, which doubles up to the maximum. */
+const RETRY_MS = 1_000
+const MAX_RETRY_MS = 30_000
+/** A study gives up if no provider takes any of its trials for this long. */
+const GIVE_UP_MS = 10 * 60_000
+
+/** Times are wall-clock milliseconds, which the caller passes in. */
+export class Placement {
+  /** How many trials each provider could run at the last search, by its name. */
+  leases: ReadonlyMap<string, number> = new Map()
+  #misses = 0
+  /** Since when no trial runs and none finds a provider. */
+  #idleSinceAt: number | undefined
+  #retryAt = 0
+  #searching: readonly JobId[] = []
+  /** How many jobs had a provider when the last one found all providers busy. */
+  #held = 0
+
+  /** How many trials could run at the last search. At least one, because only a trial can find out why there are none. */
+  get slots(): number {
+    return Math.max(
+      1,
+      [...this.leases.values()].reduce((sum, count) => sum + count, 0)
+    )
+  }
+
+  /** To be called when a trial's program runs. */
+  placed(): void {
+    this.#misses = 0
+    this.#idleSinceAt = undefined
+  }
+
+  /**
+   * To be called when a trial found no provider. Returns how long to wait before the next one.
+   * @param isAlone whether no other trial runs
+   */
+  missed(nowAt: number, isAlone: boolean): number {
+    this.#idleSinceAt = isAlone ? (this.#idleSinceAt ?? nowAt) : undefined
+    const ms = Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(this.#misses++, 10))
+    this.#retryAt = nowAt + ms
+    return ms
+  }
+
+  /**
+   * How many trials can have a job. The number of adverts can be too high, because adverts outlive their providers, and
+   * providers also work for others. So once a job finds all providers busy, it keeps searching, and besides it there are only
+   * as many jobs as had a provider at that time.
+   * @param placed how many jobs have a provider
+   * @param searching jobs that found all providers busy and still search
+   */
+  room(placed: number, searching: readonly JobId[], nowAt: number): number {
+    if (nowAt < this.#retryAt) return placed + searching.length
+    if (searching.some((job) => !this.#searching.includes(job))) this.#held = placed
+    this.#searching = searching
+    if (searching.length === 0) return this.slots
+    this.#held = Math.max(1, this.#held, placed)
+    return this.#held + searching.length
+  }
+
+  /** Whether no provider took a trial for so long that the study should give up. */
+  isHopeless(nowAt: number): boolean {
+    return nowAt - (this.#idleSinceAt ?? nowAt) > GIVE_UP_MS
+  }
+
+  /** Searches for providers at intervals and updates `slots`, until the signal aborts. Calls `onSearch` after each search. */
+  async watch(
+    node: Pick<SwarmNode, 'providers'>,
+    job: ProgramJob,
+    signal: AbortSignal,
+    onSearch: (hasChanged: boolean) => void
+  ): Promise<void> {
+    while (!signal.aborted) {
+      const before = this.slots
+      const leases = await availableLeases(node, job).catch(() => new Map<string, number>())
+      if (leases.size > 0) this.leases = leases
+      onSearch(this.slots !== before)
+      const waitMs = leases.size > 0 ? SEARCH_INTERVAL_MS : FIRST_SEARCH_INTERVAL_MS
+      await delay(waitMs, undefined, { ref: false, signal }).catch(() => {})
+    }
+  }
+}
+
+/** Why no provider takes a trial, in a few words. */
+export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> | undefined): string {
+  const { seen = 0, matched = 0, bids = 0 } = view?.funnel ?? {}
+  return `${detail}; ${seen} providers seen, ${matched} fit, ${bids} bid`
+}
+
+/** The reason of a study that gives up. */
+export function noProviderText(name: string, reason: string): string {
+  return `no provider took a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists what there is, and \`swarm tune resume ${name}\` continues the study`
+}
+
+/** How many leases each matching provider could give if nobody else used it. Throws if the search fails. */
+async function availableLeases(
+  node: Pick<SwarmNode, 'providers'>,
+  { needs }: ProgramJob
+): Promise<Map<string, number>> {
+  const asked: Requirements = { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 }
+  const { providers } = await node.providers(asked, { limit: SEARCH_LIMIT })
+  const leases = new Map<string, number>()
+  for (const { advert } of providers) {
+    const { name, units } = advert
+    // A machine without GPUs has one unit.
+    const count = Math.floor(units.length / (needs.gpus?.count ?? 1))
+    if (count > 0) leases.set(name, (leases.get(name) ?? 0) + count)
+  }
+  return leases
+}

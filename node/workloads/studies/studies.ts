@@ -1,0 +1,180 @@
+/** All studies of this node: starts, continues, shows, stops and removes them. */
+import { join } from 'node:path'
+import { makeResultFolder } from '../../core/disk/folder.ts'
+import type { PackedProgram } from '../base/workload-folder.ts'
+import { filesBeside, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
+import { Runs } from '../base/runs.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
+import type { StudySetup, StudyView } from './view.ts'
+import { digestOfFile } from '../../core/disk/file-bytes.ts'
+
+/** A study as a user submits it. */
+export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
+  /** The absolute path of the program's working directory. */
+  dir: string
+  /** Paths in it that hold secrets and are not packed. */
+  without?: string[]
+  /** Variables of the program besides SWARM_TRIAL. */
+  env: Record<string, string>
+}
+
+export interface StudiesOptions {
+  node: SwarmNode
+  dataDir: string
+  python?: string | undefined
+  maxArchiveBytes: () => number
+  /** Used instead of the searcher that a plan names. */
+  searcher?: StudyRunOptions['searcher']
+}
+
+/** Studies that run, or that were interrupted and keep the reason. All others are read from their folders. */
+export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
+  readonly #options: StudiesOptions
+
+  constructor(options: StudiesOptions) {
+    super('study', join(options.dataDir, 'studies'))
+    this.#options = options
+  }
+
+  /** One that was stopping when the node last ended is only stopped. */
+  protected override async reopen(setup: StudySetup): Promise<void> {
+    const run = await this.#runOf(setup)
+    if (!(await run.isOver())) this.#start(run, { byItself: true })
+  }
+
+  protected override async viewOf(setup: StudySetup): Promise<StudyView> {
+    return (await this.#runOf(setup)).view
+  }
+
+  /**
+   * Starts a study, or continues an earlier one with the same name and search. New trials of that one use the program, the data
+   * and the requirements as they are now.
+   * @throws EntryError DIFFERS; ArchiveError
+   */
+  async begin(submission: StudySubmission): Promise<StudyView> {
+    return await this.take(submission.name, async () => {
+      const { dir, without = [], env, ...given } = submission
+      const asked = { ...given, job: await withPinnedSystem(this.#options.node, given.job) }
+      const { name, plan, job, output, reportTimeoutMs } = asked
+      const folder = this.folder(name)
+      const known = await folder.read()
+      const different = known && difference(known, asked)
+      if (different !== undefined) {
+        const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results stay)`
+        throw this.error('DIFFERS', `a study ${name} exists and has another ${different}: ${next}`)
+      }
+      const limits = {
+        maxBytes: this.#options.maxArchiveBytes(),
+        without: [...without, ...(await filesBeside(job)), output, known?.output ?? output]
+      }
+      const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
+        const program = { archive, env }
+        if (known === undefined) {
+          await makeResultFolder(output)
+          const setup = { ...asked, openedAt: Date.now() }
+          await folder.save(setup, program)
+          this.#start(await this.#runOf(setup))
+        } else {
+          const changed = changes(known.job, job, (await digestOfFile(folder.archive)) !== sha256)
+          await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
+        }
+      })
+      return { ...(await this.view(name)), leftOut }
+    })
+  }
+
+  /** Continues a study that has stopped, with the same program. @throws EntryError UNKNOWN */
+  async resume(name: string): Promise<StudyView> {
+    return await this.take(name, async () => {
+      await this.#continue(await this.read(name))
+      return await this.view(name)
+    })
+  }
+
+  /**
+   * Running trials keep the program with which they began. If one loses its provider, its next job has the new program.
+   * @param program replaces the one before. Its variables may have changed even if its files have not, for example a token.
+   * @param changed what differs between new trials and earlier ones, in words
+   */
+  async #continue(setup: StudySetup, program?: PackedProgram, changed: readonly string[] = []): Promise<void> {
+    const { name } = setup
+    const folder = this.folder(name)
+    const current = this.get(name)
+    const isRunning = current?.view.state === 'running'
+    const isChanged = changed.length > 0
+    if (isRunning && current?.end === undefined && !isChanged && asText(current?.setup) === asText(setup))
+      return await folder.save(setup, program)
+    // Its jobs continue, and the next run finds them.
+    await current?.leave()
+    this.drop(name)
+    const before = await this.#runOf(await this.read(name))
+    const retry = shouldRetry(before, isChanged)
+    const repeated = retry ? '; failed trials are repeated' : ''
+    const renewed = `from trial ${before.view.trials.length} on with the changed ${changed.join(', ')}${repeated}`
+    try {
+      await folder.save({ ...setup, ...(isChanged ? { renewed } : {}) }, program)
+    } catch (error) {
+      if (isRunning) this.#start(before, { byItself: true })
+      throw error
+    }
+    const run = await this.#runOf(await this.read(name))
+    const { state, trials, wanted } = run.view
+    if (state !== 'completed' || trials.length < wanted || retry || !(await run.isOver())) this.#start(run, { retry })
+  }
+
+  #start(run: StudyRun, how: StudyStart = {}): void {
+    this.add(run.setup.name, run)
+    run.start(how)
+  }
+
+  async #runOf(setup: StudySetup): Promise<StudyRun> {
+    const { node, python, searcher } = this.#options
+    // Imported for the first study, because most nodes never have one.
+    const { StudyRun } = await import('./study-run.ts')
+    return new StudyRun({
+      ...{ node, folder: this.folder(setup.name), setup, python },
+      onChange: () => this.changes.tell(),
+      ...(searcher === undefined ? {} : { searcher })
+    })
+  }
+}
+
+/** What a running study goes by, besides its program. */
+function asText(setup?: StudySetup): string {
+  return JSON.stringify([setup?.plan, setup?.job, setup?.reportTimeoutMs])
+}
+
+/** Studies of earlier versions do not know how a value was written. */
+function contentOf(part: unknown): string {
+  return JSON.stringify(part, (key, value: unknown) => (key === 'written' && Array.isArray(value) ? undefined : value))
+}
+
+/** The first field that decides about the trials of a study and differs, which it must not. Undefined if there is none. */
+function difference(
+  { plan, reportTimeoutMs: _, ...known }: StudySetup,
+  asked: Omit<StudySetup, 'openedAt'>
+): string | undefined {
+  for (const key of ['space', 'searcher', 'metric', 'mode', 'asha'] as const)
+    if (contentOf(plan[key]) !== contentOf(asked.plan[key])) return key
+  return JSON.stringify(known.job.command) === JSON.stringify(asked.job.command) ? undefined : 'command'
+}
+
+/**
+ * Whether trials without a result are repeated. They are if their failures ended the study, or if no trial has a value yet and
+ * the program has changed since.
+ */
+function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boolean): boolean {
+  return end === 'failed' || (isChanged && best === undefined && trials.some(({ phase }) => phase === 'failed'))
+}
+
+/** What may differ between new trials and earlier ones, in words. */
+const RENEWABLE = { data: 'data', requirements: 'requirements', image: 'image', apt: 'packages' } as const
+
+/** Names what differs between new trials and earlier ones. */
+function changes(known: ProgramJob, asked: ProgramJob, isOtherFolder: boolean): string[] {
+  const textOf = (part: unknown): string => JSON.stringify(part ?? [])
+  const names = Object.keys(RENEWABLE) as Array<keyof typeof RENEWABLE>
+  const changed = names.filter((name) => textOf(known[name]) !== textOf(asked[name]))
+  return [...(isOtherFolder ? ['program folder'] : []), ...changed.map((name) => RENEWABLE[name])]
+}

@@ -1,0 +1,314 @@
+/**
+ * Runs one study. `protocol/tune` decides what to do next, from the study's state alone, and this module does it. Since
+ * decisions are on disk before they are carried out, a study that is killed at any point continues from its journal.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { isDiskFull } from '../../core/disk/disk-space.ts'
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import { decideStudy, type StudyInput } from '../../../protocol/tune/decide.ts'
+import {
+  nextTasks,
+  type Study,
+  type StudyEnd,
+  type StudyRecord,
+  type Trial,
+  trialsLeft
+} from '../../../protocol/tune/study.ts'
+import { hasJob, isOver } from '../../../protocol/tune/trial-phases.ts'
+import { JobPhase, type JobView } from '../../jobs/job.ts'
+import { Queue } from '../../core/turns.ts'
+import type { EntryFolder } from '../base/workload-folder.ts'
+import { isStopping } from '../base/errors.ts'
+import type { Run } from '../base/runs.ts'
+import { noProviderReason, noProviderText, Placement } from './placement.ts'
+import { ReportTimeouts } from './report-timeouts.ts'
+import { hasResults, writeResults } from './results.ts'
+import { SearcherQueue, type SearcherQueueOptions } from './searcher-queue.ts'
+import { StudyLog } from './study-log.ts'
+import { type StudyNode, TrialJobs, type TrialJobsListener } from './trial-jobs.ts'
+import { type StudySetup, studyView, type StudyView } from './view.ts'
+
+export interface StudyRunOptions extends Pick<SearcherQueueOptions, 'python' | 'searcher'> {
+  node: StudyNode
+  folder: EntryFolder<StudySetup>
+  setup: StudySetup
+
+  /** Called when the view has changed. */
+  onChange: () => void
+}
+
+/** See the input `open` of `StudyInput`. */
+export type StudyStart = Pick<Extract<StudyInput, { type: 'open' }>, 'retry' | 'byItself'>
+
+/** If a job has not ended this long after it was stopped, it is stopped again. */
+const STOP_RETRY_MS = 30_000
+
+export class StudyRun implements Run<StudyView> {
+  readonly setup: StudySetup
+  readonly left: Promise<void>
+  readonly #options: StudyRunOptions
+  readonly #log: StudyLog
+  readonly #jobs: TrialJobs
+  readonly #timeouts: ReportTimeouts
+  readonly #searcher: SearcherQueue
+  readonly #placement = new Placement()
+  /** Tasks that are being carried out. */
+  readonly #tasks = new Set<string>()
+  readonly #submitting = new Set<Promise<void>>()
+  readonly #writing = new Queue()
+  readonly #leaving = new AbortController()
+  readonly #left = Promise.withResolvers<void>()
+  #note = ''
+  /** Begins with the time, so that it also grows when the node is restarted. */
+  #version = Date.now()
+  #isStarted = false
+
+  constructor(options: StudyRunOptions) {
+    this.#options = options
+    const { setup, node, folder, python, searcher } = options
+    this.setup = setup
+    this.left = this.#left.promise
+    this.#log = new StudyLog(folder.dir)
+    this.#timeouts = new ReportTimeouts(setup.reportTimeoutMs, (job, silentMs) => this.#onSilence(job, silentMs))
+    this.#searcher = new SearcherQueue({
+      ...{ plan: setup.plan, python, searcher },
+      study: () => this.#study,
+      onProgress: (line) => this.#setNote(line),
+      onFailure: (error) => this.#fail(error)
+    })
+    const listener: TrialJobsListener = {
+      onPlaced: (job, providers) => this.#onPlaced(job, providers),
+      onNews: (news, view) => {
+        if (news.type === 'jobEnded' && news.end === 'unplaced') this.#onUnplaced(news.detail, view)
+        this.#input(news)
+      },
+      onSearchChange: () => this.#runTasks()
+    }
+    this.#jobs = new TrialJobs({ node, folder, setup, listener, signal: this.#leaving.signal })
+  }
+
+  /** Its state is `running` until the last result is written. */
+  get view(): StudyView {
+    return this.#viewOf(this.#isStarted && !this.#leaving.signal.aborted)
+  }
+
+  /** Set as soon as the study was stopped or has failed. Its last trials may still be ending. */
+  get end(): StudyEnd | undefined {
+    return this.#study.end
+  }
+
+  /** Whether nothing is left to do, not even to write the results. */
+  async isOver(): Promise<boolean> {
+    return this.view.state !== 'interrupted' && (await hasResults(this.view))
+  }
+
+  get #study(): Study {
+    return this.#log.study
+  }
+
+  #viewOf(isRunning: boolean): StudyView {
+    const status = { isRunning, note: this.#note, slots: this.#placement.slots, version: this.#version }
+    return studyView(this.setup, this.#log, status)
+  }
+
+  /** Starts the study, or continues where its journal ends. */
+  start(how: StudyStart = {}): void {
+    this.#isStarted = true
+    this.#input({ type: 'open', plan: this.setup.plan, ...how })
+    const fail = (error: unknown): void => this.#fail(error)
+    void this.#jobs.follow(() => this.#study).catch(fail)
+    const { node } = this.#options
+    void this.#placement.watch(node, this.setup.job, this.#leaving.signal, (hasChanged) => {
+      if (hasChanged) this.#notify()
+      this.#runTasks()
+    })
+    void this.#jobs.rejoin(this.#activeJobs).then(() => {
+      for (const job of this.#activeJobs) this.#timeouts.restart(job)
+      this.#runTasks()
+    }, fail)
+  }
+
+  /** Stops all trials and begins no new ones. */
+  stop(): void {
+    this.#input({ type: 'stop', reason: 'asked for' })
+  }
+
+  /** Stops working on the study, whose jobs continue. A later run finds them, so jobs that are being submitted are awaited. */
+  async leave(): Promise<void> {
+    this.#leaving.abort()
+    this.#timeouts.close()
+    await Promise.allSettled(this.#submitting)
+    await this.#searcher.close()
+    await this.#writing.idle()
+    this.#left.resolve()
+  }
+
+  #input(input: StudyInput): void {
+    // After `leave` only submitted jobs are still recorded. Otherwise the next run would submit their trials again.
+    if (this.#leaving.signal.aborted && input.type !== 'submitted') return
+    const records = decideStudy(this.#study, input)
+    if (records.length === 0) return
+    const before = this.#study
+    try {
+      this.#log.append(records)
+    } catch (error) {
+      return this.#giveUp(`${this.#options.folder.dir} cannot be written (${(error as Error).message})`)
+    }
+    if (this.#study.end !== undefined) this.#searcher.finish()
+    this.#notify()
+    this.#onRecords(before, records)
+    this.#runTasks()
+  }
+
+  /** If the node is stopping or the disk is full, that is not the study's fault, and its trials continue. */
+  #fail(error: unknown): void {
+    const { message } = error as Error
+    if (isStopping(error)) void this.leave().catch(() => {})
+    else if (isDiskFull(error)) this.#giveUp(`the disk cannot be written (${message})`)
+    else this.#input({ type: 'fail', reason: message })
+  }
+
+  /** Leaves the study as it is. Without its journal nothing can be decided, not even that the study ends. */
+  #giveUp(reason: string): void {
+    this.#setNote(
+      `${reason}: free some space, then run \`swarm tune resume ${this.setup.name}\`; running trials continue meanwhile`
+    )
+    void this.leave().catch(() => {})
+  }
+
+  #notify(): void {
+    this.#version++
+    this.#options.onChange()
+  }
+
+  /** The last note before `leave` says why the study was left, so late news must not replace it. */
+  #setNote(note: string): void {
+    if (note === this.#note || this.#leaving.signal.aborted) return
+    this.#note = note
+    this.#notify()
+  }
+
+  /** Restarts or clears report timeouts, and passes on the results of trials that have ended. */
+  #onRecords(before: Study, records: readonly StudyRecord[]): void {
+    for (const record of records) {
+      if (!('trial' in record)) continue
+      const last = before.trials[record.trial]
+      const trial = this.#study.trials[record.trial]
+      if (trial === undefined || last === undefined) continue
+      if (record.type === 'trial/reported') this.#timeouts.restart(trial.job ?? '')
+      if (!hasJob(trial.phase) || trial.ends !== undefined) this.#timeouts.clear(last.job ?? '')
+      if (record.type === 'trial/ended' && isOver(trial.phase)) {
+        this.#searcher.tell(trial)
+        // The next ones have all that is in these.
+        void this.#write(this.view).catch(() => {})
+      }
+    }
+  }
+
+  /** Starts the tasks that are due and not already being carried out. */
+  #runTasks(): void {
+    if (this.#leaving.signal.aborted) return
+    const { ask, submit, stop, over } = nextTasks(this.#study, this.#slots())
+    for (const { job = '' } of stop) this.#runTask(`stop ${job}`, async () => await this.#stopJob(job))
+    for (const trial of submit) this.#runTask(`submit ${trial.number}`, async () => await this.#submit(trial))
+    if (ask > 0) this.#runTask('ask', async () => await this.#ask())
+    if (over) this.#runTask('end', async () => await this.#finish())
+  }
+
+  /** Runs a task unless it is running already, and then starts the tasks that have become due. */
+  #runTask(name: string, task: () => Promise<void>): void {
+    if (this.#tasks.has(name)) return
+    this.#tasks.add(name)
+    const onDone = (): void => {
+      this.#tasks.delete(name)
+      this.#runTasks()
+    }
+    task().then(onDone, (error: unknown) => {
+      this.#fail(error)
+      onDone()
+    })
+  }
+
+  get #activeJobs(): JobId[] {
+    return this.#study.trials.flatMap(({ phase, job }) => (hasJob(phase) && job !== undefined ? [job] : []))
+  }
+
+  /** How many trials can have a job now. */
+  #slots(): number {
+    const jobs = this.#activeJobs
+    const searching = this.#jobs.searching(jobs)
+    const room = this.#placement.room(jobs.length - searching.length, searching, Date.now())
+    return Math.min(room, this.#log.pace.wanted(this.#study, this.#placement.leases, trialsLeft(this.#study)))
+  }
+
+  async #ask(): Promise<void> {
+    await this.#searcher.open()
+    // Starting the searcher may have taken minutes.
+    if (nextTasks(this.#study, this.#slots()).ask === 0) return
+    this.#input({ type: 'proposed', params: await this.#searcher.ask(this.#study.trials.length) })
+  }
+
+  async #submit(trial: Trial): Promise<void> {
+    const submission = this.#submitJob(trial)
+    this.#submitting.add(submission)
+    await submission.finally(() => this.#submitting.delete(submission))
+  }
+
+  async #submitJob(trial: Trial): Promise<void> {
+    const { job, isFound } = await this.#jobs.submit(this.#study, trial)
+    this.#input({ type: 'submitted', trial: trial.number, job })
+    if (isFound) await this.#jobs.rejoin([job])
+    // If the study has ended in the meantime, or the job could not be recorded, nobody needs this job.
+    if (this.#study.trials[trial.number]?.job !== job) await this.#jobs.stop(job)
+  }
+
+  async #stopJob(job: JobId): Promise<void> {
+    await this.#jobs.stop(job)
+    // The task ends after this pause and then becomes due again, in case the request was lost.
+    if (this.#study.trials.some((trial) => trial.job === job && hasJob(trial.phase))) await this.#pause(STOP_RETRY_MS)
+  }
+
+  #onPlaced(job: JobId, providers: string[]): void {
+    this.#placement.placed()
+    this.#timeouts.restart(job)
+    this.#input({ type: 'placed', job, providers })
+    this.#setNote('')
+    this.#runTasks()
+  }
+
+  /** Tries again later if no provider took a trial, and ends the study if that has been so for long. */
+  #onUnplaced(detail: string, view: JobView | undefined): void {
+    const isAlone = this.#study.trials.every(({ job }) => this.#jobs.view(job)?.phase !== JobPhase.running)
+    const waitMs = this.#placement.missed(Date.now(), isAlone)
+    const reason = noProviderReason(detail, view)
+    this.#setNote(`no provider takes a trial now (${reason}); trying again`)
+    if (this.#placement.isHopeless(Date.now())) this.#fail(new Error(noProviderText(this.setup.name, reason)))
+    void this.#pause(waitMs).then(() => this.#runTasks())
+  }
+
+  /** The timeout counts only while the program runs. A job that looks for a provider or prepares has nothing to report. */
+  #onSilence(job: JobId, silentMs: number): void {
+    if (this.#jobs.view(job)?.phase === JobPhase.running) this.#input({ type: 'silent', job, forMs: silentMs })
+    else this.#timeouts.restart(job)
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await delay(ms, undefined, { ref: false, signal: this.#leaving.signal }).catch(() => {})
+  }
+
+  /** Writes the table and the picture. */
+  async #write(view: StudyView): Promise<void> {
+    await this.#writing.run(async () => await writeResults(view))
+  }
+
+  async #finish(): Promise<void> {
+    await this.#searcher.settled()
+    await Promise.all(this.#submitting)
+    await this.#write(this.#viewOf(false)).catch(({ message }: Error) => {
+      const next = `free some space, then run \`swarm tune resume ${this.setup.name}\``
+      this.#setNote(`its results cannot be written (${message}): ${next}`)
+    })
+    await this.leave()
+    this.#notify()
+  }
+}

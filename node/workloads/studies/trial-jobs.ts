@@ -1,0 +1,170 @@
+/** Submits, follows and stops the jobs of a study's trials, and finds them again after a restart. */
+import { join } from 'node:path'
+import type { LogEvent } from '../../core/events/events.ts'
+import { JobPhase, type JobView } from '../../jobs/job.ts'
+import type { EntryFolder } from '../base/workload-folder.ts'
+import { knownJob } from '../base/program-job.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import { rungsOf } from '../../../protocol/tune/asha.ts'
+import { paramsJson } from '../../../protocol/tune/space.ts'
+import type { StudyInput } from '../../../protocol/tune/decide.ts'
+import type { Study, Trial } from '../../../protocol/tune/study.ts'
+import { hasJob } from '../../../protocol/tune/trial-phases.ts'
+import { endDetail, jobEnd } from '../../jobs/job-end.ts'
+import type { StudySetup } from './view.ts'
+
+/** The part of a node that studies use. */
+export type StudyNode = Pick<
+  SwarmNode,
+  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers'
+>
+
+export interface TrialJobsListener {
+  /** A job's program runs on these providers. */
+  onPlaced: (job: JobId, providers: string[]) => void
+  /** A job has reported something or has ended. `view` is undefined if the node has forgotten it. */
+  onNews: (news: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
+  /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
+  onSearchChange: () => void
+}
+
+/** How long a job searches by itself while all providers are busy. */
+const WAIT_MS = 5 * 60_000
+
+/** Events at which a job begins to search for a provider, or has found one. */
+const SEARCH_EVENTS = new Set(['job:offered', 'job:attempt-failed', 'job:planned', 'job:driver-lost'])
+
+export interface TrialJobsOptions {
+  node: StudyNode
+  folder: EntryFolder<StudySetup>
+  setup: StudySetup
+  listener: TrialJobsListener
+  signal: AbortSignal
+}
+
+export class TrialJobs {
+  readonly #options: TrialJobsOptions
+  readonly #searching = new Set<JobId>()
+  /** New events of jobs whose earlier events are still being read. They are handled after those. */
+  readonly #deferred = new Map<JobId, LogEvent[]>()
+
+  constructor(options: TrialJobsOptions) {
+    this.#options = options
+  }
+
+  /** Undefined if the node does not know the job. */
+  view(job: JobId | undefined): JobView | undefined {
+    return job === undefined ? undefined : knownJob(this.#options.node, job)
+  }
+
+  /** Picks the jobs that found all providers busy and still search. */
+  searching(jobs: readonly JobId[]): JobId[] {
+    for (const job of jobs) {
+      const phase = this.view(job)?.phase
+      if (phase === JobPhase.waiting) this.#searching.add(job)
+      else if (phase !== JobPhase.offered) this.#searching.delete(job)
+    }
+    return jobs.filter((job) => this.#searching.has(job))
+  }
+
+  /** Submits a trial's job. If the node was killed after an earlier submission, that job is found and used (`isFound`). */
+  async submit(study: Study, trial: Trial): Promise<{ job: JobId; isFound: boolean }> {
+    const { node, folder, setup } = this.#options
+    const name = `${setup.name}-${trial.number}`
+    const known = new Set(study.trials.map(({ job }) => job))
+    const isOrphan = (one: JobView): boolean =>
+      one.name === name && one.submittedAt >= setup.openedAt && one.phase !== JobPhase.ended && !known.has(one.job)
+    const orphan = node.jobs().find(isOrphan)
+    if (orphan !== undefined) return { job: orphan.job, isFound: true }
+    const env = { ...(await folder.env()), SWARM_TRIAL: this.#trialVariable(trial) }
+    const output = join(setup.output, 'trials', String(trial.number).padStart(3, '0'))
+    const source = { archive: folder.archive }
+    // A study has many jobs, whose ends are no news.
+    const { job } = await node.submit({ ...setup.job, name, env, output, source, waitMs: WAIT_MS, notify: [] })
+    return { job, isFound: false }
+  }
+
+  /** The content of SWARM_TRIAL, which the program reads with `swarm.trial`. */
+  #trialVariable({ number, params }: Trial): string {
+    const { name, plan } = this.#options.setup
+    const { metric, mode, asha } = plan
+    const steps = asha === undefined ? {} : { maxStep: asha.max, rungs: rungsOf(asha) }
+    const others = JSON.stringify({ study: name, number, metric, mode, ...steps })
+    return `${others.slice(0, -1)},"params":${paramsJson(plan.space, params)}}`
+  }
+
+  /** Stops a trial's job. `onEnded` is called when it has ended. */
+  async stop(job: JobId): Promise<void> {
+    const view = this.view(job)
+    if (view === undefined || view.phase === JobPhase.ended) return this.#onEnded(job)
+    // Fails if the job ends by itself at this moment.
+    await this.#options.node.stop(job).catch(() => {})
+  }
+
+  /** Handles the events of the study's jobs until the signal aborts. @param study returns the current state */
+  async follow(study: () => Study): Promise<void> {
+    try {
+      for await (const event of this.#options.node.events({ signal: this.#options.signal })) {
+        const isOfStudy = study().trials.some(
+          ({ job, phase }) => job !== undefined && job === event.job && hasJob(phase)
+        )
+        if (isOfStudy) this.#onEvent(event.job ?? '', event)
+      }
+    } catch (error) {
+      // The events also end when the node closes, and then the study is left too.
+      if (!this.#options.signal.aborted) throw error
+    }
+  }
+
+  #onEvent(job: JobId, event: LogEvent): void {
+    const deferred = this.#deferred.get(job)
+    if (deferred !== undefined) return void deferred.push(event)
+    if (event.event === 'job:started') this.#onStarted(job)
+    if (event.event === 'job:progress') this.#onReport(job, event)
+    if (event.event === 'job:ended') this.#onEnded(job)
+    if (SEARCH_EVENTS.has(event.event)) this.#options.listener.onSearchChange()
+  }
+
+  #onStarted(job: JobId, view = this.view(job)): void {
+    this.#options.listener.onPlaced(job, view?.members.map(({ name }) => name) ?? [])
+  }
+
+  /** In an event, null stands for a reported value that is not a finite number. */
+  #onReport(job: JobId, { attempt = 1, number, step, metrics }: LogEvent): void {
+    const { metric } = this.#options.setup.plan
+    const all = (metrics ?? {}) as Record<string, number | null>
+    const value = Object.hasOwn(all, metric) ? (all[metric] ?? Number.NaN) : undefined
+    const counted = { attempt, number: Number(number), step: Number(step ?? 0) }
+    this.#options.listener.onNews({ type: 'reported', job, ...counted, value, names: Object.keys(all) })
+  }
+
+  #onEnded(job: JobId, view = this.view(job)): void {
+    const { outcome } = view ?? {}
+    const end = outcome === undefined ? 'lost' : jobEnd(outcome)
+    const detail = outcome === undefined ? 'the node no longer knows its job' : endDetail(outcome)
+    this.#options.listener.onNews({ type: 'jobEnded', job, end, detail }, view)
+  }
+
+  /** Handles what jobs did while the study did not run: their reports and their ends. */
+  async rejoin(jobs: readonly JobId[]): Promise<void> {
+    for (const job of jobs) this.#deferred.set(job, [])
+    for (const job of jobs) {
+      const [events, view] = await Promise.all([
+        this.#options.node.history(job).catch(() => []),
+        // A job that ended long ago is only in the node's history.
+        this.#options.node.findJob(job).catch(() => undefined)
+      ])
+      this.#catchUp(job, events, this.view(job) ?? view)
+    }
+  }
+
+  /** Handles the reports first and the end last. Otherwise the job would seem to have ended without any report. */
+  #catchUp(job: JobId, history: readonly LogEvent[], view: JobView | undefined): void {
+    const deferred = this.#deferred.get(job) ?? []
+    this.#deferred.delete(job)
+    for (const event of [...history, ...deferred]) if (event.event === 'job:progress') this.#onReport(job, event)
+    if (view?.startedAt !== undefined) this.#onStarted(job, view)
+    if (view === undefined || view.phase === JobPhase.ended) this.#onEnded(job, view)
+  }
+}

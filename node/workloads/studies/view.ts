@@ -1,0 +1,118 @@
+/** A study as the API, the command line and the result files see it. Times that end in `At` are wall-clock milliseconds. */
+import { bestTrial, lastValue, type StudyPlan, type Trial, trialsInAll } from '../../../protocol/tune/study.ts'
+import type { ProgramJob } from '../base/program-job.ts'
+import { given } from '../../core/given.ts'
+import type { StudyLog } from './study-log.ts'
+
+/** The content of `study.json`. The folder also has a journal, which `StudyLog` writes. */
+export interface StudySetup {
+  name: string
+  plan: StudyPlan
+  job: ProgramJob
+  /** Absolute path of the folder for the table, the picture and the files of the trials. */
+  output: string
+  /** A trial that reports nothing for this long has failed. */
+  reportTimeoutMs: number
+  openedAt: number
+  /** What has changed since which trial, in words. Absent if all trials had the same program and files. */
+  renewed?: string
+}
+
+/** The state of a study. `interrupted` means that it has not ended and does not run; `swarm tune resume` continues it. */
+export const StudyState = {
+  running: 'running',
+  interrupted: 'interrupted',
+  completed: 'completed',
+  stopped: 'stopped',
+  failed: 'failed'
+} as const
+export type StudyState = (typeof StudyState)[keyof typeof StudyState]
+
+export interface TrialView
+  extends Pick<Trial, 'number' | 'params' | 'phase' | 'losses' | 'redone' | 'reason'>,
+    TrialTimes {
+  /** Absent until the job was submitted. */
+  job?: string
+  /** The names of the providers that ran the trial, in order. */
+  providers: string[]
+  /** The step and the value of the last report. The value is absent if it was not a finite number. */
+  step: number
+  value?: number
+  reports: Array<{ step: number; value: number | null }>
+  rungs: Array<{ rung: number; value: number | null; verdict: 'continue' | 'stop' }>
+}
+
+export interface StudyView
+  extends Pick<StudySetup, 'name' | 'output' | 'openedAt'>,
+    Pick<StudyPlan, 'metric' | 'mode'> {
+  state: StudyState
+  /** Why the study was stopped or failed. Empty otherwise. */
+  reason: string
+  /** What the study waits for or, if for nothing, since which trial its program has changed. Otherwise empty. */
+  note: string
+  searcher: string
+  seed: number
+  asha?: { grace: number; max: number; eta: number }
+  /** What was not packed of the program's folder, and why. Only set in the response to a submission. */
+  leftOut?: string[]
+  /** How many trials there will be. */
+  wanted: number
+  /** How many trials can run at once, as of the last search for providers. */
+  slots: number
+  endedAt?: number
+  trials: TrialView[]
+  /** The number of the best trial. Absent until a trial has a value. */
+  best?: number
+  /** How many steps were reported, including those that were repeated after losses. */
+  steps: number
+  /** Grows with every change, so that `wait` can wait for the next one. */
+  version: number
+}
+
+/** When a trial began and ended. The protocol's state has no times. */
+export interface TrialTimes {
+  startedAt?: number
+  endedAt?: number
+}
+
+/** What is neither in the setup of a study nor in its journal. */
+interface StudyStatus extends Pick<StudyView, 'note' | 'slots' | 'version'> {
+  isRunning: boolean
+}
+
+type Logged = Pick<StudyLog, 'study' | 'trialTimes' | 'endedAt'>
+
+export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slots, version }: StudyStatus): StudyView {
+  const { name, output, openedAt, plan, renewed = '' } = setup
+  const { study, trialTimes, endedAt } = log
+  const trials = study.trials.map((trial) => trialView(trial, trialTimes.get(trial.number)))
+  return {
+    ...{ name, state: isRunning ? StudyState.running : stateOf(log), reason: study.reason, note: note || renewed },
+    ...{ metric: plan.metric, mode: plan.mode, searcher: plan.searcher.name, seed: plan.searcher.seed },
+    ...{ wanted: trialsInAll(study, plan), slots, output, openedAt, trials },
+    ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
+    steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
+    version
+  }
+}
+
+function stateOf({ study: { end }, endedAt }: Logged): StudyState {
+  return endedAt === undefined ? StudyState.interrupted : (end ?? StudyState.completed)
+}
+
+function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
+  const value = lastValue(trial)
+  const { number, params, phase, job, providers, reports, rungs, losses, redone, reason } = trial
+  return {
+    ...{ number, params, phase, providers: [...providers], losses, redone, reason },
+    step: reports.at(-1)?.step ?? 0,
+    reports: reports.map((one) => ({ step: one.step, value: finite(one.value) })),
+    rungs: rungs.map((one) => ({ rung: one.rung, value: finite(one.value), verdict: one.verdict })),
+    ...given({ job, value: Number.isFinite(value) ? value : undefined, ...times })
+  }
+}
+
+/** JSON cannot hold NaN, so null stands for it. */
+function finite(value: number): number | null {
+  return Number.isFinite(value) ? value : null
+}
