@@ -20,7 +20,7 @@ const FILES: ReadonlyArray<readonly [string, () => string]> = [
   ['node/app/cli/step-runs/steps.schema.json', () => schemaText(stepsJsonSchema)],
   ['node/app/cli/tune/study.schema.json', () => schemaText(studyJsonSchema)],
   ['testnet/experiment/scenario.schema.json', () => schemaText(scenarioJsonSchema)],
-  ['node/files/door/python/swarm/_client/fields.py', pythonFields],
+  ['node/python/swarm/_client/fields.py', pythonFields],
   [CLIENT_TYPES, clientTypes]
 ]
 

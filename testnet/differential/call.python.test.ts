@@ -4,7 +4,7 @@
  */
 import test from 'ava'
 import { execa } from 'execa'
-import { callNode } from '../../node/files/door/_call-node.ts'
+import { callNode } from '../../node/python/_call-node.ts'
 import { seeds } from './_seeds.ts'
 import { generateProject } from './_call-project.ts'
 

@@ -14,7 +14,7 @@ import { NOTEBOOK_PORT } from '../../jobs/running/requester/notebook.ts'
 import { listenForDashboard, NOTEBOOK_PAGE } from './dashboard-listener.ts'
 
 const run = promisify(execFile)
-const PACKAGE = fileURLToPath(new URL('../../files/door/python', import.meta.url))
+const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 const CLIENT = fileURLToPath(new URL('_notebook-client.ts', import.meta.url))
 /** JupyterLab has 90 packages. A machine that needs longer for them skips this test. */
 const INSTALL_MS = 150_000

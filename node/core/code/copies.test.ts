@@ -17,7 +17,7 @@ function makeClone(t: ExecutionContext) {
   write('package.json', '{}')
   write('node/late.ts', 'first')
   write('node/late.test.ts', '')
-  write('node/files/door/python/swarm/__init__.py', 'first')
+  write('node/python/swarm/__init__.py', 'first')
   write('protocol/peer.ts', '')
   write('proto/gen/swarm.js', '')
   write('node_modules/used/index.js', 'first')
@@ -66,7 +66,7 @@ test('a copy has what a running node needs, and stays as it is when the clone an
   const { root, write, home } = makeClone(t)
   const node = await use(t, root, home)
   t.deepEqual(filesIn(node.copy), [
-    'node/files/door/python/swarm/__init__.py',
+    'node/python/swarm/__init__.py',
     'node/late.ts',
     'package.json',
     'proto/gen/swarm.js',
@@ -74,10 +74,10 @@ test('a copy has what a running node needs, and stays as it is when the clone an
   ])
   t.deepEqual(filesIn(join(node.copy, '../../node_modules')), ['.package-lock.json', 'used/index.js'])
   write('node/late.ts', 'second')
-  fs.rmSync(join(root, 'node', 'files', 'door'), { recursive: true })
+  fs.rmSync(join(root, 'node', 'python'), { recursive: true })
   fs.rmSync(join(root, 'node_modules'), { recursive: true })
   t.is(node.read('node/late.ts'), 'first')
-  t.is(node.read('node/files/door/python/swarm/__init__.py'), 'first')
+  t.is(node.read('node/python/swarm/__init__.py'), 'first')
   t.is(node.read('../../node_modules/used/index.js'), 'first')
 })
 

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import type { ExecutionContext } from 'ava'
 import type { GangMember } from './_gang.ts'
 
-export const PACKAGES = new URL('../door/python', import.meta.url).pathname
+export const PACKAGES = new URL('../../python', import.meta.url).pathname
 
 /** What each program begins with. `Member` is one member of an attempt with folders of its own. */
 const START = `

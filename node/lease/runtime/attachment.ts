@@ -1,6 +1,6 @@
 /**
  * Programs beside that of the job. Those that let its requester into the sandbox are in
- * `node/files/door/python/_swarm_attach`.
+ * `node/python/_swarm_attach`.
  */
 import { fileURLToPath } from 'node:url'
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
@@ -41,13 +41,13 @@ export function imageAttachmentSpec(
 ): ExecSpec {
   const isSsh = program === 'ssh'
   const name = isSsh ? 'ssh' : 'image_shell'
-  const file = fileURLToPath(new URL(`../../files/door/python/_swarm_attach/${name}.py`, import.meta.url))
+  const file = fileURLToPath(new URL(`../../python/_swarm_attach/${name}.py`, import.meta.url))
   const argv = [environment.python, file, ...(isSsh ? [sshPackageFolder(environment)] : [])]
   return { task: 'serve', argv, env, cwd: isSsh ? user.home : folder, inImage: true, stdout: 'pipe' }
 }
 
 /**
- * The program that saves what a job writes, in case a provider is lost. It is in `node/files/door/python/_swarm_saving`, runs as
+ * The program that saves what a job writes, in case a provider is lost. It is in `node/python/_swarm_saving`, runs as
  * the job's user, and takes its orders from standard input.
  */
 export function saverSpec(python: string, logFile: string): ExecSpec {

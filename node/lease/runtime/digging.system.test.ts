@@ -8,7 +8,7 @@ import test from 'ava'
 import { whyNot } from '../../machine/privileged/_lab.ts'
 import { programSource } from './programs.ts'
 
-const PACKAGE = new URL('../../files/door/python', import.meta.url).pathname
+const PACKAGE = new URL('../../python', import.meta.url).pathname
 const missing = await whyNot()
 const real = missing === '' ? test : test.skip
 

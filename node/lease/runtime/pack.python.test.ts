@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import { programSource } from './programs.ts'
 
-const PACKAGE = new URL('../../files/door/python', import.meta.url).pathname
+const PACKAGE = new URL('../../python', import.meta.url).pathname
 
 /**
  * What a requester gets if a program runs `script` in a new output folder. `work` is its working directory, in which

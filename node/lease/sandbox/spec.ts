@@ -45,7 +45,7 @@ export const Inside = {
 } as const
 
 /** The folder with the Python package `swarm`. */
-const SWARM_PACKAGE = fileURLToPath(new URL('../../files/door/python', import.meta.url))
+const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 
 /** Where the node listens for the job's processes, inside the job's own namespace (see `node/files/door`). */
 export const DOOR_URL = 'http://127.0.0.1:20080'
@@ -159,7 +159,7 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     RAY_ENABLE_UV_RUN_RUNTIME_ENV: '0',
     // Ray Train's own `print` writes each line twice if stdout is wrapped, as it is in Ray's workers.
     RAY_TRAIN_ENABLE_PRINT_PATCH: '0',
-    // Lets Ray Data start to read before it has counted the cluster (see `node/files/door/python`).
+    // Lets Ray Data start to read before it has counted the cluster (see `node/python`).
     RAY_DATA_EXECUTION_CALLBACKS: '_swarm_ray.data.Budget',
     // Ray's own logs are on the host's disk, so their size is limited.
     RAY_ROTATION_MAX_BYTES: String(16 * 1024 * 1024),
@@ -205,7 +205,7 @@ export const ELASTIC_HEAD_ENVIRONMENT: Readonly<Record<string, string>> = {
 
 /**
  * Further variables of all processes of an elastic job, for Ray Train. It waits 5 s instead of 60 for a node that is
- * gone, and checks its workers twice a second, which also speeds up reports. `Recovery` (see `node/files/door/python`)
+ * gone, and checks its workers twice a second, which also speeds up reports. `Recovery` (see `node/python`)
  * lets it go on sooner after a loss. Ray Train also starts a process with each group of workers that watches
  * for nodes being drained. Nobody drains nodes here, and this process would take seconds of a core for which the first
  * step waits, so it is turned off.
@@ -238,7 +238,7 @@ export const RANKS_ENVIRONMENT: Readonly<Record<string, string>> = {
 
 /**
  * Further variables of Ray's own processes in a job with data sets, except on the lead. The worker that Ray
- * starts ahead then imports Ray Data while it waits (see `node/files/door/python`). Otherwise the first batch would wait for
+ * starts ahead then imports Ray Data while it waits (see `node/python`). Otherwise the first batch would wait for
  * this import, which takes 1.5 s of a core.
  */
 export const DATA_ENVIRONMENT: Readonly<Record<string, string>> = { RAY_preload_python_modules: '_swarm_ray.ahead' }

@@ -12,7 +12,7 @@ import { FakeNode } from '../serving/_fake-node.ts'
 import { Maps, type MapsOptions, type MapSubmission } from './maps.ts'
 import { MapState, type MapView } from './setup.ts'
 
-const PACKAGE = new URL('../../files/door/python', import.meta.url).pathname
+const PACKAGE = new URL('../../python', import.meta.url).pathname
 /**
  * Copies the program with the exact times of its files, and starts it in the copy. Ends it also if this process is killed. Shell
  * starts programs quicker than this large process does.

@@ -24,7 +24,7 @@ const OWN_FILES = {
   '_swarm_map_files.py': fileURLToPath(new URL('worker/_swarm_map_files.py', import.meta.url)),
   '_swarm_map_program.py': fileURLToPath(new URL('worker/_swarm_map_program.py', import.meta.url)),
   '_swarm_map_runner.py': fileURLToPath(new URL('worker/_swarm_map_runner.py', import.meta.url)),
-  '_swarm_pieces.py': fileURLToPath(new URL('../../files/door/python/swarm/_pieces.py', import.meta.url))
+  '_swarm_pieces.py': fileURLToPath(new URL('../../python/swarm/_pieces.py', import.meta.url))
 }
 
 /** A map as a user submits it. */

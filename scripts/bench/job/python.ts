@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { execa } from 'execa'
-import { clientPath } from '../../../node/files/door/_client-path.ts'
+import { clientPath } from '../../../node/python/_client-path.ts'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'

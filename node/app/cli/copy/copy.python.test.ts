@@ -27,7 +27,7 @@ import { runRemotely } from './remote-program.ts'
 import { COMPLETE, openUpload } from './upload.ts'
 
 const program = (name: string): string =>
-  fileURLToPath(new URL(`../../../files/door/python/_swarm_attach/${name}.py`, import.meta.url))
+  fileURLToPath(new URL(`../../../python/_swarm_attach/${name}.py`, import.meta.url))
 const ODD = Buffer.from('Mu\xf1oz', 'latin1')
 
 /** A folder that plays a sandbox, with the programs that a provider runs there, and one of this machine. */

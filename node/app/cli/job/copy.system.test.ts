@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { JOB } from '../../http/_samples.ts'
 import { makePlace, serveDouble, swarm } from '../_harness.ts'
 
-const PROGRAMS = fileURLToPath(new URL('../../../files/door/python/_swarm_attach/', import.meta.url))
+const PROGRAMS = fileURLToPath(new URL('../../../python/_swarm_attach/', import.meta.url))
 /** Python itself: version managers such as pyenv put a script of this name before it, which changes PATH. */
 const INTERPRETER = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim()
 /** Plays the sandbox's Python, which finds the programs below /swarm. */

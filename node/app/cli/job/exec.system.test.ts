@@ -7,7 +7,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { makePlace, serveDouble, start } from '../_harness.ts'
 import { inTerminal } from '../terminal/_terminal.ts'
 
-const SHELL = fileURLToPath(new URL('../../../files/door/python/_swarm_attach/shell.py', import.meta.url))
+const SHELL = fileURLToPath(new URL('../../../python/_swarm_attach/shell.py', import.meta.url))
 async function setUp(t: ExecutionContext) {
   const place = makePlace(t)
   const node = await serveDouble(t, place.dataDir)

@@ -13,7 +13,7 @@ await (await connect({ start: false })).run({ command: ['true'], data: { d: 'set
 `
 const PYTHON_CLIENT = `
 import sys
-sys.path.insert(0, ${JSON.stringify(new URL('../../../files/door/python', import.meta.url).pathname)})
+sys.path.insert(0, ${JSON.stringify(new URL('../../../python', import.meta.url).pathname)})
 from swarm._client.submission import submit
 submit(["true"], {"data": {"d": "set"}})
 `

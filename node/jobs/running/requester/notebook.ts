@@ -1,4 +1,4 @@
-/** Connects a requester to the JupyterLab of its job (`swarm notebook`, `node/files/door/python/swarm/_notebook.py`). */
+/** Connects a requester to the JupyterLab of its job (`swarm notebook`, `node/python/swarm/_notebook.py`). */
 import type { Duplex } from 'node:stream'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { type DashboardTunnel, JobPhase, type JobView } from '../../job.ts'

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { openDoor } from './_listener.ts'
-import { DoorRefusal, type DoorRoute, reply } from './route.ts'
+import { openDoor } from '../files/door/_listener.ts'
+import { DoorRefusal, type DoorRoute, reply } from '../files/door/route.ts'
 
-const PACKAGE = new URL('./python', import.meta.url).pathname
+const PACKAGE = new URL('.', import.meta.url).pathname
 /** Each call of the clock returns two minutes more, which is how long a door can leave a request without a response. */
 const CLOCK = `
 import itertools, time

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { rankVariables } from '../../lease/work/rank-variables.ts'
+import { rankVariables } from '../lease/work/rank-variables.ts'
 
-const PACKAGE = new URL('./python', import.meta.url).pathname
+const PACKAGE = new URL('.', import.meta.url).pathname
 const FILES = {
   'torch/__init__.py': 'import torch.distributed, torch.optim.optimizer',
   'torch/distributed.py': `

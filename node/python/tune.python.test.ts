@@ -26,7 +26,7 @@ later.set_state(first.get_state())
 pass_on(later, {"loss": 0.25})
 print(json.dumps(reports))
 `
-const PACKAGE = fileURLToPath(new URL('python', import.meta.url))
+const PACKAGE = fileURLToPath(new URL('.', import.meta.url))
 
 test("the newest result of a search is reported without Ray's own entries, and a later attempt counts on", (t) => {
   const reports: unknown = JSON.parse(

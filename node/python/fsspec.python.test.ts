@@ -8,13 +8,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { systemClock } from '../../core/clock.ts'
-import { openDoor } from './_listener.ts'
-import { PrimaryStorage } from '../storage/primary.ts'
-import { storageRoute } from '../storage/storage-route.ts'
-import { DiskStore } from '../storage/disk-store.ts'
+import { systemClock } from '../core/clock.ts'
+import { openDoor } from '../files/door/_listener.ts'
+import { PrimaryStorage } from '../files/storage/primary.ts'
+import { storageRoute } from '../files/storage/storage-route.ts'
+import { DiskStore } from '../files/storage/disk-store.ts'
 
-const PACKAGE = new URL('./python', import.meta.url).pathname
+const PACKAGE = new URL('.', import.meta.url).pathname
 const MAX_BYTES = 20_000_000
 
 /**

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
 
-const FILE = fileURLToPath(new URL('python/_swarm_ray/dashboard.py', import.meta.url))
+const FILE = fileURLToPath(new URL('_swarm_ray/dashboard.py', import.meta.url))
 
 /** Its command line is that of Ray's dashboard: it listens at `--host` and `--port`. */
 const WEB_SERVER = `

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
 
-const PACKAGE = fileURLToPath(new URL('python', import.meta.url))
+const PACKAGE = fileURLToPath(new URL('.', import.meta.url))
 
 /** Gives the fork a command whose script notes its surroundings in a file, and prints them with its exit code. */
 const PROGRAM = `

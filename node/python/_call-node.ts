@@ -47,7 +47,7 @@ export async function callNode(t: ExecutionContext, pythons = ['python3', 'pytho
     const output = mkdtempSync(join(root, 'output-'))
     for (const from of [folder, ...alsoFrom]) cpSync(from, work, { recursive: true })
     // Jobs have the package `swarm`, but not its dependencies.
-    const own = { PYTHONPATH: join(import.meta.dirname, 'python'), SWARM_API: 'unused', SWARM_OUTPUT: output }
+    const own = { PYTHONPATH: import.meta.dirname, SWARM_API: 'unused', SWARM_OUTPUT: output }
     const options = { cwd: work, env: { ...base, ...job.env, ...own }, extendEnv: false }
     const { all, exitCode } = await execa(inJob, job.command.slice(1), { ...options, all: true, reject: false })
     const outcome = { cause: exitCode === 0 ? 'succeeded' : 'failed', exitCode, detail: '' }

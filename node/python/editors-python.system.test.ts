@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { findEnvironment } from '../../lease/environment/environment.ts'
-import { hasSshPackage, sshPackageFolder } from '../../lease/environment/ssh-package.ts'
+import { findEnvironment } from '../lease/environment/environment.ts'
+import { hasSshPackage, sshPackageFolder } from '../lease/environment/ssh-package.ts'
 
-const SERVER = new URL('./python/_swarm_attach/ssh.py', import.meta.url).pathname
+const SERVER = new URL('./_swarm_attach/ssh.py', import.meta.url).pathname
 const environment = await findEnvironment()
 const isMissing =
   environment === undefined || !hasSshPackage(environment) || spawnSync('ssh', ['-V']).error !== undefined

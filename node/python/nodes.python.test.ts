@@ -25,7 +25,7 @@ def sleep(seconds):
 module.wait_for_lost_nodes(nodes, lambda node: state()[node["NodeID"]][1], lambda: time[0], sleep)
 print(round(time[0], 1))
 `
-const FILE = fileURLToPath(new URL('python/_swarm_ray/nodes.py', import.meta.url))
+const FILE = fileURLToPath(new URL('_swarm_ray/nodes.py', import.meta.url))
 
 type Story = Record<string, Record<string, [alive: boolean, answers: boolean]>>
 

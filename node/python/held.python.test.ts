@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import test, { type ExecutionContext } from 'ava'
 
-const HELD = new URL('./python/swarm/_held.py', import.meta.url).pathname
+const HELD = new URL('./swarm/_held.py', import.meta.url).pathname
 /** A script like those that pip makes, with one line before the guard. */
 const SCRIPT = `#!/usr/bin/env python3
 import sys

@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
-import { holdsGolden } from '../../core/_golden.ts'
+import { holdsGolden } from '../core/_golden.ts'
 
-const FOLDER = fileURLToPath(new URL('python/swarm', import.meta.url))
+const FOLDER = fileURLToPath(new URL('swarm', import.meta.url))
 
 /** Prints all that programs can name; a parameter without a default has a `!`. */
 const PROMISES = `

@@ -73,7 +73,7 @@ coordinator.cancel_request()
 step()
 print(json.dumps(steps))
 `
-const PACKAGE = fileURLToPath(new URL('python', import.meta.url))
+const PACKAGE = fileURLToPath(new URL('.', import.meta.url))
 
 function runPython(program: string, ...args: readonly string[]): unknown {
   return JSON.parse(execFileSync('python3', ['-I', '-B', '-c', program, PACKAGE, ...args], { encoding: 'utf8' }))

@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path'
 import { execa } from 'execa'
 import { parse } from 'smol-toml'
 
-const ROOT = join(import.meta.dirname, '..', '..', '..')
+const ROOT = join(import.meta.dirname, '..', '..')
 const CACHE = join(ROOT, 'node_modules', '.cache')
 const INSTALL_MS = 180_000
 
@@ -19,7 +19,7 @@ export async function clientPath(): Promise<string> {
   const { dependencies } = project as { dependencies: string[] }
   const folder = join(CACHE, `python-client-${hash('sha256', dependencies.join('\n')).slice(0, 12)}`)
   if (!existsSync(folder)) await (installation ??= install(dependencies, folder))
-  return [join(import.meta.dirname, 'python'), folder].join(delimiter)
+  return [import.meta.dirname, folder].join(delimiter)
 }
 
 async function install(dependencies: string[], folder: string): Promise<void> {

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { openDoor } from './_listener.ts'
-import { type ProgramReport, Reporter, reportRoute } from './report.ts'
+import { openDoor } from '../files/door/_listener.ts'
+import { type ProgramReport, Reporter, reportRoute } from '../files/door/report.ts'
 
-const PACKAGE = new URL('./python', import.meta.url).pathname
+const PACKAGE = new URL('.', import.meta.url).pathname
 const PROGRAM = `
 import swarm, sys
 

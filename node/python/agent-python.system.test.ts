@@ -4,9 +4,9 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { findEnvironment } from '../../lease/environment/environment.ts'
+import { findEnvironment } from '../lease/environment/environment.ts'
 
-const AGENT = new URL('./python/swarm/_agent.py', import.meta.url).pathname
+const AGENT = new URL('./swarm/_agent.py', import.meta.url).pathname
 /** Calls the agent as Ray's processes do when they start. */
 const CALL_AGENT = `import grpc, sys
 ask = grpc.insecure_channel("127.0.0.1:" + sys.argv[1]).unary_unary("/ray.rpc.ReporterService/HealthCheck")
