@@ -2,8 +2,8 @@
 import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
-import { bookIntroduction, type Ledger, unreadLedger, withPast } from './standing/ledger.ts'
-import { bookReceipt, isOwn, receiptId, receiptOf, type SignedReceipt } from './standing/receipts.ts'
+import { bookIntroduction, type Ledger, unreadLedger, withPast } from './reputation/ledger.ts'
+import { bookReceipt, isOwn, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
 
 /** The receipts of earlier releases have been read. `accounts` has what passed with each peer by them. */
 export interface StandingRead {

@@ -31,7 +31,7 @@ import type { Preference } from './market/ranker.ts'
 import type { SeenRun } from './market/speeds.ts'
 import type { MismatchCount } from './fit/advert.ts'
 import type { Hash } from './messages/envelope.ts'
-import type { Ledger } from './standing/ledger.ts'
+import type { Ledger } from './reputation/ledger.ts'
 import type { Rng } from './rng.ts'
 
 /** The time of a turn. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */

@@ -13,7 +13,7 @@ import type { RequesterOptions } from './requester/options.ts'
 import { createRequester } from './requester/requester.ts'
 import { initialRequester, type RequesterState } from './requester/state.ts'
 import { initialState } from './provider/state.ts'
-import { emptyLedger, isComplete, type Ledger, unreadLedger } from './standing/ledger.ts'
+import { emptyLedger, isComplete, type Ledger, unreadLedger } from './reputation/ledger.ts'
 
 export interface PeerState {
   requester: RequesterState

@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path'
 import { sourceOf } from '../node/core/installation.ts'
 import { bundle, bundleClient } from './bundle.ts'
 import { importsOf } from './imports.ts'
-import { bundlePage } from './page.ts'
+import { bundlePage } from './bundle-dashboard.ts'
 import { ROOT } from './suite.ts'
 
 const DIST = join(ROOT, 'dist')

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { openDoor } from '../files/door/_listener.ts'
-import { type ProgramReport, Reporter, reportRoute } from '../files/door/report.ts'
+import { openDoor } from '../files/job-api/_listener.ts'
+import { type ProgramReport, Reporter, reportRoute } from '../files/job-api/report.ts'
 
 const PACKAGE = new URL('.', import.meta.url).pathname
 const PROGRAM = `

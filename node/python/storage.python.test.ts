@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { openDoor } from '../files/door/_listener.ts'
-import { DoorRefusal, type DoorRoute, reply } from '../files/door/route.ts'
+import { openDoor } from '../files/job-api/_listener.ts'
+import { DoorRefusal, type DoorRoute, reply } from '../files/job-api/route.ts'
 
 const PACKAGE = new URL('.', import.meta.url).pathname
 /** Each call of the clock returns two minutes more, which is how long a door can leave a request without a response. */

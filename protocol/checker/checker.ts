@@ -4,7 +4,7 @@
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
 import { createLossRule } from './losses.ts'
-import { createPromisesRule, createReplayRule } from './promises.ts'
+import { createPromisesRule, createReplayRule } from './journaled.ts'
 import { type CheckOptions, type LogLine, type Rule, type Violation, leaseOf, recordsOf } from './rule.ts'
 import { createUnitsRule } from './units.ts'
 

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { DAY_MS, fileOf, keeper, MADE_AT } from './_keepers.ts'
+import { DAY_MS, fileOf, keeper, MADE_AT } from './_maintainers.ts'
 import {
   encodeExclusions,
   type Exclusion,

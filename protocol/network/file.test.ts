@@ -1,5 +1,5 @@
 import test from 'ava'
-import { DAY_MS, FIVE, fileOf, keeper, MADE_AT, signedBy, verify } from './_keepers.ts'
+import { DAY_MS, FIVE, fileOf, keeper, MADE_AT, signedBy, verify } from './_maintainers.ts'
 import { fileProblem, MAX_FILE_BYTES, newestOf, nextProblem, signersProblem } from './file.ts'
 import { packFile, readFile, unpackFile } from './file-wire.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { EndCause, type JobOffer, type ReceiptSignature, type UsageReceipt } from '../messages/messages.ts'
-import { balanceOf, book, bookIntroduction, emptyLedger } from '../standing/ledger.ts'
+import { balanceOf, book, bookIntroduction, emptyLedger } from '../reputation/ledger.ts'
 import { Bench } from './_bench.ts'
 import { alice, named, NEEDS, SETTINGS, signedBy, WALL_START } from './_fixtures.ts'
 

@@ -4,8 +4,8 @@
  */
 import type { LeaseKey } from '../machine.ts'
 import type { JobId, JobOffer, MessageOf, PeerId, ReceiptSignature, Signed } from '../messages/messages.ts'
-import { roomAt, roomOf } from '../standing/ledger.ts'
-import { expectedWorthMs, speedOfUnits } from '../standing/worth.ts'
+import { roomAt, roomOf } from '../reputation/ledger.ts'
+import { expectedWorthMs, speedOfUnits } from '../reputation/worth.ts'
 import type { LeaseRow } from './state.ts'
 import { leaseKey } from './state.ts'
 import { timerKey, type Turn } from './turn.ts'

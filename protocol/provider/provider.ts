@@ -17,7 +17,7 @@ import { onReport } from './route-report.ts'
 import { onTimer } from './route-timer.ts'
 import { initialState, leaseKey, type ProviderState, type ProviderTable } from './state.ts'
 import { Turn } from './turn.ts'
-import { emptyLedger } from '../standing/ledger.ts'
+import { emptyLedger } from '../reputation/ledger.ts'
 import { callWaiting } from './bidding/waiting-calls.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 

@@ -20,7 +20,7 @@ import type {
 } from '../messages/messages.ts'
 import type { Issued } from './introductions.ts'
 import type { Introducer, ProviderLive, Usage } from './state.ts'
-import type { Introduced } from '../standing/ledger.ts'
+import type { Introduced } from '../reputation/ledger.ts'
 
 /** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
 interface About extends JournalRecord {

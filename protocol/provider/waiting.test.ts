@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { JobOffer } from '../messages/messages.ts'
-import { book, emptyLedger, type Ledger } from '../standing/ledger.ts'
+import { book, emptyLedger, type Ledger } from '../reputation/ledger.ts'
 import { Bench, running } from './_bench.ts'
 import {
   alice,

@@ -9,7 +9,7 @@ import type { RequesterOptions } from './options.ts'
 import type { RequesterRecord } from './records.ts'
 import { createRequester } from './requester.ts'
 import type { RequesterState } from './state.ts'
-import { emptyLedger, type Ledger } from '../standing/ledger.ts'
+import { emptyLedger, type Ledger } from '../reputation/ledger.ts'
 
 export const JOB = 'j-0123456789abcdef'
 export const sha256 = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { type Introduction, RefusalCode } from '../messages/messages.ts'
-import { book, emptyLedger } from '../standing/ledger.ts'
+import { book, emptyLedger } from '../reputation/ledger.ts'
 import { refusal } from './_messages.ts'
 import { Script, specOf, submitOf } from './_script.ts'
 

@@ -3,8 +3,8 @@
  * It asks only them, so nobody has to say whom it works with.
  */
 import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../messages/messages.ts'
-import { roomAt } from '../standing/ledger.ts'
-import { expectedWorthMs } from '../standing/worth.ts'
+import { roomAt } from '../reputation/ledger.ts'
+import { expectedWorthMs } from '../reputation/worth.ts'
 import type { GangMember, Job } from './job.ts'
 import { offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'

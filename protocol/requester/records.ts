@@ -2,7 +2,7 @@
 import type { Funnel } from '../market/funnel.ts'
 import type { JobSpec } from '../machine.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
-import type { Introduced } from '../standing/ledger.ts'
+import type { Introduced } from '../reputation/ledger.ts'
 import type { Headway, Judged } from './headway.ts'
 import type { EndedLease, Exclusion, Gang, PlanRow, Replacing } from './job.ts'
 import type { JobEvent } from './job-states.ts'

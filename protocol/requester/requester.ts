@@ -2,7 +2,7 @@
  * The requester's machine. It takes each job through offer, plan, award, commit, run and result (README sections 5, 9
  * and 10). All promises are in the journal, so the volatile state may be lost at any time.
  */
-import { emptyLedger } from '../standing/ledger.ts'
+import { emptyLedger } from '../reputation/ledger.ts'
 import type { Command, Decision, Input, Moment, Report } from '../machine.ts'
 import type { Message, MessageOf, MessageType, Signed } from '../messages/messages.ts'
 import { EndCause, RefusalCode } from '../messages/messages.ts'

@@ -3,7 +3,7 @@
  * network have a limited number of connections, and send newcomers on once most of them are taken.
  */
 import type { Candidate } from '../network/joining-candidates.ts'
-import { drawPeers, isBusy, mayStay, MOVE_MS } from '../network/joining-door.ts'
+import { drawPeers, isBusy, mayStay, MOVE_MS } from '../network/admission.ts'
 import { Joining, type JoiningInput, type JoiningNumbers, type SourcePlan } from '../network/joining.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { Kernel } from './kernel.ts'

@@ -4,11 +4,11 @@ import { COME_BACK_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'
-import type { Ledger } from '../standing/ledger.ts'
+import type { Ledger } from '../reputation/ledger.ts'
 import { Kernel } from './kernel.ts'
 import { Network } from './network.ts'
 import { SimNode } from './node.ts'
-import { Promises } from './promises.ts'
+import { Promises } from './double-leases.ts'
 import { drawScenario, type Scenario, TERM_MS } from './scenario.ts'
 
 /**

@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { FakeCard, UUID } from '../../node/lease/cards/_cuda.ts'
+import { FakeCard, UUID } from '../../node/lease/gpus/_cuda.ts'
 
 /** What `nvidia-smi` says of the card. */
 export interface CardState {

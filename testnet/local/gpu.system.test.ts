@@ -1,6 +1,6 @@
 /** The whole road of a GPU: a provider tests and offers it, a job computes on it, and it breaks. Only the card is a stand-in. */
 import test from 'ava'
-import { whyNoCompiler } from '../../node/lease/cards/_cuda.ts'
+import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { answer } from '../../node/app/http/client.ts'
 import type { Levels } from '../../node/core/usage/view.ts'
 import { GpuMachine } from './_gpu-machine.ts'

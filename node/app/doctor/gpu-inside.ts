@@ -1,6 +1,6 @@
 /** Runs programs in a sandbox like that of a job with all GPUs of the machine, and says what they saw. */
 import { text } from 'node:stream/consumers'
-import { type CardSandboxes, withSandbox } from '../../lease/cards/sandbox.ts'
+import { type CardSandboxes, withSandbox } from '../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { COMPILE_PROGRAM, type CompilerReport, readCompilerReport } from '../../lease/sandbox/compiler.ts'
 import { sandboxEnvironment } from '../../lease/sandbox/spec.ts'

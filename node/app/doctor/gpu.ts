@@ -4,8 +4,8 @@
  */
 import { readFile } from 'node:fs/promises'
 import { arch, release } from 'node:os'
-import type { CardSandboxes } from '../../lease/cards/sandbox.ts'
-import { testCard } from '../../lease/cards/test-card.ts'
+import type { CardSandboxes } from '../../lease/gpus/sandbox.ts'
+import { testCard } from '../../lease/gpus/test-gpu.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { detectResources, type Resources } from '../../machine/gpu/resources.ts'
 import { given } from '../../core/given.ts'

@@ -4,7 +4,7 @@
  */
 import { readdir, rm, rmdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { CardSandboxes } from '../../lease/cards/sandbox.ts'
+import type { CardSandboxes } from '../../lease/gpus/sandbox.ts'
 import { stateDir } from '../../core/config/paths.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'

@@ -8,7 +8,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { DashboardTunnel } from '../../jobs/job.ts'
-import { checkSource, Entrance } from '../page/guard.ts'
+import { checkSource, Entrance } from '../dashboard/guard.ts'
 
 export interface DashboardListener {
   /** Returns a new address, which works once. */

@@ -5,9 +5,9 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Digest } from '../../../protocol/messages/messages.ts'
-import { withResponseMemory } from '../door/body-memory.ts'
-import { DoorRefusal } from '../door/refusal.ts'
-import { reply, sendPart } from '../door/route.ts'
+import { withResponseMemory } from '../job-api/body-memory.ts'
+import { DoorRefusal } from '../job-api/refusal.ts'
+import { reply, sendPart } from '../job-api/route.ts'
 import { BlobError, BlobErrorCode, unreadable } from './errors.ts'
 import type { Holding } from './source.ts'
 import { returnBuffer } from './buffer-pool.ts'

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { Door } from '../door/door.ts'
+import { Door } from '../job-api/server.ts'
 import { jobName, ownerName, tempFolder, whyNot } from '../../machine/privileged/_lab.ts'
 import { leftovers } from '../../machine/privileged/_leftovers.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'

@@ -1,7 +1,7 @@
 import { type AddressInfo, createConnection, createServer as createListener } from 'node:net'
 import { once } from 'node:events'
 import test, { type ExecutionContext } from 'ava'
-import { Door } from '../door/door.ts'
+import { Door } from '../job-api/server.ts'
 import { library, noise, scratch, writeSet } from './_sets.ts'
 import { dataRoute, type ServedSet } from './route.ts'
 

@@ -8,9 +8,9 @@
  */
 import type { ServerResponse } from 'node:http'
 import { chunksOf, type Manifest } from '../blob/manifest.ts'
-import { withResponseMemory } from '../door/body-memory.ts'
-import { type DoorRoute, DoorRefusal, pathOf, queryOf, reply, replyRows, sendPart } from '../door/route.ts'
-import { parseRange } from '../door/range.ts'
+import { withResponseMemory } from '../job-api/body-memory.ts'
+import { type DoorRoute, DoorRefusal, pathOf, queryOf, reply, replyRows, sendPart } from '../job-api/route.ts'
+import { parseRange } from '../job-api/range.ts'
 import { within } from '../../core/waiting.ts'
 
 /** How far ahead of the reader bytes are requested, so that one with 1 Gbit/s need not stop between chunks. */

@@ -1,6 +1,6 @@
 /** The entries of a run's storage, the changes to them, and their checks: both come from other nodes too. */
 import * as z from 'zod'
-import { DoorRefusal } from '../door/route.ts'
+import { DoorRefusal } from '../job-api/route.ts'
 
 const COUNT = z.int().min(0)
 

@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { diskSpace, reserveMibOf } from '../../core/disk/disk-space.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
-import { DoorRefusal } from '../door/route.ts'
+import { DoorRefusal } from '../job-api/route.ts'
 
 /** Smaller objects fill no disk. */
 const SMALL_BYTES = 16 * 1024 * 1024

@@ -4,7 +4,7 @@
  */
 import type { Readable } from 'node:stream'
 import type { Clock } from '../../core/clock.ts'
-import { DoorRefusal } from '../door/route.ts'
+import { DoorRefusal } from '../job-api/route.ts'
 import type { StorageEntry, StorageOp } from './entry.ts'
 import { type Listed, listFolder } from './listing.ts'
 import type { Replicas } from './replicas.ts'

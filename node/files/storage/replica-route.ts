@@ -1,5 +1,5 @@
 /** `/replica` and `/saved-replica` of a door in the job's mesh: here the head's member keeps the second copy of a storage. */
-import { DoorRefusal, type DoorRoute, jsonOf, lengthOf, pathOf, reply } from '../door/route.ts'
+import { DoorRefusal, type DoorRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
 import { isEntry, isOp, isVersion } from './entry.ts'
 import type { ReceivedObject, DiskStore } from './disk-store.ts'
 import { PROGRAM_ROOM } from './room.ts'

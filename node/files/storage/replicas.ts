@@ -12,7 +12,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { ByteReader } from '../blob/byte-reader.ts'
-import { isConnectionRefused, type MeshAgent, type MeshRequest } from '../door/mesh-agent.ts'
+import { isConnectionRefused, type MeshAgent, type MeshRequest } from '../job-api/mesh-agent.ts'
 import { compareVersions, isVersion, type StorageOp } from './entry.ts'
 import type { DiskStore } from './disk-store.ts'
 

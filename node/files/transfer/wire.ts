@@ -65,13 +65,13 @@ const REQUEST = z.discriminatedUnion('kind', [
   /** A connection to the services of this node, with the key of an invitation. Versions before 0.2.0 do not know it. */
   z.object({ kind: z.literal('service'), ...OF_NO_JOB, key: SHORT_TEXT }),
   /**
-   * Shows a time that a provider signed, or a proof against it, both as base64 or empty (`node/jobs/promises/`). The answer has
+   * Shows a time that a provider signed, or a proof against it, both as base64 or empty (`node/jobs/double-leases/`). The answer has
    * the proof that is known. Versions before 0.3.0 do not know it.
    */
   z.object({ kind: z.literal('promise'), ...OF_NO_JOB, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
   /** The packed result with this digest is to stay with its provider, see `kept-results.ts`. Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
-  /** Measures how fast the units of this node are (`node/lease/cards/meter.ts`). Versions before 0.3.0 do not know it. */
+  /** Measures how fast the units of this node are (`node/lease/gpus/meter.ts`). Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('measure'), ...OF_NO_JOB })
 ])
 export type TransferRequest = z.infer<typeof REQUEST>

@@ -7,7 +7,7 @@ import { duplexPair, type Duplex } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import { NO_REQUIREMENTS, type UnitOffer } from '../../../protocol/messages/messages.ts'
-import { meterArguments, type RunProgram, serveMeter, talkTo } from '../../lease/cards/meter.ts'
+import { meterArguments, type RunProgram, serveMeter, talkTo } from '../../lease/gpus/meter.ts'
 import { measure, WrongProductError } from './measure.ts'
 import { MeasuredProviders } from './measured-providers.ts'
 

@@ -4,7 +4,7 @@ import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { PeerId, UnitId } from '../../../protocol/messages/messages.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { type MeasuredUnit, type RunProgram, serveMeter } from '../../lease/cards/meter.ts'
+import { type MeasuredUnit, type RunProgram, serveMeter } from '../../lease/gpus/meter.ts'
 
 /** So long nobody measures again who has done so: what was measured is remembered. */
 const AGAIN_MS = 60_000

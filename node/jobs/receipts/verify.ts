@@ -1,7 +1,7 @@
 /** Checks receipts: their signatures, and whether their content can be true. */
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId, Signed, SpeedNote, UsageReceipt } from '../../../protocol/messages/messages.ts'
-import { receiptId } from '../../../protocol/standing/receipts.ts'
+import { receiptId } from '../../../protocol/reputation/receipts.ts'
 import type { ReceiptVerdict, ReceiptView } from '../job.ts'
 
 export interface VerifyOptions {

@@ -3,7 +3,7 @@ import type { LogEvent } from '../../core/events/events.ts'
 import type { PairView } from '../../network/paths/view.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { TransferError } from '../../files/transfer/errors.ts'
-import { jobNetwork } from './requester/story.ts'
+import { jobNetwork } from './requester/event-history.ts'
 import { PathFollower } from './path-follower.ts'
 
 const JOB = 'j-1'

@@ -1,7 +1,7 @@
 /** Says why a machine is not offered. */
 import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
-import { withheldText } from '../../lease/cards/withheld.ts'
+import { withheldText } from '../../lease/gpus/withheld.ts'
 import type { NodeParts } from './parts.ts'
 
 /** With less free disk, the machine is not offered: the node needs the rest for its own journal. */

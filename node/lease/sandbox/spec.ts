@@ -47,7 +47,7 @@ export const Inside = {
 /** The folder with the Python package `swarm`. */
 const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 
-/** Where the node listens for the job's processes, inside the job's own namespace (see `node/files/door`). */
+/** Where the node listens for the job's processes, inside the job's own namespace (see `node/files/job-api`). */
 export const DOOR_URL = 'http://127.0.0.1:20080'
 
 /** Variables by which all programs of a job find what Swarm offers them. */

@@ -2,7 +2,7 @@
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../privileged/verbs.ts'
-import { type Card, type MachineGpus, selectCards } from './gpu-cards.ts'
+import { type Card, type MachineGpus, selectCards } from './leasable.ts'
 import { divide, offeredMemoryMib } from './shares.ts'
 
 /** What the machine has. */

@@ -18,7 +18,7 @@ import { JobState } from '../job-states.ts'
 import { storageHolders } from '../losses.ts'
 import { termsFor } from '../options.ts'
 import { outcomeOf } from '../../messages/make.ts'
-import { speedOfUnits } from '../../standing/worth.ts'
+import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Turn } from '../turn.ts'
 
 /**

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packFile } from '../../../protocol/network/file-wire.ts'
-import { EMPTY_DRAFT, makeFile, signFile } from '../../../node/network/keepers/draft.ts'
+import { EMPTY_DRAFT, makeFile, signFile } from '../../../node/network/maintainers/draft.ts'
 import { loadOrCreateIdentity } from '../../../node/network/p2p/identity.ts'
 import type { NodePlan } from '../../local/plan.ts'
 import { startDht } from './public-dht.ts'

@@ -1,6 +1,6 @@
 /** What a run can replace or add in its simulated nodes. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
-import type { Ledger } from '../../../protocol/standing/ledger.ts'
+import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { World } from '../part.ts'
 import type { Directory } from './directory.ts'
 import type { OnGossip, PubSub } from './pubsub.ts'

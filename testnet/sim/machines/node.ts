@@ -8,7 +8,7 @@ import { MAX_SKEW_MS, HEARTBEAT_EVERY_MS, MESSAGE_TTL_MS } from '../../../protoc
 import type { Heartbeat, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerMachine, PeerMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
-import type { Ledger } from '../../../protocol/standing/ledger.ts'
+import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { Host } from './host.ts'
 import { Journal } from './journal.ts'
 import { SimRng } from './rng.ts'

@@ -4,7 +4,7 @@
  */
 import { Purpose, Stream } from '../math/random.ts'
 
-/** Reservations that a node wants (`node/network/p2p/relay/relay-keeper.ts`). */
+/** Reservations that a node wants (`node/network/p2p/relay/relay-manager.ts`). */
 export const RESERVATIONS = 3
 /** How long a node takes to notice that a relay has gone, and to find another one. */
 const REPLACE_MS = 15_000

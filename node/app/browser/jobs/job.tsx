@@ -16,7 +16,7 @@ import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
-import { Road } from './road.tsx'
+import { Road } from './timeline.tsx'
 
 const JOB_MS = 2000
 const ROAD_MS = 20_000

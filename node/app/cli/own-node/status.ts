@@ -1,6 +1,6 @@
 /** `swarm status`: shows what the running node is, offers and does. */
 import { ANY_IMAGE, NO_IMAGE } from '../../../../protocol/fit/image.ts'
-import { withheldText } from '../../../lease/cards/withheld.ts'
+import { withheldText } from '../../../lease/gpus/withheld.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'

@@ -12,7 +12,7 @@ import { type Output, printJson, processOutput, type Sink, warn } from '../termi
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../run/after-file.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
-import { printHubs, withHubNews } from '../run/submission/hub-news.ts'
+import { printHubs, withHubNews } from '../run/submission/hub-notices.ts'
 import { printLeftOut } from '../run/run.ts'
 import { failureLines } from '../run/progress/summary.ts'
 import { createSteps } from '../format/steps.ts'

@@ -1,11 +1,11 @@
 /** A node's place in the network: libp2p, how others reach this machine, and its relay for the tunnels of others. */
 import { join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
-import { proves } from '../../../../protocol/standing/proof.ts'
+import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
 import { UDP_PROBE } from '../../../network/paths/mirror-probe.ts'
-import { Keepers } from '../../../network/keepers/keepers.ts'
+import { Keepers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
 import { meetingKeyOf } from '../../../network/p2p/network-key.ts'
 import { type Outside, startingAt } from '../../../network/p2p/outside.ts'

@@ -1,5 +1,5 @@
 /** Passes on how the GPUs are doing: to the node's metrics, and to the history of this machine. */
-import type { CardSample } from '../../../lease/cards/samples.ts'
+import type { CardSample } from '../../../lease/gpus/samples.ts'
 import type { GpuLevel, Metrics } from '../../../core/events/metrics.ts'
 import type { GpuLevels } from '../../../core/usage/machine.ts'
 import { type Levels, LEVELS } from '../../../core/usage/view.ts'

@@ -7,9 +7,9 @@ import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import type { PeerId, UnitId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Duplex } from 'node:stream'
-import type { Cards } from '../../../lease/cards/cards.ts'
-import { type MeasuredUnit, runInSandbox } from '../../../lease/cards/meter.ts'
-import type { CardSandboxes } from '../../../lease/cards/sandbox.ts'
+import type { Cards } from '../../../lease/gpus/gpus.ts'
+import { type MeasuredUnit, runInSandbox } from '../../../lease/gpus/meter.ts'
+import type { CardSandboxes } from '../../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
 import { OwnUnits } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
@@ -199,7 +199,7 @@ async function openCards(options: HostingOptions, host: Host): Promise<Cards | u
   const { config, clock, self, leased, stateOf, events } = options
   const { resources } = host
   if (resources === undefined || resources.gpus.length + resources.devices.size === 0) return undefined
-  const { Cards } = await import('../../../lease/cards/cards.ts')
+  const { Cards } = await import('../../../lease/gpus/gpus.ts')
   const sandboxes = sandboxesOf(config, host)
   return new Cards({
     ...{ config, clock, resources },

@@ -5,7 +5,7 @@ import test from 'ava'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import { markAsStderr } from '../../../files/transfer/log-marks.ts'
 import { type LogOptions, readLog } from './logs.ts'
-import type { FoundJob } from './story.ts'
+import type { FoundJob } from './event-history.ts'
 
 test('readers of a log with marks neither see nor count them, unless they ask for them', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-logs-'))

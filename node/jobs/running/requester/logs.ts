@@ -7,7 +7,7 @@ import type { JobFiles } from '../../../files/transfer/job-files.ts'
 import { unmarked } from '../../../files/transfer/log-marks.ts'
 import type { LogChunk } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import type { FoundJob } from './story.ts'
+import type { FoundJob } from './event-history.ts'
 
 const CHUNK_BYTES = 64 * 1024
 

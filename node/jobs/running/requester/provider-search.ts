@@ -1,11 +1,11 @@
 /** Finds providers, and adds what this node knows of each. */
 import type { PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
-import { roomAt } from '../../../../protocol/standing/ledger.ts'
+import { roomAt } from '../../../../protocol/reputation/ledger.ts'
 import { given } from '../../../core/given.ts'
 import { type KnownProvider, knownProviders, RECEIPTS_READ } from '../../history/known-providers.ts'
 import type { PastRuns } from '../../history/past-runs.ts'
 import type { ProviderQueryResult, SwarmNode } from '../../node.ts'
-import { shownProof } from '../../promises/proofs.ts'
+import { shownProof } from '../../double-leases/proofs.ts'
 import type { NodeParts } from '../parts.ts'
 
 const LOOKUP_MS = 5_000

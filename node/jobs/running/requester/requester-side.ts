@@ -20,7 +20,7 @@ import { memberToReplace } from './replacement.ts'
 import { EarlierJobs } from './earlier-jobs.ts'
 import { findProviders, type ProviderSearch } from './provider-search.ts'
 import { jobResult } from './results.ts'
-import { type FoundJob, jobStory } from './story.ts'
+import { type FoundJob, jobStory } from './event-history.ts'
 import { packJob } from './submit.ts'
 import { jobView, jobViews } from '../views.ts'
 

@@ -11,7 +11,7 @@ import type { BlobSource } from '../../../files/blob/source.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { cacheOf, library, GatedSource, noise, scratch, writeSet } from '../../../files/data/_sets.ts'
 import type { InPlaceSet } from '../../../files/data/in-place.ts'
-import { Door } from '../../../files/door/door.ts'
+import { Door } from '../../../files/job-api/server.ts'
 import type { FileGate, GateEvents } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { dataCause, LeaseData } from './data.ts'
@@ -342,7 +342,7 @@ test('a stop ends downloads without a failure, and allows the cache to remove th
 /** Sends a request to the lease's route and returns the status. `onArrived` is called when the route has the request. */
 async function served(t: ExecutionContext, data: LeaseData, path: string, onArrived = () => {}): Promise<number> {
   const { createServer } = await import('node:http')
-  const { DoorRefusal } = await import('../../../files/door/route.ts')
+  const { DoorRefusal } = await import('../../../files/job-api/route.ts')
   const server = createServer((request, response) => {
     Promise.resolve(data.route.handle(request, response)).catch((error: unknown) => {
       response.writeHead(error instanceof DoorRefusal ? error.status : 500).end()

@@ -9,7 +9,7 @@ import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import type { BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
-import { attemptOwner } from '../../../files/transfer/keeper.ts'
+import { attemptOwner } from '../../../files/transfer/result-holder.ts'
 import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
 import type { LeaseContext } from './parts.ts'
 

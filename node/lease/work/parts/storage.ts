@@ -13,7 +13,7 @@ import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts
 import { forwardRoute, storageRoute } from '../../../files/storage/storage-route.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
-import type { LeaseDoor } from './door.ts'
+import type { LeaseDoor } from './job-api.ts'
 import type { LeaseContext } from './parts.ts'
 
 /** If no other member can take the second copy, they are asked again after this time. */

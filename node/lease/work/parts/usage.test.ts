@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { CardSample } from '../../cards/samples.ts'
+import type { CardSample } from '../../gpus/samples.ts'
 import { LeaseUsage } from './usage.ts'
 
 const unit = (name: string, model: string) => ({

@@ -1,6 +1,6 @@
 /** Measures how busy the GPUs, the cores and the memory of one lease are, from the start of its work to its end. */
-import type { CardSample, CardSamples } from '../../cards/samples.ts'
-import { known } from '../../cards/smi-output.ts'
+import type { CardSample, CardSamples } from '../../gpus/samples.ts'
+import { known } from '../../gpus/smi-output.ts'
 import type { SetProgress } from '../../../files/data/progress.ts'
 import type { UnitId } from '../../../../protocol/messages/messages.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'

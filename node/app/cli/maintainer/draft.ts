@@ -1,0 +1,168 @@
+/** `swarm keeper new` and `swarm keeper draft`: write a network file that the keepers then sign. */
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { RULE_BOUNDS, type Seed, unfinished } from '../../../../protocol/network/file.ts'
+import type { Exclusion } from '../../../../protocol/network/file-exclusions.ts'
+import { type FileParcel, keyOfPeer } from '../../../../protocol/network/file-wire.ts'
+import { readProof } from '../../../../protocol/reputation/proof.ts'
+import { type Draft, draftOf, EMPTY_DRAFT, makeFile } from '../../../network/maintainers/draft.ts'
+import { notFinished } from '../../../network/maintainers/errors.ts'
+import { createVerify } from '../../../network/p2p/identity.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { shellWord } from '../format/text.ts'
+import { readGivenBytes } from '../command/given-file.ts'
+import { printJson } from '../terminal/output.ts'
+import { time, whole } from '../run/submission/values.ts'
+import { givenFile, writeNew } from './files.ts'
+import { fileJson, showFile } from './show.ts'
+
+interface DecisionFlags {
+  keeper?: string[]
+  threshold?: string
+  seed?: string[]
+  strangers?: string
+  term?: string
+  output?: string
+}
+
+interface ChangeFlags extends DecisionFlags {
+  withoutKeeper?: string[]
+  withoutSeed?: string[]
+  exclude?: string
+  why?: string
+  for?: string
+  proof?: string
+  readmit?: string[]
+}
+
+export async function newFile(invocation: Invocation<DecisionFlags>): Promise<void> {
+  const { flags, args } = invocation
+  const network = args[0] ?? ''
+  if ((flags.keeper ?? []).length === 0)
+    throw new UsageError(
+      'a network needs keepers',
+      'each of them types `swarm keeper key`; add the lines with --keeper'
+    )
+  finish(invocation, makeFile(decided(EMPTY_DRAFT, flags), dates(flags), { network }))
+}
+
+export async function draftFile(invocation: Invocation<ChangeFlags>): Promise<void> {
+  const { flags, args } = invocation
+  const before = await givenFile(args[0], invocation)
+  const problem = unfinished(before, createVerify())
+  if (problem !== undefined) throw notFinished(`version ${before.file.version}`, problem)
+  const when = dates(flags)
+  const draft = draftOf(before, when.madeAt)
+  const left = {
+    ...draft,
+    keepers: without('--without-keeper', draft.keepers, flags.withoutKeeper),
+    seeds: without('--without-seed', draft.seeds, flags.withoutSeed),
+    exclusions: [
+      ...without('--readmit', draft.exclusions, flags.readmit),
+      ...excluded(flags, before.file.network, when.madeAt)
+    ]
+  }
+  finish(invocation, makeFile(decided(left, flags), when, { before }))
+}
+
+/** Takes away those that the user names by their peer id. @throws UsageError if one is not there */
+function without<T extends PeerId | { peer: PeerId }>(
+  flag: string,
+  all: readonly T[],
+  names: readonly string[] = []
+): T[] {
+  const idOf = (one: T): PeerId => (typeof one === 'string' ? one : one.peer)
+  const unknown = names.find((name) => !all.some((one) => idOf(one) === name))
+  if (unknown !== undefined)
+    throw new UsageError(`${flag}: ${unknown} is not there`, `there are: ${all.map(idOf).join(', ') || 'none'}`)
+  return all.filter((one) => !names.includes(idOf(one)))
+}
+
+function decided(draft: Draft, flags: DecisionFlags): Draft {
+  const keepers = [...new Set([...draft.keepers, ...(flags.keeper ?? []).map((key) => peerId('--keeper', key))])]
+  const added = (flags.seed ?? []).map(seedOf)
+  const seeds = [...draft.seeds.filter(({ peer }) => !added.some((seed) => seed.peer === peer)), ...added]
+  const { least, most } = RULE_BOUNDS.strangersPercent
+  // A threshold that was decided stays, unless the keepers have become too many or too few for it.
+  const half = Math.floor(keepers.length / 2) + 1
+  const kept = draft.threshold >= half && draft.threshold < keepers.length ? draft.threshold : half
+  return {
+    ...draft,
+    keepers,
+    seeds,
+    threshold: flags.threshold === undefined ? kept : whole('--threshold', flags.threshold, 1, 9),
+    rules:
+      flags.strangers === undefined
+        ? draft.rules
+        : { strangersPercent: whole('--strangers', flags.strangers, least, most) }
+  }
+}
+
+function dates({ term = '365d' }: DecisionFlags): { madeAt: number; endsAt: number } {
+  const madeAt = Date.now()
+  return { madeAt, endsAt: madeAt + time('--term', term, ['1d', '365d']) }
+}
+
+function peerId(flag: string, written: string): PeerId {
+  if (keyOfPeer(written) !== undefined) return written
+  throw new UsageError(
+    `${flag}: '${written}' is not a key`,
+    'use a line like 12D3KooW…, as `swarm keeper key` prints it'
+  )
+}
+
+const SEED = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d+)\/p2p\/([^/]+)$/
+
+/** Reads an address as `swarm status` prints it. */
+function seedOf(written: string): Seed {
+  const [, kind, host = '', port = '', peer = ''] = SEED.exec(written) ?? []
+  if (kind === undefined || keyOfPeer(peer) === undefined)
+    throw new UsageError(
+      `--seed: '${written}' is not the address of a node`,
+      'use one like /ip4/203.0.113.7/tcp/4101/p2p/12D3KooW…, as `swarm status` prints it there'
+    )
+  return { peer, address: `${kind === 'ip6' ? `[${host}]` : host.toLowerCase()}:${port}` }
+}
+
+function excluded(
+  { exclude, why, for: term = '30d', proof }: ChangeFlags,
+  network: string,
+  nowMs: number
+): Exclusion[] {
+  if (exclude === undefined) return []
+  if (why === undefined)
+    throw new UsageError('--exclude needs --why', 'everybody can read it: say what this peer has done')
+  const longest = proof === undefined ? '90d' : '365d'
+  const peer = peerId('--exclude', exclude)
+  return [
+    {
+      ...{ peer, why, untilMs: nowMs + time('--for', term, ['1h', longest]) },
+      ...(proof === undefined ? {} : { proof: proofAgainst(peer, proof, network) })
+    }
+  ]
+}
+
+/**
+ * Reads a proof, as bytes or as the text that `swarm providers --json` has. Nodes check it too, but only once the time is over
+ * that an exclusion lasts without one, so a wrong file would be noticed late.
+ */
+function proofAgainst(peer: PeerId, path: string, network: string): Uint8Array {
+  const given = readGivenBytes(path)
+  const text = given.toString('latin1').trim()
+  const bytes = new Uint8Array(/^[A-Za-z0-9+/]+=*$/.test(text) ? Buffer.from(text, 'base64') : given)
+  const read = readProof(bytes, { network, verify: createVerify() })
+  const hint = "save the text that `swarm providers --json` has under 'broken.proof'"
+  if (!read.ok)
+    throw new UsageError(`--proof: ${path} proves nothing in ${network}: ${read.field}: ${read.reason}`, hint)
+  if (read.promise.peer === peer) return bytes
+  throw new UsageError(`--proof: ${path} is about ${read.promise.peer}, not about ${peer}`, hint)
+}
+
+function finish({ flags, output }: Invocation<DecisionFlags>, parcel: FileParcel): void {
+  const path = writeNew(parcel, flags.output)
+  if (output.json) return printJson(output, { ...fileJson(parcel), output: path })
+  showFile(output, parcel)
+  output.err.line(
+    `written to ${path}; send it to the keepers, who type: swarm keeper sign ${shellWord(path.split('/').at(-1) ?? path)}`
+  )
+}

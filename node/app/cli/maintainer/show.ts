@@ -1,0 +1,96 @@
+/** `swarm keeper check`: shows what a network file says, what it changes, and who has signed it. */
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { type NetworkFile, type Seed, signaturesOf, unfinished } from '../../../../protocol/network/file.ts'
+import { readExclusions } from '../../../../protocol/network/file-exclusions.ts'
+import type { FileParcel } from '../../../../protocol/network/file-wire.ts'
+import { problemText } from '../../../network/maintainers/errors.ts'
+import { viewExclusion } from '../../../network/maintainers/maintainers.ts'
+import { createVerify } from '../../../network/p2p/identity.ts'
+import type { Invocation } from '../command/command.ts'
+import { printFields } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { type Output, printJson } from '../terminal/output.ts'
+import { givenFile } from './files.ts'
+
+export async function checkFile(invocation: Invocation<object>): Promise<void> {
+  const parcel = await givenFile(invocation.args[0], invocation)
+  if (invocation.output.json) return printJson(invocation.output, fileJson(parcel))
+  showFile(invocation.output, parcel)
+}
+
+/** A network file as `--json` prints it. */
+export function fileJson(parcel: FileParcel) {
+  const { exclusions: _, keepers, ...rest } = parcel.file
+  const signed = signersOf(parcel)
+  const problem = unfinished(parcel, createVerify())
+  return {
+    ...rest,
+    keepers,
+    signed,
+    exclusions: exclusionsOf(parcel).map(viewExclusion),
+    isFinished: problem === undefined,
+    ...(problem === undefined ? {} : { problem: problemText(problem) })
+  }
+}
+
+function signersOf(parcel: FileParcel): PeerId[] {
+  const keepers = new Set([...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])])
+  return [...signaturesOf(parcel, [...keepers], createVerify()).keys()]
+}
+
+function exclusionsOf({ list, file }: FileParcel) {
+  const read = list === undefined ? [] : readExclusions(list, file)
+  return Array.isArray(read) ? read : []
+}
+
+export function showFile({ out, err }: Output, parcel: FileParcel): void {
+  const { file, before } = parcel
+  const signed = new Set(signersOf(parcel))
+  const keeperLine = (keeper: PeerId): string =>
+    `${keeper}${signed.has(keeper) ? out.colors.green('  has signed') : ''}`
+  const leaving = before?.file.keepers.filter((keeper) => !file.keepers.includes(keeper)) ?? []
+  const exclusions = exclusionsOf(parcel).map(({ peer, why, untilMs, proof }) => {
+    const ground = proof === undefined ? 'without a proof' : 'with a proof'
+    return `${peer} until ${day(untilMs)}, ${ground}: ${plain(why)}`
+  })
+  printFields(out, {
+    network: `${file.network}, version ${file.version} of ${day(file.madeAt)}; the next one is due on ${day(file.endsAt)}`,
+    keepers: file.keepers.map(keeperLine).join('\n'),
+    leaving: leaving.map(keeperLine).join('\n'),
+    'have to sign': `${file.threshold} of ${file.keepers.length}`,
+    seeds: file.seeds.map(seedText).join('\n') || 'none: newcomers need another way in',
+    strangers: `get ${file.rules.strangersPercent} % of the time while others wait`,
+    excluded: exclusions.join('\n'),
+    changes: before === undefined ? '' : changes(before.file, file).join('\n')
+  })
+  const problem = unfinished(parcel, createVerify())
+  if (problem === undefined) err.line('enough keepers have signed: it can be published')
+  else err.line(`not finished: ${problemText(problem)}`)
+}
+
+/** What a keeper should look at before signing. */
+function changes(before: NetworkFile, file: NetworkFile): string[] {
+  const differences = (name: string, old: readonly string[], now: readonly string[]): string[] => [
+    ...now.filter((one) => !old.includes(one)).map((one) => `new ${name}: ${one}`),
+    ...old.filter((one) => !now.includes(one)).map((one) => `${name} is gone: ${one}`)
+  ]
+  const rows = [
+    ...differences('keeper', before.keepers, file.keepers),
+    ...differences('seed', before.seeds.map(seedText), file.seeds.map(seedText)),
+    ...(before.threshold === file.threshold ? [] : [`${file.threshold} have to sign, not ${before.threshold}`]),
+    ...(before.rules.strangersPercent === file.rules.strangersPercent
+      ? []
+      : [`strangers get ${file.rules.strangersPercent} %, not ${before.rules.strangersPercent} %`]),
+    ...(Buffer.from(before.exclusions ?? []).equals(file.exclusions ?? new Uint8Array()) ? [] : ['who is excluded'])
+  ]
+  return rows.length === 0 ? ['only the dates'] : rows
+}
+
+function seedText({ peer, address }: Seed): string {
+  return `${plain(address)}  ${peer}`
+}
+
+function day(at: number): string {
+  const date = new Date(at)
+  return Number.isNaN(date.getTime()) ? 'an impossible day' : date.toISOString().slice(0, 10)
+}

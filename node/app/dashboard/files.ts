@@ -1,0 +1,51 @@
+/**
+ * The files of the page. `scripts/bundle-dashboard.ts` makes them of `../browser/`: for the npm package when it is built, and for a clone when a
+ * node takes its copy of the code. A node that runs from the clone itself has them made when somebody opens the page.
+ */
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { extname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { SwarmError } from '../../../protocol/errors.ts'
+import { CODE_FOLDER, INSTALLED_IN } from '../../core/installation.ts'
+
+export interface PageFile {
+  body: Buffer
+  type: string
+}
+
+const READY = join(CODE_FOLDER, 'bundle', 'page')
+const BUNDLER = join(INSTALLED_IN, 'scripts', 'page.ts')
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml'
+}
+
+/** By their names. @throws SwarmError if a clone lacks the packages of which the page is made */
+export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
+  if (existsSync(READY)) return await read(READY)
+  const folder = await mkdtemp(join(tmpdir(), 'swarm-page-'))
+  try {
+    await promisify(execFile)(process.execPath, ['--disable-sigusr1', BUNDLER, CODE_FOLDER, folder])
+    return await read(folder)
+  } catch (cause) {
+    const message = `the page could not be made of ${CODE_FOLDER}: run \`npm install\` there, then start the node again`
+    throw new SwarmError('PageError', 'ERR_PAGE', message, { cause })
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+async function read(folder: string): Promise<ReadonlyMap<string, PageFile>> {
+  const names = await readdir(folder)
+  const entries = names.map(async (name): Promise<[string, PageFile]> => {
+    const type = TYPES[extname(name)] ?? 'application/octet-stream'
+    return [name, { type, body: await readFile(join(folder, name)) }]
+  })
+  return new Map(await Promise.all(entries))
+}

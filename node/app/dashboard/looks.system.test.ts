@@ -1,0 +1,158 @@
+/** Each view of the page in a real browser: full and empty, light and dark, wide and narrow, and with hostile names. */
+import { createRequire } from 'node:module'
+import { readFileSync } from 'node:fs'
+import ava, { type ExecutionContext } from 'ava'
+import { type Browser, chromium, type Page } from 'playwright-core'
+import { createNodeDouble } from '../http/_node-double.ts'
+import { createShownNode, HOSTILE } from './_shown-node.ts'
+import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
+import { LAUNCH, showPage, VIEWS } from './_shown-dashboard.ts'
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core'), 'utf8')
+const WIDE = { width: 1280, height: 860 }
+const NARROW = { width: 360, height: 740 }
+
+interface Fault {
+  id: string
+  nodes: Array<{ html: string; failureSummary: string }>
+}
+
+let browser: Browser | undefined
+ava.after.always(async () => await browser?.close())
+
+async function open(
+  t: ExecutionContext,
+  node = createShownNode(),
+  isEmpty = false,
+  colorScheme: 'light' | 'dark' = 'light'
+) {
+  browser ??= await chromium.launch(LAUNCH)
+  const shown = await showPage(node, isEmpty)
+  const context = await browser.newContext({ colorScheme, viewport: WIDE })
+  const page = await context.newPage()
+  const faults: string[] = []
+  page.on('pageerror', ({ message }) => faults.push(message))
+  page.on('console', (message) => (message.type() === 'error' ? faults.push(message.text()) : undefined))
+  t.teardown(async () => {
+    await context.close()
+    await shown.close()
+  })
+  await page.goto(await shown.newUrl())
+  await page.waitForSelector('main h1')
+  return { page, faults }
+}
+
+async function go(page: Page, view: string): Promise<void> {
+  await page.evaluate((place) => {
+    location.hash = `#/${place}`
+  }, view)
+  await page.waitForSelector('main h1')
+  await page.waitForLoadState('networkidle')
+}
+
+/** What axe finds, as a person has to mend it. */
+async function accessibilityFaults(page: Page): Promise<string[]> {
+  await page.evaluate(AXE)
+  const violations = await page.evaluate(async () => {
+    const { axe } = globalThis as unknown as { axe: { run: () => Promise<{ violations: Fault[] }> } }
+    return (await axe.run()).violations
+  })
+  return violations.flatMap(({ id, nodes }) =>
+    nodes.map(({ html, failureSummary }) => `${id}: ${html}\n${failureSummary}`)
+  )
+}
+
+for (const colours of ['light', 'dark'] as const)
+  test(`${NEEDS_BROWSER} all views can be used by everybody, in ${colours} colours and on a phone`, async (t) => {
+    const { page, faults } = await open(t, createShownNode(), false, colours)
+    for (const view of VIEWS) {
+      await page.setViewportSize(WIDE)
+      await go(page, view)
+      faults.push(...(await accessibilityFaults(page)))
+      await page.setViewportSize(NARROW)
+      // Pictures take their new size a moment later.
+      const isNarrow = async (): Promise<unknown> =>
+        await page.waitForFunction((width) => document.documentElement.scrollWidth === width, NARROW.width)
+      await t.notThrowsAsync(isNarrow, `#/${view} is wider than a phone`)
+    }
+    t.deepEqual(faults, [])
+  })
+
+test(`${NEEDS_BROWSER} a node with nothing to show says what to do`, async (t) => {
+  const { page, faults } = await open(t, createNodeDouble(), true)
+  for (const view of ['', 'jobs', 'studies', 'services', 'network']) {
+    await go(page, view)
+    const isTold = async (): Promise<void> => await page.locator('.empty').first().waitFor()
+    await t.notThrowsAsync(isTold, `#/${view}`)
+    faults.push(...(await accessibilityFaults(page)))
+  }
+  t.deepEqual(faults, [])
+})
+
+test(`${NEEDS_BROWSER} before a run, the form says how long it will take and what it costs`, async (t) => {
+  const node = createShownNode()
+  node.state.forecast = { run: { ms: 7_200_000, leastMs: 5_400_000, mostMs: 9_000_000 }, startMs: 4000 }
+  const { page, faults } = await open(t, node)
+  await go(page, 'run')
+  const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('print(1)') }
+  await page.locator('input[type=file]').last().setInputFiles(file)
+  const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
+  await page.getByLabel('GPU').first().selectOption('h100')
+  await answered
+  await page.getByText('Expected time: 2 h (90 min to 3 h), begins in 4 s. It costs about 0.30 credits').waitFor()
+  t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
+    ...{ command: ['python', 'train.py'], gpu: 'h100', gpus: 1, nodes: 1, bytes: 8 }
+  })
+  await page.getByLabel('Command').fill('python train.py > out.txt')
+  await page.getByRole('button', { name: 'Run', exact: true }).click()
+  await page.getByRole('alert').filter({ hasText: 'needs a shell' }).waitFor()
+  faults.push(...(await accessibilityFaults(page)))
+  t.deepEqual(faults, [])
+})
+
+test(`${NEEDS_BROWSER} what peers write is text`, async (t) => {
+  const { page, faults } = await open(t, createShownNode({ theirText: HOSTILE }))
+  for (const [view, places] of [
+    ['', 1],
+    ['jobs/j-0000000000000000', 2],
+    ['network', 1]
+  ] as const) {
+    await go(page, view)
+    await page.getByText(HOSTILE).first().waitFor()
+    t.true((await page.getByText(HOSTILE).count()) >= places)
+    t.is(await page.locator('main img, main script, main iframe').count(), 0)
+  }
+  t.notRegex(await page.title(), /taken/)
+  t.deepEqual(faults, [])
+})
+
+test(`${NEEDS_BROWSER} everything works by keyboard`, async (t) => {
+  const node = createShownNode()
+  const { page } = await open(t, node)
+  const focused = async (): Promise<string> => await page.evaluate(() => document.activeElement?.textContent ?? '')
+  const tabTo = async (text: RegExp): Promise<void> => {
+    for (let presses = 0; presses < 80 && !text.test(await focused()); presses++) await page.keyboard.press('Tab')
+    t.regex(await focused(), text)
+  }
+  await tabTo(/^Pause$/)
+  await page.keyboard.press('Enter')
+  await page.waitForFunction(() => Boolean(document.activeElement?.closest('dialog[open]')))
+  await page.keyboard.press('ArrowDown')
+  await page.keyboard.press('Enter')
+  await page.getByRole('button', { name: 'Take jobs again' }).waitFor()
+  t.deepEqual(
+    node.calls.find(([name]) => name === 'pauseProvider'),
+    ['pauseProvider', { forMs: 3 * 3_600_000, now: false }]
+  )
+  await tabTo(/^Take jobs again$/)
+  await page.keyboard.press('Enter')
+  await page.getByRole('button', { name: 'Pause' }).waitFor()
+  await page.evaluate(() => (document.activeElement as HTMLElement).blur())
+  await tabTo(/^Jobs$/)
+  await page.keyboard.press('Enter')
+  await page.getByRole('heading', { name: 'Jobs', level: 1 }).waitFor()
+  await tabTo(/^train-vit$/)
+  await page.keyboard.press('Enter')
+  await page.getByRole('heading', { name: 'The road' }).waitFor()
+  t.pass()
+})

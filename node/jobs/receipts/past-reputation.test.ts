@@ -1,0 +1,95 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import test from 'ava'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { bookIntroduction, emptyLedger, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'
+import type { ReceiptView } from '../job.ts'
+import { pastStanding } from './past-reputation.ts'
+import { standingView } from './reputation-view.ts'
+
+const HOUR_MS = 3_600_000
+const NOW = 1_790_000_000_000
+const UNIT = {
+  unit: 'GPU-own',
+  model: 'v100',
+  vramMib: 16_384,
+  memoryGb: 16,
+  claimed: false,
+  cpus: 8,
+  memoryMib: 32_768
+}
+
+function receipt(id: number, role: ReceiptView['role'], change: Partial<ReceiptView> = {}): ReceiptView {
+  return {
+    id: String(id),
+    role,
+    signed: 'both',
+    dispute: '',
+    bytes: new Uint8Array(),
+    job: `j-${id}`,
+    attempt: 1,
+    epoch: id,
+    provider: role === 'requester' ? 'them' : 'me',
+    requester: role === 'provider' ? 'them' : 'me',
+    units: ['GPU-own'],
+    startedAt: NOW - HOUR_MS,
+    endedAt: NOW,
+    unitMs: HOUR_MS,
+    signedUnitMs: HOUR_MS,
+    priceMicroPerGpuHour: 0,
+    amountMicro: 0,
+    cause: 'succeeded',
+    ...change
+  }
+}
+
+function read(receipts: ReceiptView[], standing: Ledger, onEach: () => Promise<void> = nextTurn) {
+  const list = async function* () {
+    for (const one of receipts) {
+      await onEach()
+      yield one
+    }
+  }
+  return pastStanding({
+    receipts: { collect: async () => {}, list },
+    stateOf: () => ({ standing }) as PeerState,
+    units: [UNIT],
+    wallMs: () => NOW
+  })
+}
+
+test('what was given before there was a ledger counts, and what only one side signed does not', async (t) => {
+  const accounts = await read(
+    [
+      receipt(1, 'provider'),
+      receipt(2, 'provider'),
+      receipt(3, 'requester'),
+      receipt(4, 'provider', { signed: 'provider' }),
+      receipt(5, 'both')
+    ],
+    unreadLedger()
+  )
+  t.deepEqual(standingView({ accounts: accounts! }, NOW), { gaveMs: 2 * HOUR_MS, roomMs: 3 * HOUR_MS, providers: 1 })
+})
+
+test('what was given to those whom others introduced counts as given', (t) => {
+  const use = { by: 'friend', to: 'asker', at: 'self', unitMs: HOUR_MS }
+  const given = bookIntroduction(bookIntroduction({ accounts: {} }, 'self', use, NOW), 'self', use, NOW)
+  const both = bookIntroduction(given, 'self', { ...use, at: 'other', to: 'self' }, NOW)
+  t.is(standingView(both, NOW).gaveMs, 2 * HOUR_MS)
+})
+
+test('a receipt that was signed while the old ones are read counts once', async (t) => {
+  const accounts = await read([receipt(1, 'provider'), receipt(2, 'provider')], { accounts: {}, unread: ['2'] })
+  t.is(standingView({ accounts: accounts! }, NOW).gaveMs, HOUR_MS)
+})
+
+test('a time that another provider wrote into the future counts as today', async (t) => {
+  const year = 365 * 24 * HOUR_MS
+  const accounts = await read([receipt(1, 'requester', { endedAt: NOW + year })], unreadLedger())
+  t.deepEqual(accounts, await read([receipt(1, 'requester')], unreadLedger()))
+})
+
+test('a node that has a ledger reads no receipts', async (t) => {
+  const fail = () => Promise.reject(new Error('read'))
+  t.is(await read([receipt(1, 'provider')], emptyLedger(), fail), undefined)
+})

@@ -1,0 +1,22 @@
+/** Standing as people see it: what this machine gave others, and what it can take before strangers for it. */
+import { type Ledger, roomAt } from '../../../protocol/reputation/ledger.ts'
+
+/** Times are those of the reference GPU (`protocol/reputation/worth.ts`). */
+export interface StandingView {
+  /** What this machine ever gave others. */
+  gaveMs: number
+  /** What it can take at providers before strangers, and how many those are. */
+  roomMs: number
+  providers: number
+}
+
+export function standingView(ledger: Ledger, wallMs: number): StandingView {
+  const rooms = Object.keys(ledger.accounts).map((peer) => roomAt(ledger, peer, wallMs))
+  const open = rooms.filter((room) => room > 0)
+  const rows = Object.values(ledger.accounts).flat()
+  return {
+    gaveMs: rows.reduce((sum, { tookMs, gaveFriendsMs = 0 }) => sum + tookMs + gaveFriendsMs, 0),
+    roomMs: Math.round(open.reduce((sum, room) => sum + room, 0)),
+    providers: open.length
+  }
+}

@@ -1,0 +1,75 @@
+import test from 'ava'
+import { systemClock } from '../../core/clock.ts'
+import type { Config } from '../../core/config/index.ts'
+import type { Resources } from '../../machine/gpu/resources.ts'
+import { replayNvidiaSmi } from './_nvidia-smi.ts'
+import { Cards, type CardsOptions } from './gpus.ts'
+
+const unit = (id: string) => ({
+  ...{ unit: id, model: 'rtx4090', vramMib: 24_564, memoryGb: 24, claimed: false },
+  ...{ cpus: 1, memoryMib: 1 }
+})
+
+test.serial(
+  'a GPU on which a program of this machine computes is no longer offered, and the other one is',
+  async (t) => {
+    await replayNvidiaSmi(t, {
+      cards: `GPU-aa, 00000000:18:00.0, 97, 9000, 24564, 71, 412.73, 450.00
+GPU-bb, 00000000:5E:00.0, 0, 13, 24564, 34, 22.10, 450.00
+`,
+      processes: `
+GPU 00000000:18:00.0
+    Processes
+        GPU instance ID                   : N/A
+        Compute instance ID               : N/A
+        Process ID                        : ${process.pid}
+            Type                          : C
+            Name                          : /usr/bin/python3
+            Used GPU Memory               : 8900 MiB
+
+GPU 00000000:5E:00.0
+    Processes                             : None
+
+`
+    })
+    const gpus = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
+    const resources = { gpus, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
+    const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
+    const cards = new Cards({ config: {} as Config, clock: systemClock, resources, jobs })
+    t.teardown(async () => await cards.close())
+    t.is(cards.settings().units.length, 2)
+    await new Promise<void>((resolve) => cards.subscribe(resolve))
+    t.deepEqual(cards.settings(), {
+      units: [unit('GPU-bb')],
+      withheld: [
+        {
+          unit: 'GPU-aa',
+          model: 'rtx4090',
+          reason: 'its owner uses it',
+          ownUse: `python3, pid ${process.pid}`
+        }
+      ]
+    })
+  }
+)
+
+test('a GPU that cannot have its power limit is withheld until it can, or has another one', async (t) => {
+  const gpus = [{ uuid: 'GPU-cc', index: 0, mig: [] }]
+  const resources = { gpus, units: [unit('GPU-cc')], devices: new Map() } as unknown as Resources
+  const problems: Array<string | undefined> = ['it can be 100 to 450 W', undefined, 'nvidia-smi does not answer']
+  const tests = {
+    sandboxes: { privileged: { powerProblem: async () => problems.pop() } },
+    events: { subscribe: () => () => {} }
+  } as unknown as CardsOptions['tests'] & object
+  const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
+  const cards = new Cards({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
+  t.teardown(async () => await cards.close())
+  await new Promise<void>((resolve) => cards.subscribe(resolve))
+  t.is(cards.settings().withheld?.[0]?.reason, 'nvidia-smi does not answer (--power-limit)')
+  await cards.retry()
+  t.deepEqual(cards.settings().withheld, [])
+  await cards.limitPower('50W')
+  t.is(cards.settings().withheld?.[0]?.reason, 'it can be 100 to 450 W (--power-limit)')
+  await cards.limitPower('')
+  t.deepEqual(cards.settings().withheld, [])
+})

@@ -1,0 +1,146 @@
+/**
+ * The GPUs of a provider while its node runs: which of them may be offered right now, and how they are doing. A machine
+ * without GPUs has none of this.
+ */
+import type { ProviderSettings } from '../../../protocol/machine.ts'
+import { EndCause, type UnitId } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
+import type { Clock } from '../../core/clock.ts'
+import type { Config } from '../../core/config/index.ts'
+import type { EventLog } from '../../core/events/events.ts'
+import type { Resources } from '../../machine/gpu/resources.ts'
+import { FaultWatch } from './faults.ts'
+import { OwnerWatch, whoRuns } from './owner.ts'
+import { powerProblems } from './power.ts'
+import { SmiSampler } from './sampler.ts'
+import type { CardSamples } from './samples.ts'
+import type { CardSandboxes } from './sandbox.ts'
+import { testCard } from './test-gpu.ts'
+import { CardTester } from './tester.ts'
+import { Withheld } from './withheld.ts'
+
+export interface CardsOptions {
+  config: Config
+  clock: Clock
+  resources: Resources
+  /** This node's name in the cgroups of its jobs, and the units on which jobs run now. */
+  jobs: { node: string; leased: () => ReadonlySet<UnitId> }
+  /** What the tests of the cards need. Absent if no sandbox can be made here. */
+  tests?: CardTests
+}
+
+interface CardTests {
+  sandboxes: CardSandboxes
+  stateOf: () => PeerState
+  events: Pick<EventLog, 'emit' | 'subscribe'>
+}
+
+/** Ends of leases after which their GPUs are tested: the program or its runtime failed, perhaps because of a card. */
+const SUSPICIOUS: readonly unknown[] = [EndCause.failed, EndCause.runtimeFailed, EndCause.notStarted]
+
+export class Cards {
+  #options: CardsOptions
+  /** As in the setting `--power-limit`. */
+  #powerLimit: string
+  #onChange = (): void => {}
+  #sampler: SmiSampler
+  #owner: OwnerWatch
+  #tester: CardTester | undefined
+  #endings: Array<() => void> = []
+  readonly withheld = new Withheld(() => this.#onChange())
+  /** Errors of the hardware. */
+  readonly faults: FaultWatch
+
+  constructor(options: CardsOptions) {
+    this.#options = options
+    this.#powerLimit = options.config.powerLimit
+    this.faults = new FaultWatch(options.resources.devices)
+    this.#tester = options.tests && this.#makeTester(options.tests)
+    this.#sampler = new SmiSampler({ gpus: options.resources.gpus, clock: options.clock })
+    const { clock, resources, jobs } = options
+    this.#owner = new OwnerWatch({
+      ...{ clock, withheld: this.withheld, samples: this.#sampler, units: resources.units, leased: jobs.leased },
+      whoRuns: (pid) => whoRuns(jobs.node, pid),
+      onMemory: () => this.#onChange()
+    })
+    void this.#checkPowerLimits()
+  }
+
+  async #checkPowerLimits(): Promise<void> {
+    const { resources, tests } = this.#options
+    if (tests === undefined) return
+    this.withheld.set('power', await powerProblems(resources, this.#powerLimit, tests.sandboxes.privileged))
+  }
+
+  /** Withholds the GPUs that cannot have this limit, and no others. */
+  async limitPower(setting: string): Promise<void> {
+    this.#powerLimit = setting
+    await this.#checkPowerLimits()
+  }
+
+  #makeTester({ sandboxes, stateOf, events }: CardTests): CardTester {
+    const { resources } = this.#options
+    const tester: CardTester = new CardTester({
+      devices: resources.devices,
+      test: async (device, signal) => await testCard(sandboxes, device, { signal }),
+      // A game can take all memory, and a test would fail for that.
+      isIdle: (unit) => isIdle(stateOf(), unit) && !this.#owner.uses(unit),
+      onChange: () => {
+        this.withheld.set('test', tester.failed)
+        this.#onChange()
+      },
+      emit: (event) => events.emit(event)
+    })
+    this.#endings = [
+      this.faults.subscribe(({ units, reason }) => tester.blame(units, reason)),
+      events.subscribe(({ event, cause, units }) => {
+        if (event === 'lease:ended' && SUSPICIOUS.includes(cause)) tester.request(units as UnitId[])
+      })
+    ]
+    return tester
+  }
+
+  /** Tests all cards. Until then no job gets one. */
+  start(): void {
+    this.#tester?.start()
+  }
+
+  /** Tests the cards that have failed and asks for the power limits again. Resolves when that is done. */
+  async retry(): Promise<void> {
+    await Promise.all([this.#tester?.retry(), this.#checkPowerLimits()])
+  }
+
+  /** How the GPUs are doing. */
+  get samples(): CardSamples {
+    return this.#sampler
+  }
+
+  /** The units that are offered now, and those that are not, with the reason. */
+  settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing'> {
+    const units = this.#owner.offered(this.#options.resources.units)
+    return { ...this.withheld.divide(units), ...(this.#tester && { testing: this.#tester.testing }) }
+  }
+
+  /** Sets what is called when `settings` has changed. */
+  subscribe(onChange: () => void): void {
+    this.#onChange = onChange
+  }
+
+  async close(): Promise<void> {
+    this.#onChange = () => {}
+    for (const end of this.#endings) end()
+    this.#owner.close()
+    await Promise.all([this.#tester?.close(), this.faults.close(), this.#sampler.close()])
+  }
+}
+
+/** Whether no lease has the unit, and no job can get it. */
+function isIdle({ provider: { live, table } }: PeerState, id: UnitId): boolean {
+  const { units = [], testing = [] } = live.settings ?? {}
+  const isOffered = units.some(({ unit }) => unit === id) && !testing.includes(id)
+  const isTaken = Object.values(table.leases).some(
+    ({ phase, grant }) => takesUnits(phase) && grant.units.some(({ unit }) => unit === id)
+  )
+  return !isOffered && !isTaken
+}

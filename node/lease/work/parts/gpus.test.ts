@@ -1,0 +1,48 @@
+import test from 'ava'
+import type { CardFault } from '../../gpus/faults.ts'
+import { LeaseCards } from './gpus.ts'
+
+const unit = { unit: 'GPU-a', model: 'rtx4090', vramMib: 1, memoryGb: 24, claimed: false, cpus: 1, memoryMib: 1 }
+const TEXT = 'a GPU of this provider (rtx4090) broke, which is no fault of the program: the GPU has fallen off the bus'
+
+/** A lease on GPU-a. What is in `unread` comes with the next look at the log. */
+function lease() {
+  const listeners = new Set<(fault: CardFault) => void>()
+  const unread: CardFault[] = []
+  const broken: string[] = []
+  const end = new AbortController()
+  const cards = new LeaseCards({
+    cardFaults: {
+      subscribe(onFault) {
+        listeners.add(onFault)
+        return () => listeners.delete(onFault)
+      },
+      look: async () => unread.splice(0).forEach((fault) => listeners.forEach((tell) => tell(fault)))
+    },
+    effect: { units: [unit] },
+    signal: end.signal,
+    onBroken: (reason) => broken.push(reason)
+  })
+  return { cards, unread, broken, end, listeners }
+}
+
+const fault = (id: string, isFatal: boolean) => ({ units: [id], reason: 'the GPU has fallen off the bus', isFatal })
+
+test('a program that fails just after its card broke is not to blame', async (t) => {
+  const { cards, unread, broken, end, listeners } = lease()
+  t.is(await cards.whyFailed(), undefined)
+  unread.push(fault('GPU-b', true))
+  t.is(await cards.whyFailed(), undefined, 'another card')
+  unread.push(fault('GPU-a', false))
+  t.is(await cards.whyFailed(), TEXT)
+  t.deepEqual(broken, [], 'the program could have gone on')
+  end.abort()
+  t.is(listeners.size, 0)
+})
+
+test('a lease ends at once if no program can go on with its card', async (t) => {
+  const { cards, unread, broken } = lease()
+  unread.push(fault('GPU-a', true))
+  await cards.whyFailed()
+  t.deepEqual(broken, [TEXT])
+})

@@ -1,0 +1,37 @@
+/** Tells a job whose GPU broke that the fault is the provider's and not its own. */
+import type { UnitOffer } from '../../../../protocol/messages/messages.ts'
+import type { CardFault, CardFaults } from '../../gpus/faults.ts'
+import type { LeaseContext } from './parts.ts'
+
+export interface LeaseCardsOptions extends Pick<LeaseContext, 'signal'> {
+  /** Absent on machines without GPUs. */
+  cardFaults?: CardFaults
+  effect: { units: readonly UnitOffer[] }
+  /** Called if the program cannot go on. */
+  onBroken: (reason: string) => void
+}
+
+export class LeaseCards {
+  readonly #options: LeaseCardsOptions
+  #reason: string | undefined
+
+  constructor(options: LeaseCardsOptions) {
+    this.#options = options
+    const end = options.cardFaults?.subscribe((fault) => this.#onFault(fault))
+    if (end !== undefined) options.signal.addEventListener('abort', end, { once: true })
+  }
+
+  /** Why a program that has just failed is not to blame. Undefined if no GPU of the lease broke. */
+  async whyFailed(): Promise<string | undefined> {
+    await this.#options.cardFaults?.look()
+    return this.#reason
+  }
+
+  #onFault({ units, reason, isFatal }: CardFault): void {
+    const { effect, onBroken } = this.#options
+    const broken = effect.units.find(({ unit }) => units.includes(unit))
+    if (broken === undefined) return
+    this.#reason = `a GPU of this provider (${broken.model}) broke, which is no fault of the program: ${reason}`
+    if (isFatal) onBroken(this.#reason)
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * The HTTP servers of one lease, which are called doors. The job's own processes use `http://127.0.0.1:20080` inside
+ * the job's namespace. The nodes of the other members use port 20081 on this member's mesh address. Each feature adds
+ * its routes before `open`.
+ */
+import { createHmac } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Report } from '../../../../protocol/machine.ts'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { Door } from '../../../files/job-api/server.ts'
+import { MESH_DOOR_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.ts'
+import { Reporter, reportRoute } from '../../../files/job-api/report.ts'
+import type { ReplicaMember } from '../../../files/storage/replicas.ts'
+import { SAVED_ROOM } from '../../../files/storage/room.ts'
+import { unlessAborted } from '../../../core/shared-work.ts'
+import { within } from '../../../core/waiting.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import type { StorageService } from '../../../files/storage/service.ts'
+import { DOOR_URL } from '../../sandbox/spec.ts'
+import type { LeaseContext } from './parts.ts'
+import { LeaseStorage } from './storage.ts'
+
+/** How often a member's door is tried, and how long it may take to answer. */
+const TRY_EVERY_MS = 250
+const ANSWER_MS = 5000
+
+/** What `LeaseDoor` needs. */
+export interface LeaseDoorOptions
+  extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
+  privileged: Privileged
+  report: (report: Extract<Report, { type: 'reported' | 'stored' }>) => void
+  storages?: StorageService
+  /** What is saved of the files that the program writes elsewhere. */
+  saved?: StorageService
+}
+
+/** The doors of one lease. */
+export class LeaseDoor {
+  /** For the processes of the job on this member. */
+  readonly own: Door
+  /** For the nodes of the other members. */
+  readonly mesh: Door
+  /** Sends requests to the doors of the other members. */
+  readonly agent: MeshAgent
+  readonly #options: LeaseDoorOptions
+  readonly #reporter: Reporter
+  readonly #storage: LeaseStorage | undefined
+  readonly #saved: LeaseStorage | undefined
+  #bearer: string | undefined
+
+  constructor(options: LeaseDoorOptions) {
+    this.#options = options
+    const { lease, epoch, emit, report, privileged, name } = options
+    const onError = (path: string, error: unknown): void =>
+      emit('door:failed', { path, reason: error instanceof Error ? error.message : String(error) })
+    this.#reporter = new Reporter((progress) => report({ type: 'reported', lease, epoch, ...progress }))
+    this.own = new Door({ onError }).add(reportRoute(this.#reporter))
+    this.mesh = new Door({ onError, bearer: () => this.#bearer })
+    const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
+    this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })
+    this.#saved = options.saved && new LeaseStorage({ ...options, storages: options.saved, room: SAVED_ROOM })
+    this.agent = new MeshAgent(privileged, name, () => this.#bearer)
+  }
+
+  /**
+   * Opens both doors, and starts the run's storage.
+   * @param token the token of the attempt's Ray cluster as hex, from which the bearer for the members' nodes is
+   * derived. The job itself knows the token too, but its processes trust each other on all members anyway. The bearer
+   * keeps out other attempts.
+   */
+  async open(token: string, members: readonly ReplicaMember[]): Promise<void> {
+    const { privileged, name, lease, self, info } = this.#options
+    const { storage, isElastic } = info() ?? {}
+    if (storage !== undefined) this.#storage?.begin(this, members, storage)
+    if (storage !== undefined && isElastic === true) this.#saved?.begin(this, members, storage)
+    const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
+    this.#bearer = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
+    const { hostname, port } = new URL(DOOR_URL)
+    await Promise.all([
+      privileged.listen(name, hostname, Number(port)).then((listener) => this.own.serve(listener)),
+      privileged.listen(name, meshAddress, MESH_DOOR_PORT).then((listener) => this.mesh.serve(listener))
+    ])
+  }
+
+  /** The headers for a request to another member's door. */
+  get headers(): Record<string, string> {
+    return { authorization: `Bearer ${this.#bearer ?? ''}` }
+  }
+
+  /** Sends the program's last report. Called when the program has ended, before its end is reported. */
+  flush(): void {
+    this.#reporter.flush()
+  }
+
+  /** Stops waiting for a member that is lost. */
+  lost(peer: PeerId): void {
+    this.#storage?.lost(peer)
+    this.#saved?.lost(peer)
+  }
+
+  /** Resolves when the door of another member is closed or does not answer, or when the signal aborts. */
+  async closedAt(address: string, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (await this.#isOpen(address, signal)))
+      await delay(TRY_EVERY_MS, undefined, { signal }).catch(() => {})
+  }
+
+  async #isOpen(address: string, signal: AbortSignal): Promise<boolean> {
+    const over = new AbortController()
+    // Any answer will do: there is nothing at this path.
+    const asked = this.agent.ask(address, { method: 'GET', path: '/', signal: over.signal }).then(
+      (response) => response.resume(),
+      () => undefined
+    )
+    // A request that has no connection yet does not end with its signal.
+    const answered = unlessAborted(asked, signal).catch(() => undefined)
+    const answer = await within(ANSWER_MS, answered)
+    over.abort()
+    return answer !== undefined
+  }
+
+  async close(): Promise<void> {
+    this.#reporter.stop()
+    this.own.close()
+    this.mesh.close()
+    this.agent.close()
+    await Promise.all([this.#storage?.close(), this.#saved?.close()])
+  }
+}

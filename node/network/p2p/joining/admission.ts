@@ -1,0 +1,114 @@
+/**
+ * Keeps room for newcomers at nodes through which many join (`protocol/network/admission.ts`). Such a node opens a stream to
+ * each peer that connects while it is busy, and names others. The peer goes as soon as it has another connection.
+ */
+import { type Connection, type IdentifyResult, KEEP_ALIVE, type Stream } from '@libp2p/interface'
+import { drawPeers, isBusy, MAX_NAMED, mayStay, MOVE_MS } from '../../../../protocol/network/admission.ts'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { createRng } from '../../../../protocol/rng.ts'
+import { isRelayed } from '../addresses.ts'
+import { readAddress } from '../names.ts'
+import { readFrames, sendFrame, serveFrames } from '../frames.ts'
+import type { Joiner } from './joiner.ts'
+import { candidateOf } from './places.ts'
+import { addressOf, type PublicPeers } from '../relay/public-peers.ts'
+import { RELAYED_TAG } from '../relay/relay-server.ts'
+import type { SwarmLibp2p } from '../swarm-libp2p.ts'
+
+/** A frame with addresses, one a line. The answer is one byte: 1 if the peer goes, 0 if it would like to stay. */
+export const DOOR_PROTOCOL = '/swarm/door/1.0.0'
+const MAX_BYTES = 4096
+const SEND_MS = 5000
+/** How often a newcomer looks whether it has another connection. */
+const LOOK_MS = 50
+/** Streams that a connection is not closed for: those of jobs, and those of relays. */
+const IN_USE = /^\/(swarm\/(mesh|job|blob|relay|direct)|libp2p\/circuit)\//
+
+export interface DoorOptions {
+  maxConnections: number
+  publicPeers: Pick<PublicPeers, 'list'>
+  joiner: Pick<Joiner, 'sentOn' | 'isBootstrap'>
+  /** Whether others reach this node only through that peer, or through nobody yet. */
+  needsRelay: (peer: PeerId) => boolean
+}
+
+export type Door = ReturnType<typeof createDoor>
+
+export function createDoor(node: SwarmLibp2p, options: DoorOptions) {
+  const { maxConnections, publicPeers, joiner, needsRelay } = options
+  const rng = createRng(Math.floor(Math.random() * 2 ** 32))
+  const stopped = new AbortController()
+  const isInUse = ({ streams }: Connection): boolean => streams.some(({ protocol }) => IN_USE.test(protocol))
+
+  const named = (newcomer: PeerId): string[] => {
+    const others = publicPeers.list().filter(({ peer }) => peer !== newcomer)
+    const places = others.map(addressOf).map((address) => ({ address, network: candidateOf(address).network }))
+    return drawPeers(places, rng).map(({ address }) => address.toString())
+  }
+  const sendOn = async (connection: Connection): Promise<void> => {
+    const { remotePeer } = connection
+    const others = named(remotePeer.toString())
+    if (others.length === 0) return
+    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(MOVE_MS)])
+    let wantsToStay = false
+    try {
+      const stream = await connection.newStream(DOOR_PROTOCOL, { signal })
+      signal.addEventListener('abort', () => stream.abort(new Error('the newcomer has not answered')), { once: true })
+      await sendFrame(stream, Buffer.from(others.join('\n')), signal)
+      await stream.close({ signal })
+      await readFrames(stream, { maxBytes: 1, withinMs: SEND_MS }, async ([answer]) => {
+        wantsToStay = answer === 0
+      })
+    } catch {
+      // The peer has gone already, or says nothing.
+    }
+    if (stopped.signal.aborted || connection.status !== 'open' || isInUse(connection)) return
+    const { tags } = await node.peerStore.get(remotePeer)
+    // kad-dht stays connected to the peers that are closest to this node, and would dial them again.
+    if ([...tags.keys()].some((tag) => tag.startsWith(KEEP_ALIVE))) return
+    const links = node.getConnections().length
+    if (wantsToStay && mayStay(links, maxConnections, tags.has(RELAYED_TAG))) return
+    await connection.close({ signal: AbortSignal.timeout(SEND_MS) })
+  }
+
+  /** Whether this node can do without a peer. */
+  const mayLeave = (connection: Connection): boolean => {
+    const peer = connection.remotePeer.toString()
+    const hasOther = node
+      .getConnections()
+      .some((one) => one.remotePeer.toString() !== peer && !isRelayed(one.remoteAddr))
+    return hasOther && !needsRelay(peer) && !isInUse(connection)
+  }
+  /** Connections on which others were named. A peer may do that once, so that nobody can make this node dial for ever. */
+  const heard = new WeakSet<Connection>()
+  const serve = async (stream: Stream, connection: Connection): Promise<void> => {
+    const peer = connection.remotePeer.toString()
+    const untilMs = performance.now() + MOVE_MS - SEND_MS
+    let isLeaving = false
+    await serveFrames(stream, { maxBytes: MAX_BYTES, withinMs: SEND_MS }, async (frame) => {
+      if (heard.has(connection)) throw new Error('others were named already')
+      heard.add(connection)
+      const lines = Buffer.from(frame).toString().split('\n').slice(0, MAX_NAMED)
+      joiner.sentOn(peer, lines.flatMap(readAddress))
+      while (!joiner.isBootstrap(peer) && !isLeaving && performance.now() < untilMs && !stopped.signal.aborted) {
+        isLeaving = mayLeave(connection)
+        if (!isLeaving) await new Promise((resolve) => setTimeout(resolve, LOOK_MS).unref())
+      }
+      await sendFrame(stream, Uint8Array.of(isLeaving ? 1 : 0), AbortSignal.timeout(SEND_MS))
+    })
+  }
+  const onIdentify = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
+    // Connections that this node has opened count too: its searches in the DHT never close theirs.
+    if (isRelayed(connection.remoteAddr) || !protocols.includes(DOOR_PROTOCOL)) return
+    if (isBusy(node.getConnections().length, maxConnections)) void sendOn(connection).catch(() => undefined)
+  }
+
+  return {
+    /** Is called before the node connects to anybody, since peers are told at once what it speaks. */
+    start: async (): Promise<void> => {
+      await node.handle(DOOR_PROTOCOL, serve, { maxInboundStreams: 1 })
+      node.addEventListener('peer:identify', onIdentify)
+    },
+    stop: () => stopped.abort(new Error('this node is stopping'))
+  }
+}

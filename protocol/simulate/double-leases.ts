@@ -1,0 +1,31 @@
+/** What receipts prove about providers once all requesters of a run put them together. */
+import type { LogLine } from '../checker/checker.ts'
+import type { Message, PeerId, Signed, UnitTime } from '../messages/messages.ts'
+import type { PeerState } from '../peer.ts'
+import { endKey } from '../requester/job.ts'
+import { contradictionOf } from '../reputation/proof.ts'
+
+/** Compares the units' times of all receipts, as requesters do that meet. */
+export class Promises {
+  /** Providers that leased a unit twice at once, as far as that can be proved. */
+  readonly broken = new Set<PeerId>()
+  #times = new Map<PeerId, Array<Signed<UnitTime>>>()
+
+  /** @param of the state of the node that wrote the line */
+  see({ event, job = '', attempt = 0, peer = '' }: LogLine, of: PeerState): void {
+    if (event !== 'receipt:countersigned') return
+    const time = of.requester.jobs[job]?.ends[endKey(attempt, peer)]?.end.receipt?.body.unitTime
+    if (time === undefined) return
+    const known = this.#times.get(time.from) ?? []
+    if (contradictionOf(time, known) !== undefined) this.broken.add(time.from)
+    this.#times.set(time.from, [...known, time])
+  }
+}
+
+/** What a provider says that has one GPU and offers it twice, the second time with this behind its name. */
+export const SECOND_LIFE = '’'
+
+/** Hides from others that the provider keeps two books for one GPU. */
+export function asOneGpu<M extends Message>(body: M): M {
+  return JSON.parse(JSON.stringify(body).replaceAll(SECOND_LIFE, '')) as M
+}

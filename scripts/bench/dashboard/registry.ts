@@ -1,0 +1,14 @@
+/** Benches of `npm run bench:page`: the page in the browser. */
+import type { Entry } from '../bench.ts'
+
+export const PAGE_BENCHES: Entry[] = [
+  {
+    names: ['page_paint_over_empty_ms', 'page_compressed_kb'],
+    load: async () => (await import('./dashboard.ts')).paintBench
+  },
+  { names: ['page_longest_task_ms'], load: async () => (await import('./dashboard.ts')).smoothBench },
+  {
+    names: ['page_node_cpu_pct', 'usage_history_cpu_pct'],
+    load: async () => (await import('./dashboard.ts')).costBench
+  }
+]

@@ -1,0 +1,92 @@
+/** The page of a real node in a real browser: a job as its user sees it, and a provider that is killed meanwhile. */
+import { chmodSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import ava from 'ava'
+import { type Browser, chromium } from 'playwright-core'
+import { HOSTILE } from '../../node/app/dashboard/_shown-node.ts'
+import { CHROMIUM, LAUNCH } from '../../node/app/dashboard/_shown-dashboard.ts'
+import { browserTest, NEEDS_BROWSER } from '../../node/app/dashboard/_browser-test.ts'
+import { TIMEOUT_MS } from './_running.ts'
+import { NEEDS, Stage, test as it } from './_stage.ts'
+import { inNamespace } from './process.ts'
+
+const canRun = it === ava.serial && browserTest === ava.serial
+const test = canRun ? ava.serial : ava.serial.skip
+
+let stage: Stage
+let browser: Browser
+ava.before(async () => {
+  if (!canRun) return
+  stage = await Stage.up({ providers: 3, requesters: 1, seed: 36 })
+  // The page is on the loopback of the node's own namespace, so the browser runs there too.
+  const executablePath = join(stage.dir, 'chromium')
+  const words = inNamespace(stage.requester.namespace, [CHROMIUM])
+  writeFileSync(executablePath, `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`)
+  chmodSync(executablePath, 0o755)
+  browser = await chromium.launch({ ...LAUNCH, executablePath, timeout: TIMEOUT_MS })
+})
+ava.after.always(async () => {
+  await (browser as Browser | undefined)?.close()
+  await (stage as Stage | undefined)?.down()
+})
+
+const PROGRAM = `
+import swarm, sys, time
+print(${JSON.stringify(HOSTILE)}, flush=True)
+for step in range(100000):
+    swarm.report(step=step, loss=1 / (step + 1))
+    time.sleep(0.5)
+`
+
+test(`${NEEDS} ${NEEDS_BROWSER} the page follows a job, says that a provider was killed, and stops and repeats the job`, async (t) => {
+  const { requester } = stage
+  const flags = ['--detach', '--ray', 'none', '--nodes', '2', '--min-nodes', '1', '--per-node', '--name', 'look']
+  const { stdout } = await stage.swarm(requester, ...stage.program(PROGRAM, flags))
+  const job = stdout.trim()
+  await stage.waitForProgram(requester, job)
+
+  const page = await browser.newPage()
+  page.setDefaultTimeout(TIMEOUT_MS)
+  const { stdout: address } = await stage.swarm(requester, 'dashboard', '--no-browser')
+  await page.goto(address.trim())
+  await page.getByRole('link', { name: 'Jobs' }).click()
+  await page.getByRole('link', { name: 'look' }).click()
+  await page.getByRole('heading', { name: 'Reported' }).waitFor()
+  await page.getByText(HOSTILE).first().waitFor()
+  t.is(await page.locator('main img').count(), 0)
+
+  const { members } = await stage.view(requester, job)
+  const [killed] = members
+  await stage.testnet.kill(stage.byPeer(killed?.peer))
+  const killedAt = Date.now()
+  await page
+    .getByText(new RegExp(`lost.*${killed?.name}|${killed?.name}.*lost`, 'i'))
+    .first()
+    .waitFor()
+  t.log(`the page said so after ${((Date.now() - killedAt) / 1000).toFixed(1)} s`)
+
+  await page.getByRole('button', { name: 'Stop' }).click()
+  await page.getByRole('button', { name: 'Stop it' }).click()
+  await page.getByRole('button', { name: 'Run again' }).click()
+  await page.waitForFunction((before) => /j-\w+$/.test(location.hash) && !location.hash.endsWith(before), job)
+  const again = new URL(page.url()).hash.replace('#/jobs/', '')
+  t.is((await stage.view(requester, again)).name, 'look')
+  await stage.swarm(requester, 'job', 'stop', again)
+})
+
+test(`${NEEDS} ${NEEDS_BROWSER} a folder that is chosen in the browser runs on another machine, without what stays here`, async (t) => {
+  const { requester } = stage
+  const folder = stage.folder('import os; print("found", sorted(os.listdir(".")), flush=True)')
+  writeFileSync(join(folder, '.env'), 'TOKEN=secret')
+  const page = await browser.newPage()
+  page.setDefaultTimeout(TIMEOUT_MS)
+  const { stdout: address } = await stage.swarm(requester, 'dashboard', '--no-browser')
+  await page.goto(address.trim())
+  await page.getByRole('link', { name: 'Run' }).click()
+  await page.getByLabel('Folder').setInputFiles(folder)
+  await page.getByText('without 1 that stay here').waitFor()
+  await page.getByRole('button', { name: 'Run' }).click()
+  await page.getByText(/^found \['main\.py'\]/).waitFor()
+  await page.getByText('The program has ended').waitFor()
+  t.pass()
+})
