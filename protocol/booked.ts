@@ -6,20 +6,20 @@ import { bookIntroduction, type Ledger, unreadLedger, withPast } from './reputat
 import { bookReceipt, isOwn, receiptId, receiptOf, type SignedReceipt } from './reputation/receipts.ts'
 
 /** The receipts of earlier releases have been read. `accounts` has what passed with each peer by them. */
-export interface StandingRead {
+export interface ReputationRead {
   type: 'standing/read'
   volatile: true
   accounts: Ledger['accounts']
 }
 
 /** All peers against which there is a proof, and until when it counts. */
-export interface StandingBroken {
+export interface ReputationBroken {
   type: 'standing/broken'
   volatile: true
   broken: NonNullable<Ledger['broken']>
 }
 
-type StandingSource = ProviderRecord | RequesterRecord | StandingRead | StandingBroken
+type StandingSource = ProviderRecord | RequesterRecord | ReputationRead | ReputationBroken
 
 /** The ledger after these records. The snapshot of an earlier release has none. */
 export function bookRecords(ledger: Ledger | undefined, records: readonly StandingSource[]): Ledger {

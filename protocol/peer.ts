@@ -2,7 +2,7 @@
  * A peer: the requester's and the provider's machine in one. Each input goes to the machine that it is for, or to both.
  * All records of a turn form one list, in order, and thus one batch of the journal.
  */
-import { bookRecords, type StandingBroken, type StandingRead } from './booked.ts'
+import { bookRecords, type ReputationBroken, type ReputationRead } from './booked.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider/provider.ts'
 import type { Command, Decision, Effect, Input, Machine, Moment, PeerOptions, Report } from './machine.ts'
 import type { Message, MessageType } from './messages/messages.ts'
@@ -23,7 +23,7 @@ export interface PeerState {
 }
 
 /** The types of the requester's records begin with `requester/`. */
-export type PeerRecord = RequesterRecord | ProviderRecord | StandingRead | StandingBroken
+export type PeerRecord = RequesterRecord | ProviderRecord | ReputationRead | ReputationBroken
 
 export type PeerMachineOptions = PeerOptions & RequesterOptions
 
@@ -118,11 +118,11 @@ export function createPeer(options: PeerMachineOptions): PeerMachine {
     initial: () => ({ requester: requester.initial(), provider: provider.initial(), standing: emptyLedger() }),
     decide(before: PeerState, input: Input, at: Moment): Turn {
       if (input.type === 'report' && input.report.type === 'pastStanding') {
-        const read: StandingRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
+        const read: ReputationRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
         return { records: [read], effects: [], state: withStanding(before, [read]) }
       }
       if (input.type === 'report' && input.report.type === 'brokenPromises') {
-        const known: StandingBroken = { type: 'standing/broken', volatile: true, broken: input.report.broken }
+        const known: ReputationBroken = { type: 'standing/broken', volatile: true, broken: input.report.broken }
         return { records: [known], effects: [], state: withStanding(before, [known]) }
       }
       const turn = decideRoles(before, input, at)

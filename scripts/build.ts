@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path'
 import { sourceOf } from '../node/core/installation.ts'
 import { bundle, bundleClient } from './bundle.ts'
 import { importsOf } from './imports.ts'
-import { bundlePage } from './bundle-dashboard.ts'
+import { bundleDashboard } from './bundle-dashboard.ts'
 import { ROOT } from './suite.ts'
 
 const DIST = join(ROOT, 'dist')
@@ -101,6 +101,6 @@ for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__
 await bundle(DIST, 'node/app/cli/entry.js')
 await bundleClient(DIST, 'node/app/client/index.js')
 writeClientTypes()
-await bundlePage(ROOT, join(DIST, 'bundle', 'page'))
+await bundleDashboard(ROOT, join(DIST, 'bundle', 'page'))
 writeFileSync(join(DIST, 'source.json'), `${JSON.stringify(sourceOf())}\n`)
 removeUnused()

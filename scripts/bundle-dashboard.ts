@@ -9,7 +9,7 @@ import { ROOT } from './suite.ts'
 
 const CLIENT = join('node', 'app', 'browser')
 
-export async function bundlePage(folder: string, to = join(folder, 'bundle', 'page')): Promise<void> {
+export async function bundleDashboard(folder: string, to = join(folder, 'bundle', 'page')): Promise<void> {
   const client = resolve(folder, CLIENT)
   await mkdir(to, { recursive: true })
   await build({
@@ -31,4 +31,4 @@ export async function bundlePage(folder: string, to = join(folder, 'bundle', 'pa
 }
 
 const [folder, to] = process.argv.slice(2)
-if (import.meta.main && folder !== undefined) await bundlePage(folder, to)
+if (import.meta.main && folder !== undefined) await bundleDashboard(folder, to)

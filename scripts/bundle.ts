@@ -7,7 +7,7 @@ import { dirname, join, relative } from 'node:path'
 import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild'
 import { lighterPackages } from './bundle-packages.ts'
 import { joinStart } from './bundle-start.ts'
-import { bundlePage } from './bundle-dashboard.ts'
+import { bundleDashboard } from './bundle-dashboard.ts'
 
 /** Packages with compiled parts, which they look for beside their own files. */
 const WITH_BINARIES = ['classic-level', 'udx-native']
@@ -91,5 +91,5 @@ function ownPlaces(folder: string, to: string): Plugin {
 const [folder, entry] = process.argv.slice(2)
 if (import.meta.main && folder !== undefined && entry !== undefined) {
   await bundle(folder, entry)
-  await bundlePage(folder)
+  await bundleDashboard(folder)
 }

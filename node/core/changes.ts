@@ -29,7 +29,7 @@ export class Changes {
 }
 
 /** Something that changes until it is over. Readers who come late begin with its latest state. */
-export class News {
+export class Progressing {
   #version = 0
   #isOver = false
   readonly #changes = new Changes()

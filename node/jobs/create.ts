@@ -26,11 +26,11 @@ import { ProjectNode } from './projects/project-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
 import { MeasuredProviders } from './measuring/measured-providers.ts'
-import { Promises } from './double-leases/double-leases.ts'
+import { DoubleLeases } from './double-leases/double-leases.ts'
 import { Proofs } from './double-leases/proofs.ts'
 import { Witness } from './double-leases/witness.ts'
 import { speedNotes } from './receipts/speed-notes.ts'
-import { pastStanding } from './receipts/past-reputation.ts'
+import { pastReputation } from './receipts/past-reputation.ts'
 import { keepAnnouncing } from './running/announcing.ts'
 import { watchClocks } from './running/clock-watch.ts'
 import { PathFollower } from './running/path-follower.ts'
@@ -109,7 +109,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const { network } = config
   const proofs = new Proofs({ file: join(config.dataDir, 'broken-promises.json'), network, verify, now })
   const witness = new Witness({ network, verify, now, proofs })
-  const promises = new Promises({ self, network, verify, p2p, events, stateOf, report, witness, proofs })
+  const promises = new DoubleLeases({ self, network, verify, p2p, events, stateOf, report, witness, proofs })
   cleanup.defer(() => promises.stop())
   const measured = new MeasuredProviders({
     file: join(config.dataDir, 'measured-providers.json'),
@@ -159,7 +159,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const built = await hosting.settings()
   const settings = { ...providerSettings(config, host, self, version), ...built, ...overrides.settings }
   // Until this is done, everybody is a stranger here. If it fails, the next start does it.
-  void pastStanding({ receipts: parts.receipts, stateOf, units: settings.units, wallMs: now })
+  void pastReputation({ receipts: parts.receipts, stateOf, units: settings.units, wallMs: now })
     .then((accounts) => accounts && report({ type: 'pastStanding', accounts }))
     .catch(() => {})
   const lost = noLongerOffered(config, host.missing)

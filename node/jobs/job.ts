@@ -286,7 +286,7 @@ export interface JobNetwork {
 }
 
 /** Everything that is known of a job: its events on this node, the steps of all members, receipts and data sets. */
-export interface JobStory {
+export interface JobEventHistory {
   view: JobView
   events: LogEvent[]
   spans: Span[]

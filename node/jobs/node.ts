@@ -7,12 +7,12 @@ import type { Closed } from '../core/offering/times.ts'
 import type { JobId, PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../protocol/messages/messages.ts'
 import type { ProviderSettings, SwarmEvent } from '../../protocol/machine.ts'
 import type { ClockView } from '../network/clocks.ts'
-import type { Keepers, NetworkFileView } from '../network/maintainers/maintainers.ts'
+import type { Maintainers, NetworkFileView } from '../network/maintainers/maintainers.ts'
 import type { TwinView } from '../network/twin.ts'
 import type { InstalledView } from '../core/code/installed.ts'
 import type { DataNode } from '../files/data/data-node.ts'
 import type { LogEvent } from '../core/events/events.ts'
-import type { BrokenPromise } from '../../protocol/reputation/proof.ts'
+import type { DoubleLease } from '../../protocol/reputation/proof.ts'
 import type { KnownProvider } from './history/known-providers.ts'
 import type { MeasuredProvider } from './measuring/measured-providers.ts'
 import type { Missed } from './hosted/passed-by.ts'
@@ -20,7 +20,7 @@ import type { HostedJob } from './hosted/hosted-jobs.ts'
 import type { Invited } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
 import type { ProjectNode } from './projects/project-node.ts'
-import type { StandingView } from './receipts/reputation-view.ts'
+import type { ReputationView } from './receipts/reputation-view.ts'
 import type {
   Attachment,
   AttachTarget,
@@ -31,7 +31,7 @@ import type {
   JobPage,
   JobQuery,
   JobResult,
-  JobStory,
+  JobEventHistory,
   JobSubmission,
   JobView,
   LogChunk,
@@ -128,7 +128,7 @@ export interface NodeStatus {
   /** The version that runs, and the one that is installed. Absent in nodes of 0.1.0, and in nodes without files of their own. */
   installed?: InstalledView
   /** What this node gave others, and what it can take for that. Absent in nodes of version 0.2.0. */
-  standing?: StandingView
+  standing?: ReputationView
 }
 
 /** What this node offers. `settings.runtimeMissing` says why it offers nothing, or is empty. */
@@ -164,7 +164,7 @@ export interface ProviderListing {
   /** How fast its units were when this node measured them. */
   measured?: Omit<MeasuredProvider, 'units'>
   /** It leased a unit twice at the same time. `proof` is base64, for the keepers of a network. */
-  broken?: BrokenPromise & { proof: string }
+  broken?: DoubleLease & { proof: string }
 }
 
 /** The providers that match a query, and how many did not. */
@@ -270,7 +270,7 @@ export interface SwarmNode {
   listJobs(query?: JobQuery): Promise<JobPage>
   /** How a job was asked for. Rejects with ERR_JOB_UNKNOWN if that is not known. */
   submission(job: JobId): Promise<EarlierSubmission>
-  story(job: JobId): Promise<JobStory>
+  story(job: JobId): Promise<JobEventHistory>
   /** All events of a job in this node's log, oldest first. Other nodes are not asked. */
   history(job: JobId): Promise<LogEvent[]>
   /** Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gap and no repetition. With `marks`, those around stderr stay in it. */
@@ -313,7 +313,7 @@ export interface SwarmNode {
 
   /** Friends and bans. */
   /** What the keepers of this node's network have signed. */
-  readonly keepers: Pick<Keepers, 'pack' | 'publish'>
+  readonly keepers: Pick<Maintainers, 'pack' | 'publish'>
   readonly people: Pick<PeopleNode, 'view' | 'invite' | 'join' | 'removeFriend' | 'ban' | 'unban'>
   /** Keys with which fresh machines, such as those of a CI, use the machines of friends. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>

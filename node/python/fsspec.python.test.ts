@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../core/clock.ts'
-import { openDoor } from '../files/job-api/_listener.ts'
+import { openJobApi } from '../files/job-api/_listener.ts'
 import { PrimaryStorage } from '../files/storage/primary.ts'
 import { storageRoute } from '../files/storage/storage-route.ts'
 import { DiskStore } from '../files/storage/disk-store.ts'
@@ -57,7 +57,7 @@ async function run(t: ExecutionContext, program: string): Promise<string> {
   const replicas = { apply: async () => false, replicate: async () => false, sendRestored: async () => {} }
   const [restored, fetch] = [Promise.resolve(), async () => {}]
   const storage = new PrimaryStorage({ store, replicas, clock: systemClock, maxBytes: MAX_BYTES, restored, fetch })
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   door.add(storageRoute(async () => storage))
   const env = { ...process.env, HOME: home, SWARM_STORAGE: `${url}/storage`, PYTHONPATH: PACKAGE }
   try {

@@ -8,7 +8,7 @@ import { holdsGolden } from '../core/_golden.ts'
 const FOLDER = fileURLToPath(new URL('swarm', import.meta.url))
 
 /** Prints all that programs can name; a parameter without a default has a `!`. */
-const PROMISES = `
+const JOURNALED = `
 import inspect, sys, types
 sys.path.insert(0, sys.argv[1])
 import swarm
@@ -60,6 +60,6 @@ test('programs that name `swarm._ray_train.Recovery` to Ray Train still get it',
 })
 
 test('every function of the Python package is still there, with its parameters at their places', (t) => {
-  const promises = execFileSync('python3', ['-I', '-B', '-c', PROMISES, join(FOLDER, '..')], { encoding: 'utf8' })
+  const promises = execFileSync('python3', ['-I', '-B', '-c', JOURNALED, join(FOLDER, '..')], { encoding: 'utf8' })
   holdsGolden(t, new URL('python.golden.txt', import.meta.url), promises.trim().split('\n'))
 })

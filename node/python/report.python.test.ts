@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { openDoor } from '../files/job-api/_listener.ts'
+import { openJobApi } from '../files/job-api/_listener.ts'
 import { type ProgramReport, Reporter, reportRoute } from '../files/job-api/report.ts'
 
 const PACKAGE = new URL('.', import.meta.url).pathname
@@ -25,7 +25,7 @@ assert swarm.report(step=8, loss=0.25, other=None)
 `
 
 test('a report never fails a program: invalid values are left out, with one warning each', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   const sent: ProgramReport[] = []
   const reporter = new Reporter((report) => void sent.push(report))
   t.teardown(() => reporter.stop())

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { openDoor } from '../files/job-api/_listener.ts'
-import { DoorRefusal, type DoorRoute, reply } from '../files/job-api/route.ts'
+import { openJobApi } from '../files/job-api/_listener.ts'
+import { JobApiRefusal, type JobApiRoute, reply } from '../files/job-api/route.ts'
 
 const PACKAGE = new URL('.', import.meta.url).pathname
 /** Each call of the clock returns two minutes more, which is how long a door can leave a request without a response. */
@@ -15,7 +15,7 @@ time.sleep = lambda _: None
 `
 
 /** A storage with one file. It does not answer the first two requests, is busy at the third, and handles the fourth. */
-function slowStorage(): DoorRoute {
+function slowStorage(): JobApiRoute {
   let kept = Buffer.from('{"step": 7}\nstate')
   let asked = 0
   return {
@@ -24,7 +24,7 @@ function slowStorage(): DoorRoute {
       const body = await buffer(request)
       const turn = asked++ % 4
       if (turn < 2) return
-      if (turn === 2) throw new DoorRefusal(503, 'busy')
+      if (turn === 2) throw new JobApiRefusal(503, 'busy')
       if (request.method === 'PUT') kept = body
       if (request.method === 'PUT') return reply(response, 201, { copies: 1 })
       response.end(kept)
@@ -33,7 +33,7 @@ function slowStorage(): DoorRoute {
 }
 
 async function run(t: ExecutionContext, program: string): Promise<string> {
-  const { door, url } = await openDoor(t, { bounds: { idleMs: 50 } })
+  const { door, url } = await openJobApi(t, { bounds: { idleMs: 50 } })
   door.add(slowStorage())
   const about = { SWARM_API: url, SWARM_STORAGE: `${url}/storage`, PYTHONPATH: PACKAGE, PYTHONDONTWRITEBYTECODE: '1' }
   const env = { ...process.env, ...about }

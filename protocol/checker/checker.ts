@@ -4,7 +4,7 @@
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
 import { createLossRule } from './losses.ts'
-import { createPromisesRule, createReplayRule } from './journaled.ts'
+import { createJournaledRule, createReplayRule } from './journaled.ts'
 import { type CheckOptions, type LogLine, type Rule, type Violation, leaseOf, recordsOf } from './rule.ts'
 import { createUnitsRule } from './units.ts'
 
@@ -23,7 +23,7 @@ export function createChecker(options: CheckOptions = {}) {
   }
   const rules: Rule[] = [
     createUnitsRule(report, options.slackMs ?? 1_000),
-    createPromisesRule(report),
+    createJournaledRule(report),
     createJobsRule(report, options.complete === true),
     createStartRule(report),
     createLossRule(report),

@@ -2,7 +2,7 @@
 import { leaseOf, type RecordType, recordsOf, type Report, type Rule, valueAt } from './rule.ts'
 
 /** The record that must be in the journal before a message of this type is sent. */
-export const PROMISES: Readonly<Record<string, readonly RecordType[]>> = Object.freeze({
+export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object.freeze({
   award: ['requester/awarded'],
   leaseGrant: ['provider/holdGranted'],
   commit: ['requester/committed'],
@@ -15,13 +15,13 @@ export const PROMISES: Readonly<Record<string, readonly RecordType[]>> = Object.
 })
 
 /** All other records are forgotten. In a long log most are renewals of leases. */
-const PROMISED: ReadonlySet<RecordType> = new Set(Object.values(PROMISES).flat())
+const PROMISED: ReadonlySet<RecordType> = new Set(Object.values(JOURNALED).flat())
 
 /** Messages whose epoch must match that of the record. */
 const WITH_EPOCH = new Set(['leaseGrant', 'lease', 'leaseEnd', 'exited'])
 
 /** I4: what a message promises is in the journal before it is sent. */
-export function createPromisesRule(report: Report): Rule {
+export function createJournaledRule(report: Report): Rule {
   const journals = new Map<string, Set<string>>()
   return {
     see({ line, at }) {
@@ -33,7 +33,7 @@ export function createPromisesRule(report: Report): Rule {
       }
       if (line.event !== 'message:sent') return
       const type = String(line['type'])
-      const wanted = PROMISES[type]
+      const wanted = JOURNALED[type]
       if (wanted === undefined) return
       const epoch = WITH_EPOCH.has(type) ? line.epoch : undefined
       if (wanted.some((name) => journal.has(promise(name, leaseOf(line), epoch)))) return

@@ -8,7 +8,7 @@ import {
   parseClaimedGpus,
   parseGpuRequest
 } from './gpu-grammar.ts'
-import { MARKETED_CARDS } from './gpu-models.ts'
+import { MARKETED_GPUS } from './gpu-models.ts'
 
 test('requests are parsed as the manual describes', (t) => {
   const read = (text: string): unknown[] => {
@@ -153,7 +153,7 @@ test('a card counts with its marketed size, whatever its driver reports', (t) =>
     ['', 0, 0]
   ]
   for (const [model, mib, gb] of golden) t.is(marketedGb(model, mib), gb, `${model} ${mib}`)
-  for (const card of MARKETED_CARDS)
+  for (const card of MARKETED_GPUS)
     for (const mib of card.reportedMib) t.is(marketedGb(card.model, mib), card.memoryGb, `${card.model} ${mib}`)
 })
 

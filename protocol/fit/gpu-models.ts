@@ -8,7 +8,7 @@
  * A card with its class, its marketed size in GB, and the sizes in MiB that drivers report for it, the most common
  * first.
  */
-export interface MarketedCard {
+export interface MarketedGpu {
   model: string
   memoryGb: number
   reportedMib: number[]
@@ -19,7 +19,7 @@ export interface MarketedCard {
  * MI300X. Several values come from drivers before and after R515, or from ECC on and off. For other cards
  * `COMMON_SIZES_GB` is used.
  */
-export const MARKETED_CARDS: readonly MarketedCard[] = Object.freeze([
+export const MARKETED_GPUS: readonly MarketedGpu[] = Object.freeze([
   { model: 'rtx3060', memoryGb: 12, reportedMib: [12288] },
   { model: 'rtx3080', memoryGb: 10, reportedMib: [10240] },
   { model: 'rtx3090', memoryGb: 24, reportedMib: [24576] },
@@ -64,7 +64,7 @@ export const MARKETED_CARDS: readonly MarketedCard[] = Object.freeze([
   { model: 'mi300x', memoryGb: 192, reportedMib: [196592] }
 ])
 
-/** Sizes with which cards are sold, for models that are not in `MARKETED_CARDS`. */
+/** Sizes with which cards are sold, for models that are not in `MARKETED_GPUS`. */
 const COMMON_SIZES_GB = [
   1, 2, 3, 4, 5, 6, 8, 10, 11, 12, 16, 20, 24, 32, 40, 48, 64, 80, 94, 96, 128, 141, 144, 180, 192, 256, 288
 ]
@@ -131,7 +131,7 @@ export function isAmdClass(model: string): boolean {
 export function marketedGb(model: string, vramMib: number): number {
   if (!(vramMib > 0)) return 0
   const name = gpuClass(model)
-  const own = MARKETED_CARDS.filter((card) => card.model === name)
+  const own = MARKETED_GPUS.filter((card) => card.model === name)
     .map((card) => ({ gb: card.memoryGb, off: Math.min(...card.reportedMib.map((mib) => Math.abs(mib - vramMib))) }))
     .filter((size) => size.off <= size.gb * 1024 * MAX_SHORTFALL)
     .sort((a, b) => a.off - b.off)[0]
@@ -145,14 +145,14 @@ export function marketedGb(model: string, vramMib: number): number {
 /** The memory that a driver would report for a marketed card. For an unknown card: GB × 1024 MiB. */
 export function reportedMib(model: string, memoryGb: number): number {
   const name = gpuClass(model)
-  const card = MARKETED_CARDS.find((card) => card.model === name && card.memoryGb === memoryGb)
+  const card = MARKETED_GPUS.find((card) => card.model === name && card.memoryGb === memoryGb)
   return card?.reportedMib[0] ?? memoryGb * 1024
 }
 
 /** The known marketed sizes of a class, ascending. Empty for an unknown class. */
 export function marketedSizes(model: string): number[] {
   const name = gpuClass(model)
-  return MARKETED_CARDS.filter((card) => card.model === name)
+  return MARKETED_GPUS.filter((card) => card.model === name)
     .map((card) => card.memoryGb)
     .sort((a, b) => a - b)
 }

@@ -5,7 +5,7 @@ import type { PeerId } from '../messages/messages.ts'
 import { type NetworkFile, type SignedFile, signedBytes, USUAL_RULES } from './file.ts'
 import { encodeFile, keyOfPeer, peerOfKey } from './file-wire.ts'
 
-export interface Keeper {
+export interface Maintainer {
   peer: PeerId
   sign: (data: Uint8Array) => Uint8Array
 }
@@ -14,7 +14,7 @@ const SPKI_HEADER = Buffer.from('302a300506032b6570032100', 'hex')
 const PKCS8_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** The same number gives the same keeper. */
-export function keeper(number: number): Keeper {
+export function keeper(number: number): Maintainer {
   const key = createPrivateKey({
     key: Buffer.concat([PKCS8_HEADER, Buffer.alloc(32, number)]),
     format: 'der',
@@ -41,7 +41,7 @@ export function fileOf(changes: Partial<NetworkFile> = {}): NetworkFile {
   return { network: 'open', version: 1, ...dates, keepers, threshold: 3, seeds: [], rules: USUAL_RULES, ...changes }
 }
 
-export function signedBy(keepers: readonly Keeper[], changes: Partial<NetworkFile> = {}): SignedFile {
+export function signedBy(keepers: readonly Maintainer[], changes: Partial<NetworkFile> = {}): SignedFile {
   const file = fileOf(changes)
   const bytes = encodeFile(file)
   return { file, bytes, signatures: keepers.map(({ sign }) => sign(signedBytes({ file, bytes }))) }

@@ -58,7 +58,7 @@ export const USUAL_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.strange
 
 /** Most bytes of a value in the public DHT (BEP 44). */
 export const MAX_FILE_BYTES = 996
-const KEEPERS = { least: 3, most: 9 }
+const MAINTAINERS = { least: 3, most: 9 }
 export const MAX_SEEDS = 16
 const DAY_MS = 86_400_000
 /** Somebody has to look at the seeds and keepers at least this often. */
@@ -73,10 +73,10 @@ export function fileProblem(file: NetworkFile): Malformed | undefined {
   if (!(version >= 1)) return { field: 'version', reason: 'is missing' }
   if (!(endsAt > madeAt) || endsAt - madeAt > MAX_TERM_MS)
     return { field: 'end', reason: 'is not within two years of the day on which the file was made' }
-  if (keepers.length < KEEPERS.least || keepers.length > KEEPERS.most)
+  if (keepers.length < MAINTAINERS.least || keepers.length > MAINTAINERS.most)
     return {
       field: 'keepers',
-      reason: `are ${keepers.length}, and a network needs ${KEEPERS.least} to ${KEEPERS.most}`
+      reason: `are ${keepers.length}, and a network needs ${MAINTAINERS.least} to ${MAINTAINERS.most}`
     }
   if (new Set(keepers).size < keepers.length) return { field: 'keepers', reason: 'have one key twice' }
   if (threshold * 2 <= keepers.length || threshold >= keepers.length)

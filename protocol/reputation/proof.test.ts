@@ -5,7 +5,7 @@ import { alice, bob, signedSample } from '../messages/_samples.ts'
 import { sealEnvelope } from '../messages/envelope.ts'
 import type { Message, Signed, UnitTime, UsageReceipt } from '../messages/messages.ts'
 import { provedUnitMs } from './receipts.ts'
-import { brokenPromise, makeProof, PROOF_COUNTS_MS, PROOF_LIMIT_BYTES, readProof } from './proof.ts'
+import { findDoubleLease, makeProof, PROOF_COUNTS_MS, PROOF_LIMIT_BYTES, readProof } from './proof.ts'
 
 const network = 'test'
 /** A keyed hash instead of Ed25519, as in the tests of envelopes. */
@@ -52,8 +52,8 @@ for (const [title, other] of [
   ['a lease without use', time({ commit: theirs, sinceAt: START + 50_000, untilAt: START + 50_000 })]
 ] as const) {
   test(`${title} proves nothing`, (t) => {
-    t.is(brokenPromise(time(), other), undefined)
-    t.is(brokenPromise(other, time()), undefined)
+    t.is(findDoubleLease(time(), other), undefined)
+    t.is(findDoubleLease(other, time()), undefined)
     t.like(read(makeProof(seal(time()), seal(other))), { ok: false, field: 'proof' })
   })
 }

@@ -14,7 +14,7 @@ export const PROOF_LIMIT_BYTES: number = 8 * 1024
 export const PROOF_COUNTS_MS: number = 90 * 86_400_000
 
 /** What a proof shows. */
-export interface BrokenPromise {
+export interface DoubleLease {
   peer: PeerId
   unit: UnitId
   /** When the two leases had the unit together, and for how long. */
@@ -25,10 +25,10 @@ export interface BrokenPromise {
 }
 
 /** A proof that was checked, or what is wrong with it. */
-export type ReadProof = { ok: true; promise: BrokenPromise } | ({ ok: false } & Malformed)
+export type ReadProof = { ok: true; promise: DoubleLease } | ({ ok: false } & Malformed)
 
 /** What two times prove together, if they contradict each other. */
-export function brokenPromise(one: Signed<UnitTime>, other: Signed<UnitTime>): BrokenPromise | undefined {
+export function findDoubleLease(one: Signed<UnitTime>, other: Signed<UnitTime>): DoubleLease | undefined {
   const [a, b] = [one.body, other.body]
   if (one.from !== other.from || a.commit === b.commit) return undefined
   const at = Math.max(a.sinceAt, b.sinceAt)
@@ -43,7 +43,7 @@ export function contradictionOf(
   time: Signed<UnitTime>,
   known: Iterable<Signed<UnitTime>>
 ): Signed<UnitTime> | undefined {
-  for (const other of known) if (brokenPromise(time, other) !== undefined) return other
+  for (const other of known) if (findDoubleLease(time, other) !== undefined) return other
   return undefined
 }
 
@@ -77,7 +77,7 @@ export function readProof(bytes: Uint8Array, { network, verify }: { network: str
     times.push({ ...opened.message, body })
   }
   const [one, other] = times as [Signed<UnitTime>, Signed<UnitTime>]
-  const promise = brokenPromise(one, other)
+  const promise = findDoubleLease(one, other)
   if (promise === undefined) return { ok: false, field: 'proof', reason: 'its two times do not contradict each other' }
   return { ok: true, promise }
 }

@@ -1,5 +1,5 @@
 /** What the use of units is worth, in milliseconds of the reference GPU: a V100. */
-import { MARKETED_CARDS } from '../fit/gpu-models.ts'
+import { MARKETED_GPUS } from '../fit/gpu-models.ts'
 import { isGpu } from '../fit/units.ts'
 import { publishedLogSpeed } from '../market/gpu-speeds.ts'
 import { exp } from '../math.ts'
@@ -28,7 +28,7 @@ export function speedOfUnits(units: readonly UnitOffer[], { gpus, cpus }: Pick<R
   // A job without GPUs may get a machine's only unit, which has one. It asked for cores, and only these count.
   if (gpus === undefined) return speedOfCores(cpus)
   const cards = units.filter(isGpu)
-  return cards.length === 0 ? 0 : cards.reduce((sum, unit) => sum + speedOfCard(unit), 0) / cards.length
+  return cards.length === 0 ? 0 : cards.reduce((sum, unit) => sum + speedOfGpu(unit), 0) / cards.length
 }
 
 export function speedOfCores(cpus: number): number {
@@ -36,11 +36,11 @@ export function speedOfCores(cpus: number): number {
 }
 
 /** A slice of a GPU counts as the part of the memory that it has. */
-export function speedOfCard({ model, memoryGb }: Pick<UnitOffer, 'model' | 'memoryGb'>): number {
+export function speedOfGpu({ model, memoryGb }: Pick<UnitOffer, 'model' | 'memoryGb'>): number {
   const card = model.replace(SLICE, '')
   const speed = exp(publishedLogSpeed(card))
   if (card === model) return speed
   if (memoryGb === 0) return speed * SMALLEST_SLICE
-  const sizes = MARKETED_CARDS.filter((one) => one.model === card).map((one) => one.memoryGb)
+  const sizes = MARKETED_GPUS.filter((one) => one.model === card).map((one) => one.memoryGb)
   return speed * (memoryGb / Math.max(memoryGb, ...sizes))
 }

@@ -60,7 +60,7 @@ export interface GangMember {
   priceMicroPerGpuHour: number
   /** Who has introduced this peer there, and how much that is good for, in ms of the reference GPU. */
   introduced?: { by: PeerId; unitMs: number }
-  /** How much an hour on its units counts (`standing/worth.ts`). Absent in jobs of older versions. */
+  /** How much an hour on its units counts (`reputation/worth.ts`). Absent in jobs of older versions. */
   speed?: number
 }
 

@@ -6,7 +6,7 @@ import { endKey } from '../requester/job.ts'
 import { contradictionOf } from '../reputation/proof.ts'
 
 /** Compares the units' times of all receipts, as requesters do that meet. */
-export class Promises {
+export class DoubleLeaseEvidence {
   /** Providers that leased a unit twice at once, as far as that can be proved. */
   readonly broken = new Set<PeerId>()
   #times = new Map<PeerId, Array<Signed<UnitTime>>>()

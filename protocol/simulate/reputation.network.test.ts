@@ -2,7 +2,7 @@ import test from 'ava'
 import { jobIdOf } from '../job-id.ts'
 import { createRng } from '../rng.ts'
 import { balanceOf, roomOf } from '../reputation/ledger.ts'
-import { speedOfCard } from '../reputation/worth.ts'
+import { speedOfGpu } from '../reputation/worth.ts'
 import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { simulate } from './run.ts'
 import { gangSpec, type JobPlan, type NodePlan, providerSettings, type Scenario } from './scenario.ts'
@@ -72,7 +72,7 @@ test('who gave to a provider is served before one that only takes and before fak
 
 test('after lost messages and crashes both sides of each pair have booked the same receipts', (t) => {
   // A requester does not know yet how fast these cards are, so it counts them as the reference GPU.
-  const speed = speedOfCard({ model: 'a100', memoryGb: 40 })
+  const speed = speedOfGpu({ model: 'a100', memoryGb: 40 })
   let pairs = 0
   for (const seed of seeds) {
     const { standings } = runSeed(t, seed, true)

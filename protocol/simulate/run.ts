@@ -8,7 +8,7 @@ import type { Ledger } from '../reputation/ledger.ts'
 import { Kernel } from './kernel.ts'
 import { Network } from './network.ts'
 import { SimNode } from './node.ts'
-import { Promises } from './double-leases.ts'
+import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type Scenario, TERM_MS } from './scenario.ts'
 
 /**
@@ -72,7 +72,7 @@ class Run {
   #problems: string[] = []
   #checker = createChecker({ complete: true })
   #log: LogLine[] = []
-  #promises = new Promises()
+  #promises = new DoubleLeaseEvidence()
   /** For each job, the attempts whose program has started. */
   #starts = new Map<string, Set<number>>()
 

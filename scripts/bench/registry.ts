@@ -6,11 +6,11 @@ import type { Entry } from './bench.ts'
 import { DATA_BENCHES } from './data/registry.ts'
 import { MAP_BENCHES } from './map/registry.ts'
 import { NET_BENCHES } from './net/registry.ts'
-import { PAGE_BENCHES } from './dashboard/registry.ts'
+import { DASHBOARD_BENCHES } from './dashboard/registry.ts'
 import { PLACEMENT_BENCHES } from './placement/registry.ts'
 import { SERVE_BENCHES } from './serve/registry.ts'
 import { SIM_BENCHES } from './sim/registry.ts'
-import { STANDING_BENCHES } from './reputation/registry.ts'
+import { REPUTATION_BENCHES } from './reputation/registry.ts'
 import { TRAIN_BENCHES } from './train/registry.ts'
 import { TUNE_BENCHES } from './tune/registry.ts'
 
@@ -49,8 +49,8 @@ export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   train: TRAIN_BENCHES,
   serve: SERVE_BENCHES,
   net: NET_BENCHES,
-  page: PAGE_BENCHES,
+  page: DASHBOARD_BENCHES,
   sim: SIM_BENCHES,
   placement: PLACEMENT_BENCHES,
-  standing: STANDING_BENCHES
+  standing: REPUTATION_BENCHES
 }

@@ -20,7 +20,7 @@ import { BlobError } from '../../node/files/blob/errors.ts'
 import { openManifest, sealManifest } from '../../node/files/blob/manifest.ts'
 import * as blob from '../../node/files/blob/wire.ts'
 import { parseRange } from '../../node/files/job-api/range.ts'
-import { DoorRefusal } from '../../node/files/job-api/refusal.ts'
+import { JobApiRefusal } from '../../node/files/job-api/refusal.ts'
 import { parseReport } from '../../node/files/job-api/report.ts'
 import { readQuestion } from '../../node/machine/egress/dns-message.ts'
 import * as advert from '../../node/network/p2p/adverts/advert-wire.ts'
@@ -358,7 +358,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
     words: JSON_WORDS,
     maxBytes: 16_384,
     parse: json(parseReport),
-    refuses: [DoorRefusal]
+    refuses: [JobApiRefusal]
   },
   {
     name: 'http-range',

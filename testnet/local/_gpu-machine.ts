@@ -5,10 +5,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { FakeCard, UUID } from '../../node/lease/gpus/_cuda.ts'
+import { FakeGpu, UUID } from '../../node/lease/gpus/_cuda.ts'
 
 /** What `nvidia-smi` says of the card. */
-export interface CardState {
+export interface GpuState {
   utilisationPct: number
   memoryMib: number
   /** The process id of a program of the machine's owner that computes. */
@@ -74,14 +74,14 @@ mkfifo /dev/kmsg\n`
 }
 
 export class GpuMachine {
-  readonly #card: FakeCard
+  readonly #card: FakeGpu
 
-  private constructor(card: FakeCard) {
+  private constructor(card: FakeGpu) {
     this.#card = card
   }
 
   static async start(): Promise<GpuMachine> {
-    return new GpuMachine(await FakeCard.start(FILES))
+    return new GpuMachine(await FakeGpu.start(FILES))
   }
 
   /** The entry point of the command `swarm` for a node on this machine. */
@@ -93,7 +93,7 @@ export class GpuMachine {
   }
 
   /** Sets what `nvidia-smi` says from now on. */
-  set({ utilisationPct, memoryMib, program }: CardState): void {
+  set({ utilisationPct, memoryMib, program }: GpuState): void {
     const text = `utilisation=${utilisationPct} memory=${memoryMib} program=${program ?? ''}\n`
     writeFileSync(join(this.#card.host.libraries, 'state'), text)
   }

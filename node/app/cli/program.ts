@@ -5,7 +5,7 @@ import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
 import { addJobCommands } from './job/commands.ts'
-import { addKeeperCommands } from './maintainer/commands.ts'
+import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFlags, several } from './run/submission/flags.ts'
@@ -106,7 +106,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
     .argument('<shell>', 'bash, zsh or fish')
     .addOption(new Option('--state <STATE>').hideHelp())
   addPeopleCommands(program)
-  addKeeperCommands(program)
+  addMaintainerCommands(program)
   return program
 }
 

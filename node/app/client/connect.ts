@@ -5,7 +5,7 @@ import { COMMANDS_FOLDER } from '../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../cli/connection/background.ts'
 import { connectTo, findNode } from '../cli/connection/connect.ts'
 import type { Output, Sink } from '../cli/terminal/output.ts'
-import { withHubNews } from '../cli/run/submission/hub-notices.ts'
+import { withHubNotices } from '../cli/run/submission/hub-notices.ts'
 import { readNeeds } from '../cli/run/submission/needs.ts'
 import { npmNote } from '../cli/run/submission/npm-packages.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
@@ -48,7 +48,7 @@ export async function connect({
     await waitForProviders(client, place, readNeeds({}), err)
     const { image, apt, data = {} } = job
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
-    return await withHubNews(client, { image, apt, data: sets }, onNote, submit)
+    return await withHubNotices(client, { image, apt, data: sets }, onNote, submit)
   }
   const noteLeftOut = (reasons: readonly string[] = []): void => {
     // A program may miss these files, so this is said even if nobody listens to notes.

@@ -5,8 +5,8 @@ import type { StudyView } from '../../workloads/studies/view.ts'
 import { createApi } from '../http/app.ts'
 import type { ApiContext } from '../http/context.ts'
 import type { NodeDouble } from '../http/_node-double.ts'
-import { readPageFiles } from './files.ts'
-import { NodePage } from './dashboard.ts'
+import { readDashboardFiles } from './files.ts'
+import { NodeDashboard } from './dashboard.ts'
 
 export const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium'
 /** Chromium cannot make its own sandbox for root. */
@@ -123,7 +123,7 @@ function study(): StudyView {
 }
 
 /** Made once for all pages. */
-let files: ReturnType<typeof readPageFiles> | undefined
+let files: ReturnType<typeof readDashboardFiles> | undefined
 
 /** Returns an address that works once, and what closes the page. */
 export async function showPage(
@@ -138,9 +138,9 @@ export async function showPage(
         : { address: 'http://127.0.0.1:4180/v1', key: 'sk-swarm-3mJr7AoUXx2Wqd', services: [SERVICE], joined: [] },
     view: async () => SERVICE
   }
-  const page: NodePage = new NodePage(
+  const page: NodeDashboard = new NodeDashboard(
     async (request) => await api.fetch(request),
-    async () => await (files ??= readPageFiles())
+    async () => await (files ??= readDashboardFiles())
   )
   const context: ApiContext = {
     ...{

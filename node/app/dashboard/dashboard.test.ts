@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import test, { type ExecutionContext } from 'ava'
 import { OPERATIONS } from '../http/operations.ts'
-import { NodePage } from './dashboard.ts'
-import { PAGE_OPERATIONS } from './rights.ts'
+import { NodeDashboard } from './dashboard.ts'
+import { DASHBOARD_OPERATIONS } from './rights.ts'
 
 interface Answer {
   status: number
@@ -23,7 +23,7 @@ async function setUp(t: ExecutionContext) {
     return Response.json({ name: 'attic' })
   }
   const html = { type: 'text/html; charset=utf-8', body: Buffer.from('<h1>Swarm</h1>') }
-  const page = new NodePage(api, async () => new Map([['index.html', html]]))
+  const page = new NodeDashboard(api, async () => new Map([['index.html', html]]))
   t.teardown(async () => await page.close())
   const url = new URL(await page.open())
   const ask = (path: string, headers: Record<string, string> = {}, method = 'GET'): Promise<Answer> => {
@@ -101,7 +101,7 @@ test('the page may use only the operations that it needs, and all of them are th
   t.is((await ask(`${path}v1/status`, { cookie })).status, 200)
   t.deepEqual(asked, ['GET /v1/status'])
   t.deepEqual(
-    PAGE_OPERATIONS.filter((name) => OPERATIONS[name] === undefined),
+    DASHBOARD_OPERATIONS.filter((name) => OPERATIONS[name] === undefined),
     []
   )
 })

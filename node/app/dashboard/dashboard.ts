@@ -2,13 +2,13 @@
 import { networkInterfaces } from 'node:os'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { Queue } from '../../core/turns.ts'
-import { readPageFiles } from './files.ts'
-import type { PageListener, PageOptions } from './listener.ts'
+import { readDashboardFiles } from './files.ts'
+import type { NodeDashboardListener, NodeDashboardOptions } from './listener.ts'
 import { mayLook, mayUse } from './rights.ts'
 import { certificateFor } from './certificate.ts'
 
 /** Where another machine opens the page. */
-export interface NetworkPage {
+export interface NetworkDashboard {
   url: string
   /** SHA-256 of the certificate, as browsers show it. */
   fingerprint: string
@@ -16,22 +16,22 @@ export interface NetworkPage {
 
 interface Network {
   host: string
-  listener: PageListener
+  listener: NodeDashboardListener
   fingerprint: string
 }
 
 type Api = (request: Request) => Promise<Response>
 
-export class NodePage {
+export class NodeDashboard {
   readonly #api: Api
-  readonly #readFiles: typeof readPageFiles
-  #own: Promise<PageListener> | undefined
+  readonly #readFiles: typeof readDashboardFiles
+  #own: Promise<NodeDashboardListener> | undefined
   #network: Network | undefined
   /** Opens and closes one after the other, so that no listener is forgotten. */
   readonly #turns = new Queue()
 
   /** @param api answers requests below `/v1` */
-  constructor(api: Api, readFiles = readPageFiles) {
+  constructor(api: Api, readFiles = readDashboardFiles) {
     this.#api = api
     this.#readFiles = readFiles
   }
@@ -47,7 +47,7 @@ export class NodePage {
   }
 
   /** The same for other machines. They may look, pause and stop, and run nothing. @param folder keeps the certificate @throws SwarmError */
-  async openNetwork(host: string, folder: string): Promise<NetworkPage> {
+  async openNetwork(host: string, folder: string): Promise<NetworkDashboard> {
     const own = Object.values(networkInterfaces()).flatMap((rows) => (rows ?? []).map(({ address }) => address))
     if (!own.includes(host)) {
       const message = `${host} is no address of this machine, which has ${own.join(', ')}`
@@ -90,6 +90,6 @@ export class NodePage {
   }
 }
 
-async function open(options: PageOptions): Promise<PageListener> {
-  return await (await import('./listener.ts')).PageListener.open(options)
+async function open(options: NodeDashboardOptions): Promise<NodeDashboardListener> {
+  return await (await import('./listener.ts')).NodeDashboardListener.open(options)
 }

@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { CODE_FOLDER, INSTALLED_IN } from '../../core/installation.ts'
 
-export interface PageFile {
+export interface DashboardFile {
   body: Buffer
   type: string
 }
@@ -27,7 +27,7 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 
 /** By their names. @throws SwarmError if a clone lacks the packages of which the page is made */
-export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
+export async function readDashboardFiles(): Promise<ReadonlyMap<string, DashboardFile>> {
   if (existsSync(READY)) return await read(READY)
   const folder = await mkdtemp(join(tmpdir(), 'swarm-page-'))
   try {
@@ -41,9 +41,9 @@ export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
   }
 }
 
-async function read(folder: string): Promise<ReadonlyMap<string, PageFile>> {
+async function read(folder: string): Promise<ReadonlyMap<string, DashboardFile>> {
   const names = await readdir(folder)
-  const entries = names.map(async (name): Promise<[string, PageFile]> => {
+  const entries = names.map(async (name): Promise<[string, DashboardFile]> => {
     const type = TYPES[extname(name)] ?? 'application/octet-stream'
     return [name, { type, body: await readFile(join(folder, name)) }]
   })

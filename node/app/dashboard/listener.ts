@@ -8,7 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { getRequestListener } from '@hono/node-server'
-import type { PageFile } from './files.ts'
+import type { DashboardFile } from './files.ts'
 import { checkSource, Entrance } from './guard.ts'
 
 /** The command that prints addresses of the page. */
@@ -32,8 +32,8 @@ export const POLICY: Readonly<Record<string, string>> = {
   'cache-control': 'no-store'
 }
 
-export interface PageOptions {
-  files: ReadonlyMap<string, PageFile>
+export interface NodeDashboardOptions {
+  files: ReadonlyMap<string, DashboardFile>
   /** Answers requests below `/v1`. */
   api: (request: Request) => Promise<Response>
   mayUse: (method: string, path: string) => boolean
@@ -41,15 +41,15 @@ export interface PageOptions {
   network?: { host: string; key: string; cert: string }
 }
 
-export class PageListener {
-  readonly #options: PageOptions
+export class NodeDashboardListener {
+  readonly #options: NodeDashboardOptions
   readonly #answer: ReturnType<typeof getRequestListener>
   readonly #entrance = new Entrance()
   /** Begins and ends with a slash. */
   readonly #path = `/${randomBytes(16).toString('hex')}/`
   readonly #server: Server
 
-  private constructor(options: PageOptions) {
+  private constructor(options: NodeDashboardOptions) {
     this.#options = options
     this.#answer = getRequestListener(options.api)
     const onRequest = (req: IncomingMessage, res: ServerResponse): void => {
@@ -60,8 +60,8 @@ export class PageListener {
   }
 
   /** Listens on a free port. */
-  static async open(options: PageOptions): Promise<PageListener> {
-    const listener = new PageListener(options)
+  static async open(options: NodeDashboardOptions): Promise<NodeDashboardListener> {
+    const listener = new NodeDashboardListener(options)
     const server = listener.#server
     const host = options.network?.host ?? '127.0.0.1'
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, host, resolve))

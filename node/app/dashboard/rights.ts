@@ -4,7 +4,7 @@
  */
 
 /** Operations as `http/operations.ts` names them. */
-export const PAGE_OPERATIONS: readonly string[] = [
+export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/status',
   'GET /v1/peers',
   'GET /v1/provider/usage',
@@ -66,12 +66,12 @@ const PHONE_CHANGES: readonly string[] = [
 /** The answers have the key with which programs use the services. */
 const SECRET: readonly string[] = ['GET /v1/services', 'GET /v1/services/:service']
 
-export const PHONE_OPERATIONS: readonly string[] = PAGE_OPERATIONS.filter(
+export const PHONE_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
   (name) => PHONE_CHANGES.includes(name) || (name.startsWith('GET ') && !SECRET.includes(name))
 )
 
 /** Whether the page on this machine may ask for something. */
-export const mayUse = checkOf(PAGE_OPERATIONS)
+export const mayUse = checkOf(DASHBOARD_OPERATIONS)
 /** The same for other machines. */
 export const mayLook = checkOf(PHONE_OPERATIONS)
 

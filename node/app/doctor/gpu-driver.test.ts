@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import type { NvidiaGpu } from '../../machine/gpu/nvidia.ts'
-import { driverFindings, driverlessCards } from './gpu-driver.ts'
+import { driverFindings, driverlessGpus } from './gpu-driver.ts'
 
 test('an NVIDIA GPU without its driver is found, and other devices are left alone', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-pci-'))
@@ -20,7 +20,7 @@ test('an NVIDIA GPU without its driver is found, and other devices are left alon
   add('0000:03:00.0', '0x10de', '0x030200')
   add('0000:04:00.0', '0x10de', '0x030200', 'vfio-pci')
   add('0000:05:00.0', '0x8086', '0x030000', 'i915')
-  const findings = await driverlessCards(folder)
+  const findings = await driverlessGpus(folder)
   t.deepEqual(
     findings.map(({ text }) => text),
     [
@@ -28,7 +28,7 @@ test('an NVIDIA GPU without its driver is found, and other devices are left alon
       'the NVIDIA GPU at 0000:03:00.0 has no driver'
     ]
   )
-  t.deepEqual(await driverlessCards(join(folder, 'absent')), [])
+  t.deepEqual(await driverlessGpus(join(folder, 'absent')), [])
 })
 
 test('a missing NVIDIA driver is reported once, also beside a GPU that works', async (t) => {

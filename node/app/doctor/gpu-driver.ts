@@ -19,7 +19,7 @@ export async function driverFindings(
 ): Promise<Finding[]> {
   const faults = problems.flatMap((problem) => fail(problem, ''))
   // If NVIDIA's driver has no GPU at all, the problems say so already.
-  const others = gpus.length > 0 ? await driverlessCards(folder) : []
+  const others = gpus.length > 0 ? await driverlessGpus(folder) : []
   if (devices.size > 0) return [...fine(`${notes['driver'] ?? 'loaded'}; ${notes['gpu'] ?? ''}`), ...faults, ...others]
   if (faults.length > 0) return faults
   const { remarks } = await detectGpus()
@@ -30,7 +30,7 @@ export async function driverFindings(
  * One finding for each GPU that cannot compute because NVIDIA's driver does not have it. The PCI bus lists them without a
  * driver, too.
  */
-export async function driverlessCards(folder = PCI_DEVICES): Promise<Finding[]> {
+export async function driverlessGpus(folder = PCI_DEVICES): Promise<Finding[]> {
   const addresses: string[] = await readdir(folder).catch(() => [])
   const findings = await Promise.all(addresses.toSorted().map((address) => findingOf(join(folder, address))))
   return findings.flat()

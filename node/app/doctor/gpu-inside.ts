@@ -1,6 +1,6 @@
 /** Runs programs in a sandbox like that of a job with all GPUs of the machine, and says what they saw. */
 import { text } from 'node:stream/consumers'
-import { type CardSandboxes, withSandbox } from '../../lease/gpus/sandbox.ts'
+import { type GpuSandboxes, withSandbox } from '../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { COMPILE_PROGRAM, type CompilerReport, readCompilerReport } from '../../lease/sandbox/compiler.ts'
 import { sandboxEnvironment } from '../../lease/sandbox/spec.ts'
@@ -15,7 +15,7 @@ export interface InsideView {
 }
 
 /** Rejects with the reason if there can be no sandbox. */
-export async function lookInside(sandboxes: CardSandboxes, gpus: GpuDevice[]): Promise<InsideView> {
+export async function lookInside(sandboxes: GpuSandboxes, gpus: GpuDevice[]): Promise<InsideView> {
   const { privileged, environment } = sandboxes
   const env = sandboxEnvironment(environment)
   // The first program ends with the sandbox, since nothing writes to it.

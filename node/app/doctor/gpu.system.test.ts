@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { FakeCard, UUID, whyNoCompiler } from '../../lease/gpus/_cuda.ts'
+import { FakeGpu, UUID, whyNoCompiler } from '../../lease/gpus/_cuda.ts'
 import { MAIN } from '../cli/_harness.ts'
 import { findEnvironment } from '../../lease/environment/environment.ts'
 import { whyNot } from '../../machine/privileged/_lab.ts'
@@ -51,7 +51,7 @@ const FILES = {
 /** Runs `swarm doctor --gpu` on such a machine. */
 async function examine(
   t: ExecutionContext,
-  card: FakeCard,
+  card: FakeGpu,
   ...flags: string[]
 ): Promise<{ code: number; output: string }> {
   const dataDir = mkdtempSync(join(tmpdir(), 'swarm-doctor-test-'))
@@ -60,7 +60,7 @@ async function examine(
 }
 
 real(`${NEEDS} --gpu proves a GPU up to CUDA in a sandbox, and its report has no id of it`, async (t) => {
-  const card = await FakeCard.start(FILES)
+  const card = await FakeGpu.start(FILES)
   t.teardown(() => card.stop())
   const { code, output } = await examine(t, card)
   t.is(code, 0, output)
@@ -72,7 +72,7 @@ real(`${NEEDS} --gpu proves a GPU up to CUDA in a sandbox, and its report has no
 })
 
 real(`${NEEDS} --gpu ends with 120 and says what helps if CUDA fails in the sandbox`, async (t) => {
-  const card = await FakeCard.start(FILES)
+  const card = await FakeGpu.start(FILES)
   t.teardown(() => card.stop())
   card.plan('cuInit 802')
   const { code, output } = await examine(t, card, '--json')

@@ -4,8 +4,8 @@
  */
 import { readFile } from 'node:fs/promises'
 import { arch, release } from 'node:os'
-import type { CardSandboxes } from '../../lease/gpus/sandbox.ts'
-import { testCard } from '../../lease/gpus/test-gpu.ts'
+import type { GpuSandboxes } from '../../lease/gpus/sandbox.ts'
+import { testGpu } from '../../lease/gpus/test-gpu.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { detectResources, type Resources } from '../../machine/gpu/resources.ts'
 import { given } from '../../core/given.ts'
@@ -32,7 +32,7 @@ export interface GpuReport {
 }
 
 /** A GPU or a slice of one, as a unit that a lease can have. */
-interface Card {
+interface Gpu {
   /** Such as `GPU 0`. */
   name: string
   device: GpuDevice
@@ -68,8 +68,8 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
 type RunCheck = (id: string, title: string, run: () => Promise<Finding[]>) => Promise<void>
 
 /** The checks that need a sandbox, with those GPUs that can be in one. */
-async function examineSandbox(sandboxes: CardSandboxes, cards: readonly Card[], check: RunCheck): Promise<void> {
-  const usable: Card[] = []
+async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], check: RunCheck): Promise<void> {
+  const usable: Gpu[] = []
   if (cards.length > 0) {
     await check('gpu-nodes', 'device nodes', async () => {
       const findings: Finding[] = []
@@ -98,7 +98,7 @@ async function examineSandbox(sandboxes: CardSandboxes, cards: readonly Card[], 
   for (const card of usable) {
     const { name, device } = card
     await check('gpu-cuda', `${isNvidia(card) ? 'CUDA' : 'ROCm'} on ${name}`, async () => {
-      const { works, problem, fix, cuda, ms } = await testCard(sandboxes, device)
+      const { works, problem, fix, cuda, ms } = await testGpu(sandboxes, device)
       if (!works) return fail(problem, fix)
       // ROCm's libraries come with a job, so nothing here could compute.
       if (!isNvidia(card)) return fine('its driver answers; whether it computes is not tested')
@@ -107,7 +107,7 @@ async function examineSandbox(sandboxes: CardSandboxes, cards: readonly Card[], 
   }
 }
 
-function cardsOf({ devices, gpus }: Resources): Card[] {
+function cardsOf({ devices, gpus }: Resources): Gpu[] {
   return [...devices.values()].map((device, at) => {
     const gpu = gpus.find(({ uuid, mig }) => uuid === device.uuid || mig.some((slice) => slice.uuid === device.uuid))
     const slice = gpu?.mig.findIndex(({ uuid }) => uuid === device.uuid) ?? -1
@@ -115,9 +115,9 @@ function cardsOf({ devices, gpus }: Resources): Card[] {
   })
 }
 
-const isNvidia = ({ device }: Card): boolean => device.driver !== 'amd'
+const isNvidia = ({ device }: Gpu): boolean => device.driver !== 'amd'
 
-const named = (cards: readonly Card[]): string => cards.map(({ name }) => name).join(', ')
+const named = (cards: readonly Gpu[]): string => cards.map(({ name }) => name).join(', ')
 
 async function libraryFindings(): Promise<Finding[]> {
   const { libraries } = await driverLibraries()
@@ -129,7 +129,7 @@ async function libraryFindings(): Promise<Finding[]> {
   )
 }
 
-function listFindings(listed: string[] | undefined, cards: readonly Card[]): Finding[] {
+function listFindings(listed: string[] | undefined, cards: readonly Gpu[]): Finding[] {
   if (listed === undefined)
     return warn('jobs do not find this program', 'install it below /usr, or link it to /usr/local/bin')
   // Several slices are on one GPU.
@@ -138,7 +138,7 @@ function listFindings(listed: string[] | undefined, cards: readonly Card[]): Fin
   return listed.length === expected ? fine(text) : warn(text, 'nvidia-smi   (shows whether a GPU has failed)')
 }
 
-async function report(resources: Resources, cards: readonly Card[], checks: Report[]): Promise<GpuReport> {
+async function report(resources: Resources, cards: readonly Gpu[], checks: Report[]): Promise<GpuReport> {
   const isFine = checks.every(({ findings }) => findings.every(({ severity }) => severity !== Severity.error))
   const passed = checks.filter(({ id }) => id === 'gpu-cuda').length
   const { gpu, driver, compute } = resources.notes

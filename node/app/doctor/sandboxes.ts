@@ -4,7 +4,7 @@
  */
 import { readdir, rm, rmdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { CardSandboxes } from '../../lease/gpus/sandbox.ts'
+import type { GpuSandboxes } from '../../lease/gpus/sandbox.ts'
 import { stateDir } from '../../core/config/paths.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
@@ -15,7 +15,7 @@ import type { Privileged } from '../../machine/privileged/verbs.ts'
 /** Lends sandboxes to `work`, and removes them. */
 export async function withSandboxes(
   environment: PythonEnvironment,
-  work: (sandboxes: CardSandboxes) => Promise<void>
+  work: (sandboxes: GpuSandboxes) => Promise<void>
 ): Promise<void> {
   const root = join(stateDir(), 'doctor')
   for (const name of await readdir(root).catch(() => []))

@@ -13,7 +13,7 @@ import { Uploads } from '../../files/uploads.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { createApi } from './app.ts'
 import { OPERATIONS } from './operations.ts'
-import { FilesSchema, JobSchema, JobsSchema, StorySchema } from './schema/jobs.ts'
+import { FilesSchema, JobSchema, JobsSchema, EventHistorySchema } from './schema/jobs.ts'
 import { receiptJson, ReceiptsSchema } from './schema/receipts.ts'
 import { StatusSchema } from './schema/status.ts'
 
@@ -247,7 +247,7 @@ test('jobs, one job and its story match their schemas', async (t) => {
   node.state.spans.push({ step: 'offer', node: OTHER, startMs: 0, ms: 1 })
   t.true(JobsSchema.safeParse(await (await send('GET', '/v1/jobs')).json()).success)
   t.true(JobSchema.safeParse(await (await send('GET', `/v1/jobs/${JOB}`)).json()).success)
-  t.true(StorySchema.safeParse(await (await send('GET', `/v1/jobs/${JOB}/story`)).json()).success)
+  t.true(EventHistorySchema.safeParse(await (await send('GET', `/v1/jobs/${JOB}/story`)).json()).success)
 })
 
 test('receipts match their schema, and a page with as many as were asked for tells where the next one begins', async (t) => {

@@ -9,7 +9,7 @@ import type { Studies } from '../../workloads/studies/studies.ts'
 import type { ConfigRow } from '../../core/config/options.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import type { StudyFileContent } from '../../jobs/fields/study-file.ts'
-import type { NodePage } from '../dashboard/dashboard.ts'
+import type { NodeDashboard } from '../dashboard/dashboard.ts'
 import type { Uploads } from '../../files/uploads.ts'
 import type { Dashboards } from './dashboards.ts'
 import type { SubmitSchema } from './schema/jobs.ts'
@@ -52,7 +52,7 @@ export interface ApiContext {
   dashboards: Dashboards
   notebooks: Dashboards
   /** The node's own page. */
-  page: Pick<NodePage, 'open' | 'openNetwork' | 'closeNetwork'>
+  page: Pick<NodeDashboard, 'open' | 'openNetwork' | 'closeNetwork'>
   maker: JobMaker
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>

@@ -37,10 +37,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /v1/peers': ['Known and connected peers', node.PeersSchema],
   'GET /v1/metrics': ['Prometheus metrics', Text, 200, 'text/plain'],
   'GET /v1/events': ['Live events, as server-sent events', jobs.EventSchema, 200, 'text/event-stream'],
-  'POST /v1/dashboard': ["Open this node's page on loopback; the address works once", node.PageSchema],
+  'POST /v1/dashboard': ["Open this node's page on loopback; the address works once", node.NodeDashboardSchema],
   'PUT /v1/dashboard/network': [
     'Open the page for phones and other machines at this address, with TLS; they may look, pause and stop',
-    node.NetworkPageSchema
+    node.NetworkDashboardSchema
   ],
   'DELETE /v1/dashboard/network': ['Close it for other machines', done('closed')],
   'POST /v1/shutdown': ['Stop this node', done('stopping')],
@@ -101,7 +101,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     'How a job was asked for, without the values of variables',
     jobs.EarlierSubmissionSchema
   ],
-  'GET /v1/jobs/:job/story': ['Events, spans and receipts of a job', jobs.StorySchema],
+  'GET /v1/jobs/:job/story': ['Events, spans and receipts of a job', jobs.EventHistorySchema],
   'GET /v1/jobs/:job/logs': ['Bytes of the log from an offset on', Text, 200, 'application/octet-stream'],
   'GET /v1/jobs/:job/wait': ['Wait until a job reaches a phase', jobs.JobSchema],
   'POST /v1/jobs/:job/stop': ['Stop a job', jobs.JobSchema],
@@ -128,7 +128,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /v1/jobs/:job/notebook': ['Open the JupyterLab of a `swarm notebook` on loopback', jobs.DashboardSchema],
   'GET /v1/jobs/:job/road': [
     'The story of a job without messages, reports and receipts, which are most of a long one',
-    jobs.RoadSchema
+    jobs.TimelineSchema
   ],
   'GET /v1/jobs/:job/reports': ['What the program reported over time, in at most 1,000 points', jobs.ReportsSchema],
   'POST /v1/jobs/:job/again': [

@@ -11,7 +11,7 @@ import { Maps } from '../../workloads/maps/maps.ts'
 import { Steps } from '../../workloads/pipelines/steps.ts'
 import { Services } from '../../workloads/serving/services.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
-import { NodePage } from '../dashboard/dashboard.ts'
+import { NodeDashboard } from '../dashboard/dashboard.ts'
 import { asksToAttach, serveAttachments } from './attachments.ts'
 import type { ApiContext, JobMaker } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
@@ -53,7 +53,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const steps = new Steps({ ...shared, maps })
   const services = new Services({ ...shared, webOrigins })
   const openAi = openAiRoutes({ node, services, dataDir })
-  const page = new NodePage(async (request) => await (await api()).fetch(request))
+  const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
   // The first request loads it. Before that, a node is ready sooner, and one that nobody asks stays smaller.

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { EventLog, LogEvent } from '../events/events.ts'
-import type { News } from './send.ts'
+import type { Notification } from './send.ts'
 import { parseTarget, targetName } from './target.ts'
 import { within } from '../waiting.ts'
 
@@ -80,12 +80,12 @@ export class Notifier {
     this.#underWay.add(done)
   }
 
-  async #tell(targets: readonly string[], news: News): Promise<void> {
+  async #tell(targets: readonly string[], news: Notification): Promise<void> {
     if (this.#underWay.size > MAX_UNDER_WAY) return this.#failed('', 'too much news at a time')
     await Promise.all(targets.map(async (target) => await this.#deliver(target, news)))
   }
 
-  async #deliver(text: string, news: News): Promise<void> {
+  async #deliver(text: string, news: Notification): Promise<void> {
     const { pausesMs = PAUSES_MS, timeoutMs = TIMEOUT_MS } = this.#options
     const target = parseTarget(text)
     if (target === undefined || target.type === 'none') return
@@ -109,7 +109,7 @@ export class Notifier {
   }
 }
 
-function jobNews(event: LogEvent, job: string, { name, output, isComplete }: JobFacts): News {
+function jobNews(event: LogEvent, job: string, { name, output, isComplete }: JobFacts): Notification {
   const { cause, exitCode, signal, detail } = event as LogEvent & Record<string, unknown>
   const details = { job, name, cause: String(cause), exitCode: Number(exitCode ?? 0), output }
   const isLost = cause === 'succeeded' && !isComplete

@@ -6,7 +6,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import type { Target } from './target.ts'
 
 /** Something that its user wants to know. */
-export interface News {
+export interface Notification {
   event: 'job-ended' | 'not-offered' | 'alert'
   /** A sentence for people. */
   text: string
@@ -25,7 +25,11 @@ export class NotifyError extends SwarmError<'ERR_NOTIFY'> {
 }
 
 /** @param timeoutMs after which the request or the program is ended. @throws NotifyError */
-export async function send(target: Exclude<Target, { type: 'none' }>, news: News, timeoutMs: number): Promise<void> {
+export async function send(
+  target: Exclude<Target, { type: 'none' }>,
+  news: Notification,
+  timeoutMs: number
+): Promise<void> {
   switch (target.type) {
     case 'webhook':
       return await post(target, news, timeoutMs)
@@ -39,7 +43,7 @@ export async function send(target: Exclude<Target, { type: 'none' }>, news: News
 /** Redirects are not followed: news goes to the address that the user named, and to no other. */
 async function post(
   { url, authorization }: Extract<Target, { type: 'webhook' }>,
-  { event, text, details }: News,
+  { event, text, details }: Notification,
   timeoutMs: number
 ): Promise<void> {
   const signal = AbortSignal.timeout(timeoutMs)
@@ -102,7 +106,7 @@ async function runProgram([program = '', ...args]: string[], env: Record<string,
 }
 
 /** `NOTIFY_TEXT`, `NOTIFY_JOB` and so on. Variables that begin with `SWARM_` would be settings. */
-function variablesOf({ event, text, details }: News): Record<string, string> {
+function variablesOf({ event, text, details }: Notification): Record<string, string> {
   const name = (key: string): string => `NOTIFY_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`
   const all = Object.entries({ event, text, ...details })
   return Object.fromEntries(all.map(([key, value]) => [name(key), String(value).replaceAll('\0', '')]))

@@ -1,5 +1,5 @@
 /** Tells a job's requester how busy the job's GPUs, cores and memory are on this member, while its lease lasts. */
-import { News } from '../changes.ts'
+import { Progressing } from '../changes.ts'
 import type { Meter } from './meter.ts'
 import type { UsageMeter, UsagePiece, UsagePoint } from './view.ts'
 
@@ -10,7 +10,7 @@ export class UsageFeed {
   #meters: readonly Meter[]
   #dataPct: () => number | undefined
   #now: () => number
-  readonly #news = new News()
+  readonly #news = new Progressing()
 
   /** @param now the wall clock with which values are added to the meters */
   constructor(meters: readonly Meter[], now: () => number, dataPct: () => number | undefined = () => undefined) {

@@ -6,7 +6,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { withResponseMemory } from '../job-api/body-memory.ts'
-import { DoorRefusal } from '../job-api/refusal.ts'
+import { JobApiRefusal } from '../job-api/refusal.ts'
 import { reply, sendPart } from '../job-api/route.ts'
 import { BlobError, BlobErrorCode, unreadable } from './errors.ts'
 import type { Holding } from './source.ts'
@@ -30,7 +30,7 @@ export function blobRoute(find: Find): (request: IncomingMessage, response: Serv
     try {
       await answer(find, request, response)
     } catch (cause) {
-      const isBusy = cause instanceof DoorRefusal
+      const isBusy = cause instanceof JobApiRefusal
       const error = isBusy ? new BlobError(BlobErrorCode.busy, cause.message, { cause }) : unreadable(cause)
       if (response.headersSent) return void response.destroy()
       reply(response, STATUS[error.code] ?? 500, { code: error.code, message: error.message })

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { Door } from '../job-api/server.ts'
+import { JobApiServer } from '../job-api/server.ts'
 import { jobName, ownerName, tempFolder, whyNot } from '../../machine/privileged/_lab.ts'
 import { leftovers } from '../../machine/privileged/_leftovers.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
@@ -79,10 +79,10 @@ real(
     const given = await cache.hold(blob.manifest, 'job')
     await fetchBlob({ manifest: blob.manifest, sources: [memorySource('made', blob)], into: given }).done
 
-    const doors: Door[] = []
+    const doors: JobApiServer[] = []
     const sources = await Promise.all(
       givers.map(async ({ name, address }) => {
-        const door = new Door()
+        const door = new JobApiServer()
         doors.push(door.add({ prefix: '/blob', handle: blobRoute(async () => given) }))
         door.serve(await privileged.listen(name, address, PORT))
         return new HttpSource({ id: address, connect: async () => await privileged.connect(taker.name, PORT, address) })

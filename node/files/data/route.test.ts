@@ -1,7 +1,7 @@
 import { type AddressInfo, createConnection, createServer as createListener } from 'node:net'
 import { once } from 'node:events'
 import test, { type ExecutionContext } from 'ava'
-import { Door } from '../job-api/server.ts'
+import { JobApiServer } from '../job-api/server.ts'
 import { library, noise, scratch, writeSet } from './_sets.ts'
 import { dataRoute, type ServedSet } from './route.ts'
 
@@ -36,7 +36,7 @@ async function served(t: ExecutionContext, content: Record<string, Buffer>, idle
     isComplete: () => false,
     haveBytes: () => 7
   }
-  const door = new Door({ bounds: { idleMs } }).add(dataRoute(() => [corpus]))
+  const door = new JobApiServer({ bounds: { idleMs } }).add(dataRoute(() => [corpus]))
   const listener = createListener({ pauseOnConnect: false })
   listener.listen(0, '127.0.0.1')
   await once(listener, 'listening')

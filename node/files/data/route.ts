@@ -9,7 +9,7 @@
 import type { ServerResponse } from 'node:http'
 import { chunksOf, type Manifest } from '../blob/manifest.ts'
 import { withResponseMemory } from '../job-api/body-memory.ts'
-import { type DoorRoute, DoorRefusal, pathOf, queryOf, reply, replyRows, sendPart } from '../job-api/route.ts'
+import { type JobApiRoute, JobApiRefusal, pathOf, queryOf, reply, replyRows, sendPart } from '../job-api/route.ts'
 import { parseRange } from '../job-api/range.ts'
 import { within } from '../../core/waiting.ts'
 
@@ -40,24 +40,24 @@ export interface ServedSet {
 }
 
 /** The route for the sets of one lease. `sets` is called for each request, since they may become known later. */
-export function dataRoute(sets: () => readonly ServedSet[]): DoorRoute {
+export function dataRoute(sets: () => readonly ServedSet[]): JobApiRoute {
   return {
     prefix: '/data',
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       if (request.method !== 'GET' && request.method !== 'HEAD')
-        throw new DoorRefusal(405, 'data sets are read-only: use GET or HEAD')
+        throw new JobApiRefusal(405, 'data sets are read-only: use GET or HEAD')
       const [, , name = '', ...rest] = pathOf(request).split('/')
       if (name === '') return listSets(response, sets())
       const set = sets().find((each) => each.name === name)
-      if (set === undefined) throw new DoorRefusal(404, unknownSet(name, sets()))
+      if (set === undefined) throw new JobApiRefusal(404, unknownSet(name, sets()))
       const manifest = await withoutIdleLimit(response, set.manifest()).catch((error: unknown) =>
         refuse(response, error)
       )
       const path = rest.join('/')
       if (path === '') return await listFiles(response, set, manifest)
       const file = manifest.files.findIndex((each) => each.path === path)
-      if (file < 0) throw new DoorRefusal(404, `no file ${path} in the data set ${name}`)
+      if (file < 0) throw new JobApiRefusal(404, `no file ${path} in the data set ${name}`)
       await sendFile(response, { set, manifest, file })
     }
   }
@@ -169,5 +169,5 @@ async function isCompleteSoon(response: ServerResponse, set: ServedSet, file?: n
 function refuse(response: ServerResponse, error: unknown): never {
   const { message } = error as Error
   response.setHeader('x-swarm-error', encodeURIComponent(message.slice(0, 1000)))
-  throw new DoorRefusal(502, message)
+  throw new JobApiRefusal(502, message)
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import type { ExecutionContext } from 'ava'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
-import { Door, type DoorOptions } from './server.ts'
+import { JobApiServer, type JobApiOptions } from './server.ts'
 
 /** Listens on an address of this host, by default on a free port. */
 export async function listenOn(host: string, port = 0): Promise<Server> {
@@ -15,8 +15,11 @@ export async function listenOn(host: string, port = 0): Promise<Server> {
 }
 
 /** Opens a door on a free port. */
-export async function openDoor(t: ExecutionContext, options: DoorOptions = {}): Promise<{ door: Door; url: string }> {
-  const door = new Door(options)
+export async function openJobApi(
+  t: ExecutionContext,
+  options: JobApiOptions = {}
+): Promise<{ door: JobApiServer; url: string }> {
+  const door = new JobApiServer(options)
   const listener = await listenOn('127.0.0.1')
   door.serve(listener)
   t.teardown(() => door.close())

@@ -1,7 +1,7 @@
 /** Limits the memory that one door uses for request bodies and for responses. */
 import type { IncomingMessage } from 'node:http'
 import type { Semaphore } from '../../core/semaphore.ts'
-import { DoorRefusal } from './refusal.ts'
+import { JobApiRefusal } from './refusal.ts'
 
 /**
  * The memory of one door. Responses have a limit of their own, so that a client that reads slowly does not keep others
@@ -41,7 +41,7 @@ export function trackBodies(
 
 /**
  * Reserves memory for a part of a body until its request is done. It never waits, because bodies that arrive in parts
- * would then wait for each other. Throws a `DoorRefusal` 503 if there is not enough memory.
+ * would then wait for each other. Throws a `JobApiRefusal` 503 if there is not enough memory.
  */
 export function reserveBody(request: IncomingMessage, bytes: number): void {
   const info = tracked.get(request)
@@ -51,7 +51,7 @@ export function reserveBody(request: IncomingMessage, bytes: number): void {
 }
 
 /**
- * Reserves `bytes` of response memory, waiting if necessary, and then runs `work`. Rejects with a `DoorRefusal` 503 if
+ * Reserves `bytes` of response memory, waiting if necessary, and then runs `work`. Rejects with a `JobApiRefusal` 503 if
  * the wait takes too long.
  */
 export async function withResponseMemory<T>(
@@ -70,6 +70,6 @@ export async function withResponseMemory<T>(
   }
 }
 
-function tooMuch({ capacity }: Semaphore): DoorRefusal {
-  return new DoorRefusal(503, `bodies of ${capacity} bytes are in this door's memory already; try again in a moment`)
+function tooMuch({ capacity }: Semaphore): JobApiRefusal {
+  return new JobApiRefusal(503, `bodies of ${capacity} bytes are in this door's memory already; try again in a moment`)
 }

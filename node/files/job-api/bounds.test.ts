@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import test from 'ava'
-import { openDoor, sendRaw } from './_listener.ts'
-import { bodyOf, type DoorRoute, reply } from './route.ts'
+import { openJobApi, sendRaw } from './_listener.ts'
+import { bodyOf, type JobApiRoute, reply } from './route.ts'
 
 /** A route that answers only after `open`, and counts how many requests are handled at the same time. */
 function gated(prefix: string, maxRequests?: number) {
@@ -9,7 +9,7 @@ function gated(prefix: string, maxRequests?: number) {
   const seen = { now: 0, most: 0, paths: [] as string[] }
   let isOpen = false
   const news: Array<() => void> = []
-  const route: DoorRoute = {
+  const route: JobApiRoute = {
     prefix,
     ...(maxRequests === undefined ? {} : { maxRequests }),
     async handle(request, response) {
@@ -36,7 +36,7 @@ const get = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\n\r\n`
 const last = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n`
 
 test('pipelined requests of a connection are answered one after the other, in order', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   const { route, seen, until, open } = gated('/x')
   door.add(route)
   const paths = Array.from({ length: 10 }, (_, at) => `/x/${at}`)
@@ -51,7 +51,7 @@ test('pipelined requests of a connection are answered one after the other, in or
 })
 
 test('a connection with too many pipelined requests is closed, and others are not affected', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   const { route, seen, until, open } = gated('/x')
   door.add(route)
   const flood = sendRaw(url, get('/x/flood').repeat(5000))
@@ -63,7 +63,7 @@ test('a connection with too many pipelined requests is closed, and others are no
 })
 
 test('a request above the limit of its route waits and then gets a 503, while other routes still answer', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { waitMs: 100 } })
+  const { door, url } = await openJobApi(t, { bounds: { waitMs: 100 } })
   const { route, seen, until, open } = gated('/slow', 2)
   door.add(route).add({ prefix: '/quick', handle: (_, response) => reply(response, 200) })
   const two = [fetch(`${url}/slow/1`), fetch(`${url}/slow/2`)]
@@ -80,7 +80,7 @@ test('a request above the limit of its route waits and then gets a 503, while ot
 })
 
 test('a waiting request is handled when another is done, unless its client has left', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { requests: 1, waitMs: 60_000 } })
+  const { door, url } = await openJobApi(t, { bounds: { requests: 1, waitMs: 60_000 } })
   const { route, seen, until, open } = gated('/x')
   door.add(route)
   const first = fetch(`${url}/x/1`)
@@ -97,7 +97,7 @@ test('a waiting request is handled when another is done, unless its client has l
 })
 
 test('a connection above the limit gets a 503', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { connections: 2 } })
+  const { door, url } = await openJobApi(t, { bounds: { connections: 2 } })
   const { route, until, open } = gated('/x')
   door.add(route)
   const two = [fetch(`${url}/x/1`), fetch(`${url}/x/2`)]
@@ -108,7 +108,7 @@ test('a connection above the limit gets a 503', async (t) => {
 })
 
 test('all request bodies share the memory of a door, and release it when they are answered', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { bodyBytes: 1000 } })
+  const { door, url } = await openJobApi(t, { bounds: { bodyBytes: 1000 } })
   const read = Promise.withResolvers<void>()
   const gate = Promise.withResolvers<void>()
   door.add({
@@ -132,7 +132,7 @@ test('all request bodies share the memory of a door, and release it when they ar
 })
 
 test('a connection without a complete request is closed after the idle time, whatever it sends', async (t) => {
-  const { url } = await openDoor(t, { bounds: { idleMs: 300 } })
+  const { url } = await openJobApi(t, { bounds: { idleMs: 300 } })
   const { hostname, port } = new URL(url)
   const socket = connect(Number(port), hostname).on('error', () => {})
   const closed = new Promise<void>((resolve) => socket.resume().once('close', () => resolve()))

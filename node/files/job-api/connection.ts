@@ -18,7 +18,7 @@ const LATE_NEWS_MS = 100
 export type Answer = (request: IncomingMessage, response: ServerResponse) => Promise<void>
 
 /** Answers the requests of one connection one after the other. */
-export class DoorConnection {
+export class JobApiConnection {
   readonly #socket: Socket
   readonly #idleMs: number
   readonly #waiting: Array<() => Promise<void>> = []

@@ -9,7 +9,7 @@ import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
 /** The port of every member's door at its mesh address. */
-export const MESH_DOOR_PORT = 20081
+export const MESH_JOB_API_PORT = 20081
 const MAX_SOCKETS = 16
 /** How long a member may send nothing before the request fails. */
 const SILENCE_MS = 20_000
@@ -50,7 +50,7 @@ export class MeshAgent {
     const sent = request({
       agent: this.#agent,
       host: address,
-      port: MESH_DOOR_PORT,
+      port: MESH_JOB_API_PORT,
       method,
       path,
       headers: { ...headers, ...lengthOf(body), authorization: `Bearer ${this.#bearer() ?? ''}` },

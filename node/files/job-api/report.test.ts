@@ -1,5 +1,5 @@
 import test from 'ava'
-import { openDoor } from './_listener.ts'
+import { openJobApi } from './_listener.ts'
 import { type ProgramReport, Reporter, parseReport, reportRoute } from './report.ts'
 
 test('the first report is sent at once, then only the newest one follows, and flush sends it without delay', async (t) => {
@@ -57,12 +57,12 @@ test('invalid reports are refused, and a metric can be NaN or infinite', async (
     { metrics: Object.fromEntries(Array.from({ length: 33 }, (_, at) => [`m${at}`, at])) },
     JSON.parse('{"metrics": {"__proto__": 1}}') as unknown
   ])
-    t.throws(() => parseReport(bad), { name: 'DoorRefusal' }, JSON.stringify(bad))
+    t.throws(() => parseReport(bad), { name: 'JobApiRefusal' }, JSON.stringify(bad))
 })
 
 test('the route accepts only a POST of JSON', async (t) => {
   const sent: ProgramReport[] = []
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   const reporter = new Reporter((report) => void sent.push(report))
   t.teardown(() => reporter.stop())
   door.add(reportRoute(reporter))

@@ -5,7 +5,7 @@
  * them.
  */
 import { MAX_METRICS, METRIC_PATTERN } from '../../../protocol/messages/shape.ts'
-import { DoorRefusal, type DoorRoute, jsonOf, reply } from './route.ts'
+import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 
 /** Two reports a second are enough for people and for studies. */
 const INTERVAL_MS = 500
@@ -77,11 +77,11 @@ export class Reporter {
 }
 
 /** The route for reports. */
-export function reportRoute(reporter: Reporter): DoorRoute {
+export function reportRoute(reporter: Reporter): JobApiRoute {
   return {
     prefix: '/report',
     async handle(request, response) {
-      if (request.method !== 'POST') throw new DoorRefusal(405, 'a report is a POST')
+      if (request.method !== 'POST') throw new JobApiRefusal(405, 'a report is a POST')
       const body = await jsonOf(request, MAX_BODY_BYTES)
       reporter.take(parseReport(body), (body as { now?: unknown } | null)?.now === true)
       reply(response, 204)
@@ -91,24 +91,24 @@ export function reportRoute(reporter: Reporter): DoorRoute {
 
 const SPECIAL_NUMBERS: Readonly<Record<string, number>> = { NaN, Infinity, '-Infinity': -Infinity }
 
-/** Checks the body of a report. Throws a `DoorRefusal` 400 that says what is wrong. */
+/** Checks the body of a report. Throws a `JobApiRefusal` 400 that says what is wrong. */
 export function parseReport(value: unknown): ProgramReport {
   const { step = 0, metrics = {} } = (value ?? {}) as { step?: unknown; metrics?: unknown }
   if (typeof step !== 'number' || !Number.isSafeInteger(step) || step < 0)
-    throw new DoorRefusal(400, 'step is not a whole number of 0 or more')
-  if (typeof metrics !== 'object' || metrics === null) throw new DoorRefusal(400, 'metrics is not an object')
+    throw new JobApiRefusal(400, 'step is not a whole number of 0 or more')
+  if (typeof metrics !== 'object' || metrics === null) throw new JobApiRefusal(400, 'metrics is not an object')
   const entries = Object.entries(metrics)
-  if (entries.length > MAX_METRICS) throw new DoorRefusal(400, `more than ${MAX_METRICS} metrics`)
+  if (entries.length > MAX_METRICS) throw new JobApiRefusal(400, `more than ${MAX_METRICS} metrics`)
   return { step, metrics: Object.fromEntries(entries.map(parseMetric)) }
 }
 
 function parseMetric([name, value]: [string, unknown]): [string, number] {
   if (!METRIC_PATTERN.test(name) || name === '__proto__')
-    throw new DoorRefusal(
+    throw new JobApiRefusal(
       400,
       `the name ${JSON.stringify(name.slice(0, 80))} is not 1 to 64 ASCII characters without spaces`
     )
   const number = typeof value === 'string' ? SPECIAL_NUMBERS[value] : value
-  if (typeof number !== 'number') throw new DoorRefusal(400, `${name} is not a number`)
+  if (typeof number !== 'number') throw new JobApiRefusal(400, `${name} is not a number`)
   return [name, number]
 }

@@ -3,15 +3,15 @@ import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { setImmediate as turn } from 'node:timers/promises'
 import { reserveBody } from './body-memory.ts'
-import { DoorRefusal } from './refusal.ts'
+import { JobApiRefusal } from './refusal.ts'
 
-export { DoorRefusal }
+export { JobApiRefusal }
 
 /**
- * A route of a door. If `handle` throws a `DoorRefusal`, the client gets its status and message, and after any other
+ * A route of a door. If `handle` throws a `JobApiRefusal`, the client gets its status and message, and after any other
  * error a 500.
  */
-export interface DoorRoute {
+export interface JobApiRoute {
   /**
    * A path such as `/report`, which stands for everything below it too. The route with the longest matching prefix is
    * used.
@@ -22,13 +22,13 @@ export interface DoorRoute {
   handle(request: IncomingMessage, response: ServerResponse): Promise<void> | void
 }
 
-/** The decoded path of a request without its query. Throws a `DoorRefusal` 400 if it is not valid. */
+/** The decoded path of a request without its query. Throws a `JobApiRefusal` 400 if it is not valid. */
 export function pathOf(request: IncomingMessage): string {
   const [path = ''] = (request.url ?? '').split('?')
   try {
     return decodeURIComponent(path.replace(/^\/+/, '/'))
   } catch {
-    throw new DoorRefusal(400, 'the path is not percent-encoded UTF-8')
+    throw new JobApiRefusal(400, 'the path is not percent-encoded UTF-8')
   }
 }
 
@@ -46,7 +46,7 @@ export function lengthOf({ headers }: IncomingMessage): number | undefined {
 }
 
 /**
- * Reads a body into memory. Rejects with a `DoorRefusal`: 413 if it is larger than `maxBytes`, 400 if it breaks off,
+ * Reads a body into memory. Rejects with a `JobApiRefusal`: 413 if it is larger than `maxBytes`, 400 if it breaks off,
  * and 503 if the door has no memory left for it.
  */
 export async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
@@ -61,20 +61,20 @@ export async function bodyOf(request: IncomingMessage, maxBytes: number): Promis
       chunks.push(chunk)
     }
   } catch (error) {
-    if (error instanceof DoorRefusal) throw error
-    throw new DoorRefusal(400, 'the body broke off')
+    if (error instanceof JobApiRefusal) throw error
+    throw new JobApiRefusal(400, 'the body broke off')
   }
-  if (size > maxBytes) throw new DoorRefusal(413, `the body is larger than ${maxBytes} bytes`)
+  if (size > maxBytes) throw new JobApiRefusal(413, `the body is larger than ${maxBytes} bytes`)
   return Buffer.concat(chunks)
 }
 
-/** Reads a body of JSON. Rejects with a `DoorRefusal`. */
+/** Reads a body of JSON. Rejects with a `JobApiRefusal`. */
 export async function jsonOf(request: IncomingMessage, maxBytes: number): Promise<unknown> {
   const body = await bodyOf(request, maxBytes)
   try {
     return JSON.parse(body.toString('utf8')) as unknown
   } catch {
-    throw new DoorRefusal(400, 'the body is not JSON')
+    throw new JobApiRefusal(400, 'the body is not JSON')
   }
 }
 

@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { type IncomingMessage, request as ask } from 'node:http'
 import { mock } from 'node:test'
 import test from 'ava'
-import { openDoor, sendRaw, sendThenRead } from './_listener.ts'
-import { bodyOf, DoorRefusal, jsonOf, reply } from './route.ts'
+import { openJobApi, sendRaw, sendThenRead } from './_listener.ts'
+import { bodyOf, JobApiRefusal, jsonOf, reply } from './route.ts'
 
 test('the route with the longest matching prefix answers, and `/data` does not match `/database`', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   door.add({ prefix: '/data', handle: (_, response) => reply(response, 200, 'data') })
   door.add({ prefix: '/data/deep', handle: (_, response) => reply(response, 200, 'deep') })
   const get = async (path: string) => await (await fetch(url + path)).json()
@@ -19,7 +19,7 @@ test('the route with the longest matching prefix answers, and `/data` does not m
 })
 
 test('a connection can be used after a 404, but is closed if the rest of a refused body does not come', async (t) => {
-  const { url } = await openDoor(t, { bounds: { lingerMs: 50 } })
+  const { url } = await openJobApi(t, { bounds: { lingerMs: 50 } })
   const two = await sendRaw(
     url,
     'GET /a HTTP/1.1\r\nhost: x\r\n\r\nGET /b HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n'
@@ -30,14 +30,14 @@ test('a connection can be used after a 404, but is closed if the rest of a refus
 })
 
 test('a client that reads the response only after it has sent a large body still gets it', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { lingerMs: 120_000 } })
+  const { door, url } = await openJobApi(t, { bounds: { lingerMs: 120_000 } })
   door.add({ prefix: '/small', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
   t.regex(await sendThenRead(`${url}/nothing`, 32 * 1024 * 1024), /^HTTP\/1.1 404 /)
   t.regex(await sendThenRead(`${url}/small`, 32 * 1024 * 1024), /^HTTP\/1.1 413 /)
 })
 
 test.serial('after a complete body the client gets `100 Continue` until the response', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { idleMs: 120_000 } })
+  const { door, url } = await openJobApi(t, { bounds: { idleMs: 120_000 } })
   const [hasBody, enough] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   door.add({
     prefix: '/slow',
@@ -65,7 +65,7 @@ test.serial('after a complete body the client gets `100 Continue` until the resp
 })
 
 test('half a body ends the connection after the idle time', async (t) => {
-  const { door, url } = await openDoor(t, { bounds: { idleMs: 300 } })
+  const { door, url } = await openJobApi(t, { bounds: { idleMs: 300 } })
   door.add({
     prefix: '/slow',
     handle: async (request, response) => reply(response, 201, (await bodyOf(request, 10)).length)
@@ -75,7 +75,7 @@ test('half a body ends the connection after the idle time', async (t) => {
 
 test('invalid requests get a 400 and errors of a route a 500, and the door keeps working', async (t) => {
   const failed: string[] = []
-  const { door, url } = await openDoor(t, { onError: (path) => void failed.push(path) })
+  const { door, url } = await openJobApi(t, { onError: (path) => void failed.push(path) })
   door.add({
     prefix: '/throws',
     handle: () => {
@@ -100,7 +100,7 @@ test('invalid requests get a 400 and errors of a route a 500, and the door keeps
 })
 
 test('a body that is too large or not valid JSON is refused', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   door.add({ prefix: '/json', handle: async (request, response) => reply(response, 200, await jsonOf(request, 10)) })
   door.add({
     prefix: '/size',
@@ -115,7 +115,7 @@ test('a body that is too large or not valid JSON is refused', async (t) => {
 
 test('if a door has a bearer, requests without it are refused, and so are all before it is known', async (t) => {
   const key: { bearer?: string } = {}
-  const { door, url } = await openDoor(t, { bearer: () => key.bearer })
+  const { door, url } = await openJobApi(t, { bearer: () => key.bearer })
   door.add({ prefix: '/x', handle: (_, response) => reply(response, 200) })
   const ask = async (authorization: string) => (await fetch(`${url}/x`, { headers: { authorization } })).status
   t.is(await ask('Bearer undefined'), 401)
@@ -125,11 +125,11 @@ test('if a door has a bearer, requests without it are refused, and so are all be
 })
 
 test('the client gets the status and the message of a refusal', async (t) => {
-  const { door, url } = await openDoor(t)
+  const { door, url } = await openJobApi(t)
   door.add({
     prefix: '/full',
     handle: () => {
-      throw new DoorRefusal(507, 'the storage is full')
+      throw new JobApiRefusal(507, 'the storage is full')
     }
   })
   const answer = await fetch(`${url}/full`)

@@ -8,15 +8,15 @@ import { createServer, type IncomingMessage, type Server as Http, type ServerRes
 import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type BodyMemory, trackBodies } from './body-memory.ts'
-import { closeIfSilent, DoorConnection } from './connection.ts'
+import { closeIfSilent, JobApiConnection } from './connection.ts'
 import { Semaphore } from '../../core/semaphore.ts'
-import { DoorRefusal, type DoorRoute, pathOf, reply } from './route.ts'
+import { JobApiRefusal, type JobApiRoute, pathOf, reply } from './route.ts'
 
 const MAX_ROUTE_REQUESTS = 32
 const MAX_HEADER_BYTES = 16 * 1024
 
 /** Options of `Door`. */
-export interface DoorOptions {
+export interface JobApiOptions {
   /** The token that every request needs as `authorization: Bearer …`. By default none. */
   bearer?: () => string | undefined
   /** Called with unexpected errors of routes, for the event log. */
@@ -42,22 +42,22 @@ const BOUNDS = {
 }
 
 interface OpenRoute {
-  route: DoorRoute
+  route: JobApiRoute
   limit: Semaphore
 }
 
 /** An HTTP server for a job. Routes can be added at any time. A path without a route is a 404. */
-export class Door {
-  readonly #options: DoorOptions
+export class JobApiServer {
+  readonly #options: JobApiOptions
   readonly #bounds: typeof BOUNDS
   readonly #routes: OpenRoute[] = []
   readonly #requests: Semaphore
   readonly #memory: BodyMemory
   readonly #http: Http
-  readonly #open = new Map<Socket, DoorConnection>()
+  readonly #open = new Map<Socket, JobApiConnection>()
   readonly #listeners = new Set<Server>()
 
-  constructor(options: DoorOptions = {}) {
+  constructor(options: JobApiOptions = {}) {
     this.#options = options
     this.#bounds = { ...BOUNDS, ...options.bounds }
     const { requests, bodyBytes, idleMs } = this.#bounds
@@ -75,7 +75,7 @@ export class Door {
   }
 
   /** Adds a route. */
-  add(route: DoorRoute): this {
+  add(route: JobApiRoute): this {
     this.#routes.push({ route, limit: new Semaphore(route.maxRequests ?? MAX_ROUTE_REQUESTS) })
     this.#routes.sort((a, b) => b.route.prefix.length - a.route.prefix.length)
     return this
@@ -91,7 +91,7 @@ export class Door {
     listener.on('error', () => {})
     listener.on('connection', (socket: Socket) => {
       if (this.#open.size >= connections) return refuseConnection(socket, connections)
-      this.#open.set(socket, new DoorConnection(socket, idleMs))
+      this.#open.set(socket, new JobApiConnection(socket, idleMs))
       socket.once('close', () => this.#open.delete(socket))
       this.#http.emit('connection', socket)
     })
@@ -122,7 +122,7 @@ export class Door {
       this.#checkBearer(request)
       const path = pathOf(request)
       const found = this.#routes.find(({ route: { prefix } }) => path === prefix || path.startsWith(`${prefix}/`))
-      if (found === undefined) throw new DoorRefusal(404, `nothing is at ${JSON.stringify(path)}`)
+      if (found === undefined) throw new JobApiRefusal(404, `nothing is at ${JSON.stringify(path)}`)
       await this.#inTurn(found, gone.signal, async () => await found.route.handle(request, response))
     } catch (error) {
       this.#refuse(request, response, error)
@@ -155,11 +155,11 @@ export class Door {
     if (bearer === undefined) return
     const token = bearer()
     if (token === undefined || headers.authorization !== `Bearer ${token}`)
-      throw new DoorRefusal(401, 'this door is for the nodes of this attempt')
+      throw new JobApiRefusal(401, 'this door is for the nodes of this attempt')
   }
 
   #refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
-    const known = error instanceof DoorRefusal
+    const known = error instanceof JobApiRefusal
     if (!known) this.#options.onError?.((request.url ?? '').slice(0, 200), error)
     if (response.headersSent) return void response.destroy()
     if (known && error.status === 503) response.setHeader('retry-after', '1')
@@ -186,8 +186,8 @@ function linger(request: IncomingMessage, ms: number): void {
   request.unpipe().resume()
 }
 
-function tooMany({ capacity }: Semaphore, where: string): DoorRefusal {
-  return new DoorRefusal(503, `${capacity} requests ${where} are under way on this member; try again in a moment`)
+function tooMany({ capacity }: Semaphore, where: string): JobApiRefusal {
+  return new JobApiRefusal(503, `${capacity} requests ${where} are under way on this member; try again in a moment`)
 }
 
 function refuseInvalid(_: Error, socket: Duplex): void {

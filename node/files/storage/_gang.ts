@@ -8,8 +8,8 @@ import type { SwarmEvent } from '../../../protocol/machine.ts'
 import { systemClock } from '../../core/clock.ts'
 import { LeaseStorage, type StorageInfo } from '../../lease/work/parts/storage.ts'
 import { hostNetwork, listenOn } from '../job-api/_listener.ts'
-import { Door } from '../job-api/server.ts'
-import { MESH_DOOR_PORT, MeshAgent } from '../job-api/mesh-agent.ts'
+import { JobApiServer } from '../job-api/server.ts'
+import { MESH_JOB_API_PORT, MeshAgent } from '../job-api/mesh-agent.ts'
 import type { StorageSource } from './restore.ts'
 import { StoreRegistry } from './store-registry.ts'
 
@@ -70,8 +70,8 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
       disks.set(peer, disk)
       const events: SwarmEvent[] = []
       const changes = Promise.withResolvers<number>()
-      const own = new Door()
-      const mesh = new Door({ bearer: () => 'secret' })
+      const own = new JobApiServer()
+      const mesh = new JobApiServer({ bearer: () => 'secret' })
       const agent = new MeshAgent(hostNetwork, peer, () => 'secret')
       const storages = { stores: disk, maxBytes, source: () => options.source ?? none }
       const emit = (event: string, fields = {}): void => void events.push({ event, ...fields })
@@ -94,7 +94,7 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
         await storage.close()
       }
       t.teardown(leave)
-      mesh.serve(await listenOn(address, MESH_DOOR_PORT))
+      mesh.serve(await listenOn(address, MESH_JOB_API_PORT))
       own.serve(await listenOn(address, 20080))
       return { peer, address, disk, events, changes: changes.promise, leave, url: `http://${address}:20080/storage` }
     })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
-import { DoorRefusal } from '../job-api/refusal.ts'
+import { JobApiRefusal } from '../job-api/refusal.ts'
 import { checkKey, isEntry } from './entry.ts'
 import { DiskStore } from './disk-store.ts'
 import { spareDisk } from './object-writer.ts'
@@ -17,7 +17,7 @@ async function folder(t: ExecutionContext): Promise<string> {
 }
 
 async function refused(t: ExecutionContext, work: Promise<unknown>, status: number, message = /./): Promise<void> {
-  t.is((await t.throwsAsync<DoorRefusal>(work, { instanceOf: DoorRefusal, message }))?.status, status)
+  t.is((await t.throwsAsync<JobApiRefusal>(work, { instanceOf: JobApiRefusal, message }))?.status, status)
 }
 
 async function put(store: DiskStore, key: string, text: string): Promise<string> {
@@ -236,7 +236,7 @@ test('only clean relative paths are valid keys', (t) => {
     'run/checkpoint_2026-01-01_00-00-00.123/model ü.pt'
   )
   for (const bad of ['', '/', '../x', 'a/../b', 'a//b', './a', 'a\nb', 'a\u0000', 'x'.repeat(1025), 'a/'.repeat(40)])
-    t.throws(() => checkKey(bad), { name: 'DoorRefusal' }, JSON.stringify(bad))
+    t.throws(() => checkKey(bad), { name: 'JobApiRefusal' }, JSON.stringify(bad))
   t.false(isEntry({ key: '../x', sha256: 'a'.repeat(64), sizeBytes: 1, at: 1 }))
   t.false(isEntry({ key: 'x', sha256: '../../etc/passwd', sizeBytes: 1, at: 1 }))
   t.true(isEntry({ key: 'x/', sha256: '', sizeBytes: 0, at: 1 }))

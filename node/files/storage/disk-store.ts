@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
-import { DoorRefusal } from '../job-api/route.ts'
+import { JobApiRefusal } from '../job-api/route.ts'
 import { keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 import { spareDisk, storageClosed, writeBody } from './object-writer.ts'
 import { IndexFile } from './index-file.ts'
@@ -119,7 +119,7 @@ export class DiskStore {
   }
 
   /**
-   * Writes an object to the disk. Rejects with `DoorRefusal`: 507 if the storage and everything that is arriving would
+   * Writes an object to the disk. Rejects with `JobApiRefusal`: 507 if the storage and everything that is arriving would
    * exceed `maxBytes`, 400 if the body ends early or does not match `sha256`, 503 if the storage is closed.
    */
   receive(body: Readable, maxBytes: number, { sizeBytes = 0, sha256 }: ExpectedObject = {}): Promise<ReceivedObject> {
@@ -130,7 +130,10 @@ export class DiskStore {
     const claim = (bytes: number): void => {
       const leftBytes = Math.max(0, limitBytes - this.#bytes - this.#comingBytes) + mine
       if (bytes > leftBytes)
-        throw new DoorRefusal(507, `the storage has no room: ${leftBytes} bytes are left; delete old checkpoints first`)
+        throw new JobApiRefusal(
+          507,
+          `the storage has no room: ${leftBytes} bytes are left; delete old checkpoints first`
+        )
       this.#comingBytes += Math.max(0, bytes - mine)
       mine = Math.max(mine, bytes)
     }
@@ -201,7 +204,8 @@ export class DiskStore {
     const file = join(this.#dir, 'tmp', randomBytes(8).toString('hex'))
     try {
       const written = await writeBody(body, file, claim, this.#closing.signal)
-      if (sha256 !== undefined && written.sha256 !== sha256) throw new DoorRefusal(400, `these bytes are not ${sha256}`)
+      if (sha256 !== undefined && written.sha256 !== sha256)
+        throw new JobApiRefusal(400, `these bytes are not ${sha256}`)
       return await this.#moves.run(async () => {
         if (!this.has(written.sha256)) await rename(file, this.path(written.sha256))
         return this.#hold(written)

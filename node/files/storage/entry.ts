@@ -1,6 +1,6 @@
 /** The entries of a run's storage, the changes to them, and their checks: both come from other nodes too. */
 import * as z from 'zod'
-import { DoorRefusal } from '../job-api/route.ts'
+import { JobApiRefusal } from '../job-api/route.ts'
 
 const COUNT = z.int().min(0)
 
@@ -42,12 +42,12 @@ const MAX_KEY_BYTES = 1024
 const MAX_DEPTH = 32
 
 /**
- * Checks a key that a program gave: no empty, `.` or `..` parts and no control characters. Throws `DoorRefusal` 400.
+ * Checks a key that a program gave: no empty, `.` or `..` parts and no control characters. Throws `JobApiRefusal` 400.
  */
 export function checkKey(text: string): string {
   const key = text.replace(/^\/+/, '')
   if (isKey(key)) return key
-  throw new DoorRefusal(400, `${JSON.stringify(text.slice(0, 200))} is not a path in the storage`)
+  throw new JobApiRefusal(400, `${JSON.stringify(text.slice(0, 200))} is not a path in the storage`)
 }
 
 function isKey(key: string): boolean {

@@ -4,24 +4,24 @@ import { open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { diskSpace, reserveMibOf } from '../../core/disk/disk-space.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
-import { DoorRefusal } from '../job-api/route.ts'
+import { JobApiRefusal } from '../job-api/route.ts'
 
 /** Smaller objects fill no disk. */
 const SMALL_BYTES = 16 * 1024 * 1024
 
 /**
- * Rejects with `DoorRefusal` 507 if an object would take space that programs need. One that saves a checkpoint soon writes
+ * Rejects with `JobApiRefusal` 507 if an object would take space that programs need. One that saves a checkpoint soon writes
  * another of the same size. If the disk gets full, its lease is ended (`work/disk-watch.ts`).
  */
 export async function spareDisk(dir: string, sizeBytes: number, spaceOf = diskSpace): Promise<void> {
   if (sizeBytes < SMALL_BYTES) return
   const space = await spaceOf(dir)
   if ((2 * sizeBytes) / 2 ** 20 + reserveMibOf(space) > space.freeMib)
-    throw new DoorRefusal(507, `the disk of this provider has only ${Math.floor(space.freeMib)} MiB left`)
+    throw new JobApiRefusal(507, `the disk of this provider has only ${Math.floor(space.freeMib)} MiB left`)
 }
 
 /**
- * Writes a body to a new file. Rejects with `DoorRefusal`: 400 if the body ends early, 503 if `closing` aborts, which also
+ * Writes a body to a new file. Rejects with `JobApiRefusal`: 400 if the body ends early, 503 if `closing` aborts, which also
  * destroys the body.
  * @param claim called before each write with the size so far. Throws if there is no space for that
  */
@@ -49,8 +49,8 @@ export async function writeBody(
 }
 
 /** The refusal of a closed storage. A later attempt opens it anew. */
-export function storageClosed(): DoorRefusal {
-  return new DoorRefusal(503, 'the storage is closed: this attempt of the job is over')
+export function storageClosed(): JobApiRefusal {
+  return new JobApiRefusal(503, 'the storage is closed: this attempt of the job is over')
 }
 
 /**
@@ -67,7 +67,7 @@ async function* chunksOf(body: Readable, closing: AbortSignal): AsyncGenerator<B
       yield piece.value
     }
   } catch {
-    if (!closing.aborted) throw new DoorRefusal(400, 'the body broke off')
+    if (!closing.aborted) throw new JobApiRefusal(400, 'the body broke off')
     body.on('error', () => {}).destroy(storageClosed())
     throw storageClosed()
   } finally {

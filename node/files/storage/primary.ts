@@ -4,7 +4,7 @@
  */
 import type { Readable } from 'node:stream'
 import type { Clock } from '../../core/clock.ts'
-import { DoorRefusal } from '../job-api/route.ts'
+import { JobApiRefusal } from '../job-api/route.ts'
 import type { StorageEntry, StorageOp } from './entry.ts'
 import { type Listed, listFolder } from './listing.ts'
 import type { Replicas } from './replicas.ts'
@@ -44,7 +44,7 @@ export class PrimaryStorage {
   }
 
   /**
-   * Stores a file. Resolves with the number of members that have it. Rejects with `DoorRefusal`.
+   * Stores a file. Resolves with the number of members that have it. Rejects with `JobApiRefusal`.
    * @param sizeBytes length of the body if known; that much space is reserved before the first byte is read
    */
   async put(key: string, body: Readable, sizeBytes?: number): Promise<number> {
@@ -92,7 +92,7 @@ export class PrimaryStorage {
   }
 
   /**
-   * The entry of a key, with its bytes on this disk. Rejects with `DoorRefusal` 503 if they are missing and no holder
+   * The entry of a key, with its bytes on this disk. Rejects with `JobApiRefusal` 503 if they are missing and no holder
    * can send them now.
    */
   async get(key: string): Promise<StorageEntry | undefined> {
@@ -132,7 +132,7 @@ export class PrimaryStorage {
     const fetching = this.#fetching.get(sha256) ?? fetch(entry).finally(() => this.#fetching.delete(sha256))
     this.#fetching.set(sha256, fetching)
     await fetching.catch((error: unknown) => {
-      throw new DoorRefusal(
+      throw new JobApiRefusal(
         503,
         `${key} is in the storage, but no node that holds its bytes can send them now (${(error as Error).message}); they are asked again at the next read`
       )
@@ -146,9 +146,9 @@ export class PrimaryStorage {
     const bare = key.replace(/\/$/, '')
     const parts = bare.split('/')
     const above = parts.map((_, at) => parts.slice(0, at).join('/')).find((each) => store.get(each) !== undefined)
-    if (above !== undefined) throw new DoorRefusal(409, `${above} is a file`)
-    if (key === bare && store.hasBelow(`${bare}/`)) throw new DoorRefusal(409, `${bare} is a folder`)
-    if (key !== bare && store.get(bare) !== undefined) throw new DoorRefusal(409, `${bare} is a file`)
+    if (above !== undefined) throw new JobApiRefusal(409, `${above} is a file`)
+    if (key === bare && store.hasBelow(`${bare}/`)) throw new JobApiRefusal(409, `${bare} is a folder`)
+    if (key !== bare && store.get(bare) !== undefined) throw new JobApiRefusal(409, `${bare} is a file`)
   }
 
   /** Makes a change at the other member first, then here. */
@@ -159,7 +159,7 @@ export class PrimaryStorage {
       if (op.op === 'put') this.#checkPlace(op.entry.key)
       const isNew = op.op === 'put' && store.get(op.entry.key) === undefined
       if (isNew && store.entries().length >= MAX_ENTRIES)
-        throw new DoorRefusal(507, `the storage holds ${MAX_ENTRIES} files already; delete old checkpoints first`)
+        throw new JobApiRefusal(507, `the storage holds ${MAX_ENTRIES} files already; delete old checkpoints first`)
       const isReplicated = await replicas.apply(op)
       await store.apply(op)
       this.#options.onChange?.(store.version.seq)

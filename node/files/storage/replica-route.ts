@@ -1,5 +1,5 @@
 /** `/replica` and `/saved-replica` of a door in the job's mesh: here the head's member keeps the second copy of a storage. */
-import { DoorRefusal, type DoorRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
+import { JobApiRefusal, type JobApiRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
 import { isEntry, isOp, isVersion } from './entry.ts'
 import type { ReceivedObject, DiskStore } from './disk-store.ts'
 import { PROGRAM_ROOM } from './room.ts'
@@ -20,7 +20,7 @@ export function replicaRoute(
   storeOf: () => Promise<DiskStore>,
   maxBytes: number,
   { replicaPath: prefix, sparesDisk } = PROGRAM_ROOM
-): DoorRoute {
+): JobApiRoute {
   const waiting = new Map<string, ReceivedObject>()
   /**
    * Number of objects that this member has asked for to complete a whole copy. They wait for its index, however many
@@ -53,7 +53,7 @@ export function replicaRoute(
         await keep(await store.receive(request, maxBytes, { sizeBytes, sha256 }))
         return reply(response, 204)
       }
-      if (request.method !== 'POST') throw new DoorRefusal(405, 'not a call of a replica')
+      if (request.method !== 'POST') throw new JobApiRefusal(405, 'not a call of a replica')
       const body = what === 'version' ? {} : ((await jsonOf(request, MAX_INDEX_BYTES)) as Record<string, unknown>)
       const answer = await answerTo(store, what, body)
       if (what === 'missing') requested = (answer as { missing: string[] }).missing.length
@@ -75,30 +75,30 @@ async function answerTo(store: DiskStore, what: string, body: Record<string, unk
     }
     case 'reset': {
       const all = entriesOf(entries)
-      if (!isVersion(version)) throw new DoorRefusal(400, 'the version is not valid')
+      if (!isVersion(version)) throw new JobApiRefusal(400, 'the version is not valid')
       // Objects that the first copy lacks too are recorded as missing here.
       const excused = new Set(Array.isArray(missing) ? (missing as unknown[]) : [])
       if (all.some(({ sha256 }) => sha256 !== '' && !store.has(sha256) && !excused.has(sha256)))
-        throw new DoorRefusal(409, 'objects are missing')
+        throw new JobApiRefusal(409, 'objects are missing')
       await store.reset(version, all)
       return undefined
     }
     case 'op': {
-      if (!isVersion(version) || !isOp(op)) throw new DoorRefusal(400, 'the version or the change is not valid')
+      if (!isVersion(version) || !isOp(op)) throw new JobApiRefusal(400, 'the version or the change is not valid')
       const { attempt, seq } = store.version
       if (attempt !== version.attempt || seq + 1 !== version.seq)
-        throw new DoorRefusal(409, 'an earlier change is missing here')
+        throw new JobApiRefusal(409, 'an earlier change is missing here')
       if (op.op === 'put' && op.entry.sha256 !== '' && !store.has(op.entry.sha256))
-        throw new DoorRefusal(409, 'the object of the change is missing here')
+        throw new JobApiRefusal(409, 'the object of the change is missing here')
       await store.apply(op)
       return undefined
     }
     default:
-      throw new DoorRefusal(404, 'not a call of a replica')
+      throw new JobApiRefusal(404, 'not a call of a replica')
   }
 }
 
 function entriesOf(value: unknown): ReturnType<DiskStore['entries']> {
-  if (!Array.isArray(value) || !value.every(isEntry)) throw new DoorRefusal(400, 'the entries are not valid')
+  if (!Array.isArray(value) || !value.every(isEntry)) throw new JobApiRefusal(400, 'the entries are not valid')
   return value
 }

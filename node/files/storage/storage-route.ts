@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { MeshAgent } from '../job-api/mesh-agent.ts'
 import { parseRange } from '../job-api/range.ts'
-import { DoorRefusal, type DoorRoute, lengthOf, pathOf, queryOf, reply, replyRows } from '../job-api/route.ts'
+import { JobApiRefusal, type JobApiRoute, lengthOf, pathOf, queryOf, reply, replyRows } from '../job-api/route.ts'
 import { checkKey } from './entry.ts'
 import type { PrimaryStorage } from './primary.ts'
 import { PROGRAM_ROOM } from './room.ts'
@@ -28,7 +28,7 @@ export function storageRoute(
   open: () => Promise<PrimaryStorage>,
   prefix = PROGRAM_ROOM.path,
   copied: () => RequesterHas | undefined = () => undefined
-): DoorRoute {
+): JobApiRoute {
   return {
     prefix,
     maxRequests: MAX_REQUESTS,
@@ -52,11 +52,11 @@ export function storageRoute(
         }
         case 'DELETE': {
           const wasThere = await storage.remove(checkKey(path), query.has('deep'))
-          if (!wasThere) throw new DoorRefusal(404, `there is nothing at ${path}`)
+          if (!wasThere) throw new JobApiRefusal(404, `there is nothing at ${path}`)
           return reply(response, 204)
         }
         default:
-          throw new DoorRefusal(405, 'use GET, HEAD, PUT or DELETE')
+          throw new JobApiRefusal(405, 'use GET, HEAD, PUT or DELETE')
       }
     }
   }
@@ -65,7 +65,7 @@ export function storageRoute(
 async function sendList(storage: PrimaryStorage, path: string, deep: boolean, response: ServerResponse): Promise<void> {
   const key = path === '' ? '' : checkKey(path)
   const at = await storage.stat(key)
-  if (at?.type !== 'directory') throw new DoorRefusal(404, `there is no folder at ${path}`)
+  if (at?.type !== 'directory') throw new JobApiRefusal(404, `there is no folder at ${path}`)
   await replyRows(response, await storage.list(key, deep))
 }
 
@@ -87,9 +87,9 @@ function headOf({ type, size, mtime }: Listed): Record<string, string> {
 
 async function sendObject(storage: PrimaryStorage, key: string, response: ServerResponse): Promise<void> {
   const entry = await storage.get(key)
-  if (entry === undefined || entry.sha256 === '') throw new DoorRefusal(404, `there is no file at ${key}`)
+  if (entry === undefined || entry.sha256 === '') throw new JobApiRefusal(404, `there is no file at ${key}`)
   const range = parseRange(response.req.headers.range, entry.sizeBytes)
-  if (range === 'beyond' || range === 'reversed') throw new DoorRefusal(416, `the file has ${entry.sizeBytes} bytes`)
+  if (range === 'beyond' || range === 'reversed') throw new JobApiRefusal(416, `the file has ${entry.sizeBytes} bytes`)
   const { start, end } = range ?? { start: 0, end: entry.sizeBytes }
   response.writeHead(range === undefined ? 200 : 206, {
     'content-length': String(end - start),
@@ -115,13 +115,13 @@ export function forwardRoute(
   agent: Pick<MeshAgent, 'ask'>,
   headAddress: () => string | undefined,
   prefix = PROGRAM_ROOM.path
-): DoorRoute {
+): JobApiRoute {
   return {
     prefix,
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       const address = headAddress()
-      if (address === undefined) throw new DoorRefusal(503, 'the head of the job is not known yet; try again')
+      if (address === undefined) throw new JobApiRefusal(503, 'the head of the job is not known yet; try again')
       const hasBody = request.method === 'PUT'
       const gone = new AbortController()
       response.once('close', () => gone.abort())
@@ -137,7 +137,7 @@ export function forwardRoute(
           ...(hasBody ? { body: request.pipe(new PassThrough()) } : {})
         })
         .catch((error: unknown) => {
-          throw new DoorRefusal(503, `the head's member does not answer: ${(error as Error).message}`)
+          throw new JobApiRefusal(503, `the head's member does not answer: ${(error as Error).message}`)
         })
       response.writeHead(answer.statusCode ?? 502, answer.headers)
       await pipeline(answer, response).catch(() => {})

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
-import { News } from '../../core/changes.ts'
+import { Progressing } from '../../core/changes.ts'
 import { type CandidateView, type PairView, relayNameOf } from '../../network/paths/view.ts'
 
 /** Changes of paths come in bursts while a mesh forms. They are gathered for this long. */
@@ -16,7 +16,7 @@ const MAX_TEXT = 200
 
 export class PairFeed {
   #pairs: readonly PairView[] = []
-  readonly #news = new News()
+  readonly #news = new Progressing()
 
   /** Replaces what is known. */
   tell(pairs: readonly PairView[]): void {

@@ -25,7 +25,7 @@ export function attemptOwner(job: JobId, attempt: number): string {
   return `${job}/${attempt}`
 }
 
-export interface KeeperOptions {
+export interface ResultHolderOptions {
   client: TransferClient
   blobs: BlobStore
   clock: Clock
@@ -34,11 +34,11 @@ export interface KeeperOptions {
 }
 
 /** Handles the effects `keepOutputs` and `dropOutputs`. Repeating one during a fetch changes nothing. */
-export class Keeper {
-  #options: KeeperOptions
+export class ResultHolder {
+  #options: ResultHolderOptions
   #running = new Map<string, AbortController>()
 
-  constructor(options: KeeperOptions) {
+  constructor(options: ResultHolderOptions) {
     this.#options = options
   }
 

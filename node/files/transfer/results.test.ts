@@ -14,7 +14,7 @@ import type { TransferClient } from './client.ts'
 import { Collector } from './collector.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { JobFiles } from './job-files.ts'
-import { Keeper } from './result-holder.ts'
+import { ResultHolder } from './result-holder.ts'
 import { resultOwner } from './output-fetcher.ts'
 import { unpackFresh } from './output-folder.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
@@ -69,7 +69,7 @@ test('an output that several members share is fetched once and kept for all', as
   const blob = offer(Buffer.from('the same weights'))
   const outputs = ['one', 'two', 'three'].map((name) => ({ peer: name, name, blob }))
   const report = reported()
-  new Keeper(parts).keep({ type: 'keepOutputs', job: JOB, attempt: 1, outputs, from: [] } as unknown as Extract<
+  new ResultHolder(parts).keep({ type: 'keepOutputs', job: JOB, attempt: 1, outputs, from: [] } as unknown as Extract<
     Effect,
     { type: 'keepOutputs' }
   >)
@@ -91,7 +91,7 @@ test('a large output stays with its own member, where the requester fetches it',
     requester: 'a',
     log: undefined
   } as const
-  new Keeper(parts).keep(effect as unknown as Extract<Effect, { type: 'keepOutputs' }>)
+  new ResultHolder(parts).keep(effect as unknown as Extract<Effect, { type: 'keepOutputs' }>)
   t.like(await report, { type: 'kept', missing: ['b'] })
   t.deepEqual(events, [], 'nothing was tried')
 })

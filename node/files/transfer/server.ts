@@ -19,7 +19,7 @@ import {
   sendBytes,
   sendJson,
   sendLine,
-  type PromiseRequest,
+  type DoubleLeaseRequest,
   type StepSpan,
   type StorageRequest,
   StreamReader,
@@ -54,7 +54,7 @@ export interface ServerOptions {
   /** Lets a peer measure this node's units. Rejects if it may not, or not now. */
   measure: (from: PeerId) => Promise<(connection: Duplex) => Promise<void>>
   /** Compares what a provider signed for this node and for others. */
-  promises: (request: PromiseRequest, from: PeerId) => object
+  promises: (request: DoubleLeaseRequest, from: PeerId) => object
   /** What attempts left in a run's storage on this node. */
   storages: StorageAccess
   /** What was saved of the files that programs wrote elsewhere. */

@@ -76,7 +76,7 @@ const REQUEST = z.discriminatedUnion('kind', [
 ])
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
-export type PromiseRequest = Extract<TransferRequest, { kind: 'promise' }>
+export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
 export type KeepRequest = Extract<TransferRequest, { kind: 'keep' }>
 
 /** First line of the answer. `sizeBytes` is the size of the whole answer. One that is not valid becomes a failure. */

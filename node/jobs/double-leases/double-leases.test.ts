@@ -11,7 +11,7 @@ import { PROOF_COUNTS_MS } from '../../../protocol/reputation/proof.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type ServerOptions, TransferServer } from '../../files/transfer/server.ts'
 import { createIdentity, createVerify, type Identity } from '../../network/p2p/identity.ts'
-import { Promises } from './double-leases.ts'
+import { DoubleLeases } from './double-leases.ts'
 import { Proofs } from './proofs.ts'
 import { Witness } from './witness.ts'
 
@@ -47,7 +47,7 @@ class Nodes {
     const emitted: SwarmEvent[] = []
     const lost = {}
     const heard = Promise.withResolvers<SwarmEvent>()
-    const promises = new Promises({
+    const promises = new DoubleLeases({
       ...{ self, network, verify, witness, proofs, connectedMs: 0 },
       report: ({ type, ...reported }) => type === 'brokenPromises' && Object.assign(lost, reported),
       stateOf: () => state as unknown as PeerState,

@@ -9,7 +9,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { endKey } from '../../../protocol/requester/job.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { askJson, type Dialler } from '../../files/transfer/ask.ts'
-import type { PromiseRequest } from '../../files/transfer/wire.ts'
+import type { DoubleLeaseRequest } from '../../files/transfer/wire.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { Proofs } from './proofs.ts'
@@ -23,7 +23,7 @@ const ASK_MS = 10_000
 const CONNECTED_MS = 20_000
 const MAX_ANSWER_BYTES = 16 * 1024
 
-export interface PromisesOptions {
+export interface DoubleLeasesOptions {
   self: PeerId
   network: string
   verify: Verify
@@ -44,14 +44,14 @@ interface Answer {
   latest: string
 }
 
-export class Promises {
-  readonly #options: PromisesOptions
+export class DoubleLeases {
+  readonly #options: DoubleLeasesOptions
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
   readonly #soon: NodeJS.Timeout
   #forgottenAt: number | undefined
 
-  constructor(options: PromisesOptions) {
+  constructor(options: DoubleLeasesOptions) {
     this.#options = options
     this.#unsubscribe = options.events.subscribe((event) => this.#onEvent(event))
     this.#soon = setTimeout(() => void this.#askAboutItself(), options.connectedMs ?? CONNECTED_MS).unref()
@@ -107,7 +107,7 @@ export class Promises {
   }
 
   /** Answers another node, which shows a time or brings a proof. */
-  answer({ provider, time, proof }: PromiseRequest, from: PeerId): Answer {
+  answer({ provider, time, proof }: DoubleLeaseRequest, from: PeerId): Answer {
     const { proofs, witness } = this.#options
     if (proof !== '') this.#take(Buffer.from(proof, 'base64'))
     if (time !== '') this.#found(witness.see(new Uint8Array(Buffer.from(time, 'base64')), from))
@@ -139,9 +139,9 @@ export class Promises {
   }
 
   /** Returns the last time that the provider has signed, if it is this node. */
-  async #ask(peer: PeerId, request: Omit<PromiseRequest, 'kind' | 'job' | 'attempt'>): Promise<string> {
+  async #ask(peer: PeerId, request: Omit<DoubleLeaseRequest, 'kind' | 'job' | 'attempt'>): Promise<string> {
     const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(ASK_MS)])
-    const full: PromiseRequest = { kind: 'promise', job: '', attempt: 0, ...request }
+    const full: DoubleLeaseRequest = { kind: 'promise', job: '', attempt: 0, ...request }
     // Older versions do not know the question, and others may be gone. The next job asks again.
     const answer = await askJson(this.#options.p2p, peer, full, signal, MAX_ANSWER_BYTES).catch(() => undefined)
     const { proof, latest } = (answer ?? {}) as Partial<Answer>

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { type BrokenPromise, readProof } from '../../../protocol/reputation/proof.ts'
+import { type DoubleLease, readProof } from '../../../protocol/reputation/proof.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 
 export interface ProofsOptions {
@@ -14,7 +14,7 @@ export interface ProofsOptions {
 }
 
 /** A proof, and what it shows. */
-export interface Proof extends BrokenPromise {
+export interface Proof extends DoubleLease {
   bytes: Uint8Array
 }
 
@@ -66,7 +66,7 @@ export class Proofs {
 }
 
 /** A proof as people and the keepers of a network get it. */
-export function shownProof({ bytes, ...promise }: Proof): BrokenPromise & { proof: string } {
+export function shownProof({ bytes, ...promise }: Proof): DoubleLease & { proof: string } {
   return { ...promise, proof: Buffer.from(bytes).toString('base64') }
 }
 

@@ -3,8 +3,8 @@ import test from 'ava'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { bookIntroduction, emptyLedger, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'
 import type { ReceiptView } from '../job.ts'
-import { pastStanding } from './past-reputation.ts'
-import { standingView } from './reputation-view.ts'
+import { pastReputation } from './past-reputation.ts'
+import { reputationView } from './reputation-view.ts'
 
 const HOUR_MS = 3_600_000
 const NOW = 1_790_000_000_000
@@ -49,7 +49,7 @@ function read(receipts: ReceiptView[], standing: Ledger, onEach: () => Promise<v
       yield one
     }
   }
-  return pastStanding({
+  return pastReputation({
     receipts: { collect: async () => {}, list },
     stateOf: () => ({ standing }) as PeerState,
     units: [UNIT],
@@ -68,19 +68,19 @@ test('what was given before there was a ledger counts, and what only one side si
     ],
     unreadLedger()
   )
-  t.deepEqual(standingView({ accounts: accounts! }, NOW), { gaveMs: 2 * HOUR_MS, roomMs: 3 * HOUR_MS, providers: 1 })
+  t.deepEqual(reputationView({ accounts: accounts! }, NOW), { gaveMs: 2 * HOUR_MS, roomMs: 3 * HOUR_MS, providers: 1 })
 })
 
 test('what was given to those whom others introduced counts as given', (t) => {
   const use = { by: 'friend', to: 'asker', at: 'self', unitMs: HOUR_MS }
   const given = bookIntroduction(bookIntroduction({ accounts: {} }, 'self', use, NOW), 'self', use, NOW)
   const both = bookIntroduction(given, 'self', { ...use, at: 'other', to: 'self' }, NOW)
-  t.is(standingView(both, NOW).gaveMs, 2 * HOUR_MS)
+  t.is(reputationView(both, NOW).gaveMs, 2 * HOUR_MS)
 })
 
 test('a receipt that was signed while the old ones are read counts once', async (t) => {
   const accounts = await read([receipt(1, 'provider'), receipt(2, 'provider')], { accounts: {}, unread: ['2'] })
-  t.is(standingView({ accounts: accounts! }, NOW).gaveMs, HOUR_MS)
+  t.is(reputationView({ accounts: accounts! }, NOW).gaveMs, HOUR_MS)
 })
 
 test('a time that another provider wrote into the future counts as today', async (t) => {

@@ -2,7 +2,7 @@
 import type { UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { book, type Booking, isComplete, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'
-import { speedOfCard, speedOfCores } from '../../../protocol/reputation/worth.ts'
+import { speedOfGpu, speedOfCores } from '../../../protocol/reputation/worth.ts'
 import type { ReceiptView } from '../job.ts'
 import type { Receipts } from './receipts.ts'
 
@@ -21,7 +21,7 @@ export interface PastOptions {
  * What passed with each peer by the receipts in the store, or undefined if the ledger has them. This reads all receipts,
  * a slice in each turn of the event loop.
  */
-export async function pastStanding(options: PastOptions): Promise<Ledger['accounts'] | undefined> {
+export async function pastReputation(options: PastOptions): Promise<Ledger['accounts'] | undefined> {
   const { receipts, stateOf } = options
   if (isComplete(stateOf().standing)) return undefined
   await receipts.collect(stateOf())
@@ -53,5 +53,5 @@ function speedOf({ units: ids, speed }: ReceiptView, own: readonly UnitOffer[]):
   if (ids.every((id) => id.startsWith('cpu:'))) return speedOfCores(1)
   const card = own.find(({ unit }) => ids.includes(unit))
   // What another machine was said to have is not proven.
-  return card === undefined ? Math.min(1, speedOfCard({ model: speed?.gpu ?? '', memoryGb: 0 })) : speedOfCard(card)
+  return card === undefined ? Math.min(1, speedOfGpu({ model: speed?.gpu ?? '', memoryGb: 0 })) : speedOfGpu(card)
 }

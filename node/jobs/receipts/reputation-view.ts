@@ -2,7 +2,7 @@
 import { type Ledger, roomAt } from '../../../protocol/reputation/ledger.ts'
 
 /** Times are those of the reference GPU (`protocol/reputation/worth.ts`). */
-export interface StandingView {
+export interface ReputationView {
   /** What this machine ever gave others. */
   gaveMs: number
   /** What it can take at providers before strangers, and how many those are. */
@@ -10,7 +10,7 @@ export interface StandingView {
   providers: number
 }
 
-export function standingView(ledger: Ledger, wallMs: number): StandingView {
+export function reputationView(ledger: Ledger, wallMs: number): ReputationView {
   const rooms = Object.keys(ledger.accounts).map((peer) => roomAt(ledger, peer, wallMs))
   const open = rooms.filter((room) => room > 0)
   const rows = Object.values(ledger.accounts).flat()

@@ -7,7 +7,7 @@ import type { Invited } from '../invitations/invited.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
-import type { Promises } from '../double-leases/double-leases.ts'
+import type { DoubleLeases } from '../double-leases/double-leases.ts'
 import type { Proofs } from '../double-leases/proofs.ts'
 import type { Connection } from './assembly/connection.ts'
 import type { Exchange } from './assembly/exchange.ts'
@@ -32,7 +32,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   people: PeopleNode
   projects: ProjectNode
   /** Compares what providers signed, with other nodes. */
-  promises: Promises
+  promises: DoubleLeases
   proofs: Proofs
   /** How fast the GPUs of providers are. */
   measured: MeasuredProviders

@@ -3,7 +3,7 @@ import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { clockWarnings } from '../../network/clocks.ts'
-import type { Keepers } from '../../network/maintainers/maintainers.ts'
+import type { Maintainers } from '../../network/maintainers/maintainers.ts'
 import { twinWarning } from '../../network/twin.ts'
 import { given } from '../../core/given.ts'
 import { installedView } from '../../core/code/installed.ts'
@@ -20,7 +20,7 @@ import type * as Job from '../job.ts'
 import type * as Node from '../node.ts'
 import { closeInOrder, takeDown } from './closing.ts'
 import type { NodeParts } from './parts.ts'
-import { standingView } from '../receipts/reputation-view.ts'
+import { reputationView } from '../receipts/reputation-view.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 
@@ -37,7 +37,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly invited: Invited
   readonly people: PeopleNode
   readonly projects: ProjectNode
-  readonly keepers: Keepers
+  readonly keepers: Maintainers
   readonly provider: ProviderSide
   #closing: Promise<void> | undefined
   #closed = Promise.withResolvers<void>()
@@ -103,7 +103,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         powerLimit: provider.settings.powerLimit ?? config.powerLimit
       },
       clock,
-      standing: standingView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
+      standing: reputationView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
       ...given({ networkMark: closedNetwork && markOf(closedNetwork.secret), twin, networkFile, installed }),
       ...(relaying === undefined || relaying.bytes === 0 ? {} : { relaying })
     }

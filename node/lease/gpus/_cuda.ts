@@ -11,7 +11,7 @@ import { GpuHost } from '../../machine/privileged/_gpu-host.ts'
 import { ownerName, tempFolder } from '../../machine/privileged/_lab.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import { type CardVerdict, testCard } from './test-gpu.ts'
+import { type GpuVerdict, testGpu } from './test-gpu.ts'
 
 /** The UUID that the library reports. */
 export const UUID = 'GPU-00112233-4455-6677-8899-aabbccddeeff'
@@ -26,7 +26,7 @@ export function whyNoCompiler(): string {
   }
 }
 
-export class FakeCard {
+export class FakeGpu {
   readonly host: GpuHost
 
   private constructor(host: GpuHost) {
@@ -34,13 +34,13 @@ export class FakeCard {
   }
 
   /** @param files see `GpuHost.start` */
-  static async start(files: Record<string, string> = {}): Promise<FakeCard> {
+  static async start(files: Record<string, string> = {}): Promise<FakeGpu> {
     const host = await GpuHost.start(files)
     const source = fileURLToPath(new URL('_libcuda.c', import.meta.url))
     execFileSync('gcc', ['-shared', '-fPIC', '-O2', '-o', join(host.libraries, 'libcuda.so.1'), source, '-ldl'])
     // Nothing calls this one here. It only has to be there.
     copyFileSync(join(host.libraries, 'libcuda.so.1'), join(host.libraries, 'libnvidia-ml.so.1'))
-    return new FakeCard(host)
+    return new FakeGpu(host)
   }
 
   /** Sets how the library behaves from now on, such as `cuInit 999`. Without a plan it works. */
@@ -53,9 +53,9 @@ export class FakeCard {
   }
 
   /** Tests a card there. By default that is the one with the device node 1. */
-  async test({ limitMs = 120_000, ...device }: Partial<GpuDevice> & { limitMs?: number } = {}): Promise<CardVerdict> {
+  async test({ limitMs = 120_000, ...device }: Partial<GpuDevice> & { limitMs?: number } = {}): Promise<GpuVerdict> {
     const whole: GpuDevice = { uuid: UUID, minor: 1, ...device }
-    return (await this.host.call(new URL(import.meta.url), 'testThere', whole, limitMs)) as CardVerdict
+    return (await this.host.call(new URL(import.meta.url), 'testThere', whole, limitMs)) as GpuVerdict
   }
 
   async stop(): Promise<void> {
@@ -64,14 +64,14 @@ export class FakeCard {
 }
 
 /** Runs in the process of the host. Rejects if the test has left anything. */
-export async function testThere(device: GpuDevice, limitMs: number): Promise<CardVerdict> {
+export async function testThere(device: GpuDevice, limitMs: number): Promise<GpuVerdict> {
   const environment = await findEnvironment()
   if (environment === undefined) throw new Error('there is no Python with Ray')
   const state = tempFolder()
   try {
     const privileged = createPrivileged({ owner: ownerName('c'), stateDir: state.path })
     const dir = join(state.path, 'cards')
-    const verdict = await testCard({ privileged, environment, dir }, device, { limitMs })
+    const verdict = await testGpu({ privileged, environment, dir }, device, { limitMs })
     const left = [...(await privileged.sweep([])), ...readdirSync(dir)]
     if (left.length > 0) throw new Error(`the test left ${left.join(', ')}`)
     return verdict

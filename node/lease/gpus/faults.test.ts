@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { type CardFault, FaultWatch } from './faults.ts'
+import { type GpuFault, FaultWatch } from './faults.ts'
 import { faultOf, parseXid } from './xid.ts'
 
 const LOST = 'NVRM: Xid (PCI:0000:3b:00): 79, pid=4242, name=python3, GPU has fallen off the bus.'
@@ -54,7 +54,7 @@ test('a broken card is told with its units, from the kernel only, and from now o
     ['GPU-c', { uuid: 'GPU-c', minor: 4 }]
   ])
   const watch = new FaultWatch(devices, { log, driverFolder: join(folder, 'gpus') })
-  const told: CardFault[] = []
+  const told: GpuFault[] = []
   watch.subscribe((fault) => told.push(fault))
   await watch.look()
   t.deepEqual(told, [], 'what was in the log before is not told')

@@ -9,7 +9,7 @@ import { faultOf, parseXid, pciKey } from './xid.ts'
 import { Queue } from '../../core/turns.ts'
 
 /** The hardware of a GPU has failed. */
-export interface CardFault {
+export interface GpuFault {
   /** The GPU, or all its MIG slices. */
   units: readonly UnitId[]
   /** Such as "the GPU has fallen off the bus (Xid 79)". */
@@ -18,7 +18,7 @@ export interface CardFault {
   isFatal: boolean
 }
 
-export type CardFaults = Pick<FaultWatch, 'subscribe' | 'look'>
+export type GpuFaults = Pick<FaultWatch, 'subscribe' | 'look'>
 
 /** It costs one system call. */
 const LOOK_EVERY_MS = 500
@@ -26,7 +26,7 @@ const DRIVER_FOLDER = '/proc/driver/nvidia/gpus'
 
 export class FaultWatch {
   readonly #timer: NodeJS.Timeout
-  readonly #listeners = new Set<(fault: CardFault) => void>()
+  readonly #listeners = new Set<(fault: GpuFault) => void>()
   /** Undefined where the kernel's log cannot be read. Then nothing is ever told. */
   #log: KernelLog | undefined
   #unitsAt: ReadonlyMap<string, UnitId[]> = new Map()
@@ -46,7 +46,7 @@ export class FaultWatch {
   }
 
   /** Returns what ends it. */
-  subscribe(onFault: (fault: CardFault) => void): () => void {
+  subscribe(onFault: (fault: GpuFault) => void): () => void {
     this.#listeners.add(onFault)
     return () => void this.#listeners.delete(onFault)
   }

@@ -3,7 +3,7 @@ import { systemClock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Resources } from '../../machine/gpu/resources.ts'
 import { replayNvidiaSmi } from './_nvidia-smi.ts'
-import { Cards, type CardsOptions } from './gpus.ts'
+import { Gpus, type GpusOptions } from './gpus.ts'
 
 const unit = (id: string) => ({
   ...{ unit: id, model: 'rtx4090', vramMib: 24_564, memoryGb: 24, claimed: false },
@@ -35,7 +35,7 @@ GPU 00000000:5E:00.0
     const gpus = ['GPU-aa', 'GPU-bb'].map((uuid) => ({ uuid, mig: [] }))
     const resources = { gpus, units: [unit('GPU-aa'), unit('GPU-bb')] } as unknown as Resources
     const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
-    const cards = new Cards({ config: {} as Config, clock: systemClock, resources, jobs })
+    const cards = new Gpus({ config: {} as Config, clock: systemClock, resources, jobs })
     t.teardown(async () => await cards.close())
     t.is(cards.settings().units.length, 2)
     await new Promise<void>((resolve) => cards.subscribe(resolve))
@@ -60,9 +60,9 @@ test('a GPU that cannot have its power limit is withheld until it can, or has an
   const tests = {
     sandboxes: { privileged: { powerProblem: async () => problems.pop() } },
     events: { subscribe: () => () => {} }
-  } as unknown as CardsOptions['tests'] & object
+  } as unknown as GpusOptions['tests'] & object
   const jobs = { node: '0a1b2c3d', leased: () => new Set<string>() }
-  const cards = new Cards({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
+  const cards = new Gpus({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
   t.teardown(async () => await cards.close())
   await new Promise<void>((resolve) => cards.subscribe(resolve))
   t.is(cards.settings().withheld?.[0]?.reason, 'nvidia-smi does not answer (--power-limit)')

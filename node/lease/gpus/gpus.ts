@@ -14,13 +14,13 @@ import { FaultWatch } from './faults.ts'
 import { OwnerWatch, whoRuns } from './owner.ts'
 import { powerProblems } from './power.ts'
 import { SmiSampler } from './sampler.ts'
-import type { CardSamples } from './samples.ts'
-import type { CardSandboxes } from './sandbox.ts'
-import { testCard } from './test-gpu.ts'
-import { CardTester } from './tester.ts'
+import type { GpuSamples } from './samples.ts'
+import type { GpuSandboxes } from './sandbox.ts'
+import { testGpu } from './test-gpu.ts'
+import { GpuTester } from './tester.ts'
 import { Withheld } from './withheld.ts'
 
-export interface CardsOptions {
+export interface GpusOptions {
   config: Config
   clock: Clock
   resources: Resources
@@ -31,7 +31,7 @@ export interface CardsOptions {
 }
 
 interface CardTests {
-  sandboxes: CardSandboxes
+  sandboxes: GpuSandboxes
   stateOf: () => PeerState
   events: Pick<EventLog, 'emit' | 'subscribe'>
 }
@@ -39,20 +39,20 @@ interface CardTests {
 /** Ends of leases after which their GPUs are tested: the program or its runtime failed, perhaps because of a card. */
 const SUSPICIOUS: readonly unknown[] = [EndCause.failed, EndCause.runtimeFailed, EndCause.notStarted]
 
-export class Cards {
-  #options: CardsOptions
+export class Gpus {
+  #options: GpusOptions
   /** As in the setting `--power-limit`. */
   #powerLimit: string
   #onChange = (): void => {}
   #sampler: SmiSampler
   #owner: OwnerWatch
-  #tester: CardTester | undefined
+  #tester: GpuTester | undefined
   #endings: Array<() => void> = []
   readonly withheld = new Withheld(() => this.#onChange())
   /** Errors of the hardware. */
   readonly faults: FaultWatch
 
-  constructor(options: CardsOptions) {
+  constructor(options: GpusOptions) {
     this.#options = options
     this.#powerLimit = options.config.powerLimit
     this.faults = new FaultWatch(options.resources.devices)
@@ -79,11 +79,11 @@ export class Cards {
     await this.#checkPowerLimits()
   }
 
-  #makeTester({ sandboxes, stateOf, events }: CardTests): CardTester {
+  #makeTester({ sandboxes, stateOf, events }: CardTests): GpuTester {
     const { resources } = this.#options
-    const tester: CardTester = new CardTester({
+    const tester: GpuTester = new GpuTester({
       devices: resources.devices,
-      test: async (device, signal) => await testCard(sandboxes, device, { signal }),
+      test: async (device, signal) => await testGpu(sandboxes, device, { signal }),
       // A game can take all memory, and a test would fail for that.
       isIdle: (unit) => isIdle(stateOf(), unit) && !this.#owner.uses(unit),
       onChange: () => {
@@ -112,7 +112,7 @@ export class Cards {
   }
 
   /** How the GPUs are doing. */
-  get samples(): CardSamples {
+  get samples(): GpuSamples {
     return this.#sampler
   }
 

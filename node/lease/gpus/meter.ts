@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { type CardSandboxes, unitProgram, withSandbox } from './sandbox.ts'
+import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
 
 /** A unit that is measured. Without a device it is the processor. */
 export interface MeasuredUnit {
@@ -74,7 +74,7 @@ export function meterArguments({ device }: MeasuredUnit, place: number): string[
 
 /** Runs it in a sandbox. */
 export const runInSandbox =
-  (sandboxes: CardSandboxes): RunProgram =>
+  (sandboxes: GpuSandboxes): RunProgram =>
   async (unit, place, use) => {
     const gpus = unit.device === undefined ? [] : [unit.device]
     await withSandbox(

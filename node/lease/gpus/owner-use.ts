@@ -2,7 +2,7 @@
  * Judges from samples of one GPU whether its owner uses it. A job of the network on the GPU is not the owner's, and neither
  * are the utilisation and memory of that time. A desktop that only draws does not count either; it takes some memory.
  */
-import type { CardProcess, CardSample } from './samples.ts'
+import type { GpuProcess, GpuSample } from './samples.ts'
 
 /** So much of the time a GPU may be busy with a desktop. Videos and animations stay below. */
 const DRAWING_PCT = 10
@@ -27,12 +27,12 @@ interface Look {
 export class OwnerUse {
   #looks: Look[] = []
   #desktop: ReadonlySet<number> = new Set()
-  #lastUse: { monoMs: number; programs: CardProcess[] } | undefined
+  #lastUse: { monoMs: number; programs: GpuProcess[] } | undefined
   /** Memory that the owner's desktop holds all the time. It is not looked at while a job runs. */
   takenMib = 0
 
   /** @param others the programs on the GPU that are not of jobs; undefined if they are not known */
-  add(sample: CardSample, others: readonly CardProcess[] | undefined, isLeased: boolean, monoMs: number): void {
+  add(sample: GpuSample, others: readonly GpuProcess[] | undefined, isLeased: boolean, monoMs: number): void {
     const computing = (others ?? []).filter(isComputing)
     const games = isLeased ? (others ?? []).filter((each) => this.#isNewGame(each)) : []
     if (isLeased) this.#looks = []
@@ -46,19 +46,19 @@ export class OwnerUse {
   }
 
   /** Goes on naming a program that still runs, so that not every new one beside it is told to the network as a change. */
-  #note(programs: CardProcess[], monoMs: number): void {
+  #note(programs: GpuProcess[], monoMs: number): void {
     const before = this.programs(monoMs) ?? []
     const goesOn = before.some(({ pid }) => programs.some((each) => each.pid === pid))
     this.#lastUse = { monoMs, programs: goesOn ? [...before] : programs }
   }
 
   /** The programs for which the owner uses the GPU, or used it a moment ago. Empty if they are not known. */
-  programs(monoMs: number): readonly CardProcess[] | undefined {
+  programs(monoMs: number): readonly GpuProcess[] | undefined {
     if (this.#lastUse === undefined || monoMs - this.#lastUse.monoMs >= QUIET_MS) return undefined
     return this.#lastUse.programs
   }
 
-  #look({ utilisationPct: busyPct = 0, memoryUsedMib: usedMib = 0 }: CardSample, monoMs: number): void {
+  #look({ utilisationPct: busyPct = 0, memoryUsedMib: usedMib = 0 }: GpuSample, monoMs: number): void {
     this.#looks = [...this.#looks.filter((look) => monoMs - look.monoMs <= WINDOW_MS), { monoMs, busyPct, usedMib }]
     this.takenMib = Math.min(...this.#looks.map((look) => look.usedMib))
   }
@@ -73,16 +73,16 @@ export class OwnerUse {
     return knownMs >= SURELY_BUSY_MS && averagePct > SURELY_BUSY_PCT
   }
 
-  #isNewGame({ pid, kind, memoryMib }: CardProcess): boolean {
+  #isNewGame({ pid, kind, memoryMib }: GpuProcess): boolean {
     return kind !== 'compute' && memoryMib >= GAME_MIB && !this.#desktop.has(pid)
   }
 }
 
 /** Drivers that do not tell the memory say 0. */
-function isComputing({ kind, memoryMib }: CardProcess): boolean {
+function isComputing({ kind, memoryMib }: GpuProcess): boolean {
   return kind === 'compute' && (memoryMib === 0 || memoryMib >= SMALL_MIB)
 }
 
-function largest(processes: readonly CardProcess[] | undefined): CardProcess[] {
+function largest(processes: readonly GpuProcess[] | undefined): GpuProcess[] {
   return (processes ?? []).toSorted((a, b) => b.memoryMib - a.memoryMib).slice(0, 1)
 }

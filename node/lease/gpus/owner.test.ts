@@ -3,7 +3,7 @@ import test from 'ava'
 import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { selectUnits } from '../../../protocol/fit/units.ts'
 import { isOfJob, OwnerWatch, whoRuns } from './owner.ts'
-import type { CardProcess, CardSample } from './samples.ts'
+import type { GpuProcess, GpuSample } from './samples.ts'
 import { Withheld } from './withheld.ts'
 
 const UNIT = {
@@ -15,22 +15,22 @@ const UNIT = {
   cpus: 8,
   memoryMib: 1000
 }
-const SHELL: CardProcess = { pid: 100, name: '/usr/bin/gnome-shell', memoryMib: 300, kind: 'graphics' }
-const REMOTE: CardProcess = { pid: 101, name: 'gnome-remote-desktop-daemon', memoryMib: 280, kind: 'compute' }
-const JOB: CardProcess = { pid: 200, name: 'python', memoryMib: 20_000, kind: 'compute' }
-const BLENDER: CardProcess = {
+const SHELL: GpuProcess = { pid: 100, name: '/usr/bin/gnome-shell', memoryMib: 300, kind: 'graphics' }
+const REMOTE: GpuProcess = { pid: 101, name: 'gnome-remote-desktop-daemon', memoryMib: 280, kind: 'compute' }
+const JOB: GpuProcess = { pid: 200, name: 'python', memoryMib: 20_000, kind: 'compute' }
+const BLENDER: GpuProcess = {
   pid: 300,
   name: '/opt/blender/blender --render /home/ann/film.blend',
   memoryMib: 6000,
   kind: 'compute'
 }
-const GAME: CardProcess = { pid: 400, name: 'Z:\\games\\Orbit.exe', memoryMib: 7000, kind: 'both' }
+const GAME: GpuProcess = { pid: 400, name: 'Z:\\games\\Orbit.exe', memoryMib: 7000, kind: 'both' }
 const DESKTOP = { utilisationPct: 3, memoryUsedMib: 600, processes: [SHELL, REMOTE] }
 
 /** A card that is looked at every 5 s. `play` repeats a look for some time. */
 function setUp() {
   let monoMs = 0
-  let tell: (samples: readonly CardSample[]) => void = () => {}
+  let tell: (samples: readonly GpuSample[]) => void = () => {}
   const leased = new Set<string>()
   const changes: string[] = []
   const withheld = new Withheld(() => changes.push('withheld'))
@@ -47,7 +47,7 @@ function setUp() {
     whoRuns: (pid) => (pid === JOB.pid ? 'job' : 'owner'),
     onMemory: () => changes.push('memory')
   })
-  const play = (seconds: number, look: Omit<CardSample, 'uuid' | 'atMs'>) => {
+  const play = (seconds: number, look: Omit<GpuSample, 'uuid' | 'atMs'>) => {
     for (let at = 0; at < seconds; at += 5) {
       monoMs += 5000
       tell([{ uuid: UNIT.unit, atMs: monoMs, ...look }])

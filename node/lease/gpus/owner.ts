@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { OwnerUse } from './owner-use.ts'
-import type { CardProcess, CardSample, CardSamples } from './samples.ts'
+import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import type { Reason, Withheld } from './withheld.ts'
 
 /** A desktop takes some of each GPU that has a screen. Up to this share, the GPU still counts with its marketed size. */
@@ -17,7 +17,7 @@ const LEAST_MIB = 2048
 
 export interface OwnerWatchOptions {
   units: readonly UnitOffer[]
-  samples: CardSamples
+  samples: GpuSamples
   withheld: Withheld
   clock: Clock
   /** The units on which jobs run now. */
@@ -53,7 +53,7 @@ export class OwnerWatch {
     this.#unsubscribe()
   }
 
-  #onSamples(samples: readonly CardSample[]): void {
+  #onSamples(samples: readonly GpuSample[]): void {
     const { units, clock, leased: leasedUnits, whoRuns, withheld, onMemory } = this.#options
     const monoMs = clock.monoMs()
     const leased = leasedUnits()
@@ -85,7 +85,7 @@ export class OwnerWatch {
 }
 
 /** Others are told that the GPU is in use, and not for what. */
-function reasonFor(programs: readonly CardProcess[], isLeased: boolean): Reason {
+function reasonFor(programs: readonly GpuProcess[], isLeased: boolean): Reason {
   const names = programs.map(({ name, pid }) => `${shortName(name)}, pid ${pid}`).join('; ')
   const job = isLeased ? ['the job there goes on; to end it: swarm provider pause --now'] : []
   return { reason: 'its owner uses it', ownUse: [...(names === '' ? [] : [names]), ...job].join('; ') }

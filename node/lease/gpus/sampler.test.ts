@@ -9,7 +9,7 @@ import { identify } from '../../machine/privileged/host/process-table.ts'
 import { EndlessProgram } from './endless-program.ts'
 import { replayNvidiaSmi } from './_nvidia-smi.ts'
 import { SmiSampler } from './sampler.ts'
-import type { CardSample } from './samples.ts'
+import type { GpuSample } from './samples.ts'
 
 const CARDS = `GPU-aa, 00000000:18:00.0, 97, 20480, 24564, 71, 412.73, 450.00
 GPU-bb, 00000000:5E:00.0, [N/A], 13, 40960, 34, 62.10, 400.00
@@ -41,8 +41,8 @@ const GPUS = [
 ]
 
 /** The next samples that fit. */
-function next(sampler: SmiSampler, fits: (samples: readonly CardSample[]) => boolean) {
-  return new Promise<readonly CardSample[]>((resolve) => {
+function next(sampler: SmiSampler, fits: (samples: readonly GpuSample[]) => boolean) {
+  return new Promise<readonly GpuSample[]>((resolve) => {
     const stop = sampler.subscribe((samples) => {
       if (!fits(samples)) return
       stop()

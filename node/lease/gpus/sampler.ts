@@ -5,8 +5,8 @@
 import type { Clock } from '../../core/clock.ts'
 import type { NvidiaGpu } from '../../machine/gpu/nvidia.ts'
 import { EndlessProgram } from './endless-program.ts'
-import type { CardProcess, CardSample, CardSamples } from './samples.ts'
-import { CARD_FIELDS, type CardRow, type InstanceProcess, parseCardRow, ProcessReader } from './smi-output.ts'
+import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
+import { GPU_FIELDS, type GpuRow, type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
 
 const CARDS_EVERY_S = 5
 const PROCESSES_EVERY_S = 10
@@ -30,12 +30,12 @@ interface Known<T> {
   wallMs: number
 }
 
-export class SmiSampler implements CardSamples {
+export class SmiSampler implements GpuSamples {
   #options: SamplerOptions
-  #cards = new Map<string, Known<CardRow>>()
+  #cards = new Map<string, Known<GpuRow>>()
   /** By bus id. */
   #processes = new Map<string, Known<InstanceProcess[]>>()
-  #listeners = new Set<(samples: readonly CardSample[]) => void>()
+  #listeners = new Set<(samples: readonly GpuSample[]) => void>()
   #telling: NodeJS.Timeout | undefined
   #programs: EndlessProgram[] = []
 
@@ -43,7 +43,7 @@ export class SmiSampler implements CardSamples {
     this.#options = options
     const reader = new ProcessReader((busId, processes) => this.#processes.set(busId, this.#known(processes)))
     const shared = { silenceMs: SILENCE_MS, firstPauseMs: options.firstPauseMs }
-    const query = [`--query-gpu=${CARD_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${CARDS_EVERY_S}`]
+    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${CARDS_EVERY_S}`]
     // Cards of AMD have no nvidia-smi.
     if (options.gpus.length === 0) return
     this.#programs = [
@@ -56,11 +56,11 @@ export class SmiSampler implements CardSamples {
     ]
   }
 
-  latest(uuid: string): CardSample | undefined {
+  latest(uuid: string): GpuSample | undefined {
     return this.#all().find((sample) => sample.uuid === uuid)
   }
 
-  subscribe(onSamples: (samples: readonly CardSample[]) => void): () => void {
+  subscribe(onSamples: (samples: readonly GpuSample[]) => void): () => void {
     this.#listeners.add(onSamples)
     return () => void this.#listeners.delete(onSamples)
   }
@@ -72,7 +72,7 @@ export class SmiSampler implements CardSamples {
   }
 
   #onCard(line: string): void {
-    const row = parseCardRow(line)
+    const row = parseGpuRow(line)
     if (row === undefined) return
     this.#cards.set(row.uuid, this.#known(row))
     this.#telling ??= setTimeout(() => {
@@ -92,7 +92,7 @@ export class SmiSampler implements CardSamples {
   }
 
   /** Whole GPUs, each followed by its slices. */
-  #all(): CardSample[] {
+  #all(): GpuSample[] {
     return [...this.#cards.values()].flatMap((card) => {
       if (!this.#isFresh(card, CARDS_EVERY_S)) return []
       const { busId, ...values } = card.value
@@ -110,10 +110,10 @@ export class SmiSampler implements CardSamples {
  * what they hold. Temperature and power are those of the whole GPU.
  */
 function sampleOfSlice(
-  { utilisationPct: _, memoryUsedMib: _used, processes: _all, ...whole }: CardSample,
+  { utilisationPct: _, memoryUsedMib: _used, processes: _all, ...whole }: GpuSample,
   { uuid, vramMib, gpuInstance, computeInstance }: NvidiaGpu['mig'][number],
   all: readonly InstanceProcess[] | undefined
-): CardSample {
+): GpuSample {
   const own = all?.filter((each) => each.gpuInstance === gpuInstance && each.computeInstance === computeInstance)
   return {
     ...whole,
@@ -126,6 +126,6 @@ function sampleOfSlice(
   }
 }
 
-function publicPart({ pid, name, memoryMib, kind }: InstanceProcess): CardProcess {
+function publicPart({ pid, name, memoryMib, kind }: InstanceProcess): GpuProcess {
   return { pid, name, memoryMib, kind }
 }

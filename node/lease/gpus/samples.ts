@@ -1,6 +1,6 @@
 /** How the GPUs of this machine are doing, for all who want to know: the owner's watch, leases, `swarm status`. */
 
-export interface CardProcess {
+export interface GpuProcess {
   pid: number
   /** As the driver tells it: usually a path, sometimes with arguments. */
   name: string
@@ -10,7 +10,7 @@ export interface CardProcess {
 }
 
 /** What is known of one GPU or MIG slice. A value that the driver does not tell is absent. */
-export interface CardSample {
+export interface GpuSample {
   uuid: string
   /** Wall clock. */
   atMs: number
@@ -21,12 +21,12 @@ export interface CardSample {
   powerW?: number
   powerLimitW?: number
   /** All programs on the GPU, of jobs and of others. Absent as long as they are not known. */
-  processes?: CardProcess[]
+  processes?: GpuProcess[]
 }
 
-export interface CardSamples {
+export interface GpuSamples {
   /** Undefined if the GPU has not been heard of lately. */
-  latest(uuid: string): CardSample | undefined
+  latest(uuid: string): GpuSample | undefined
   /** Calls `onSamples` with all GPUs whenever there is news. Returns what ends it. */
-  subscribe(onSamples: (samples: readonly CardSample[]) => void): () => void
+  subscribe(onSamples: (samples: readonly GpuSample[]) => void): () => void
 }

@@ -12,7 +12,7 @@ import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 
 /** What is needed to make them. */
-export interface CardSandboxes {
+export interface GpuSandboxes {
   privileged: Privileged
   environment: PythonEnvironment
   /** A folder of this node for temporary files. It is made if it is missing. */
@@ -34,7 +34,7 @@ export function unitProgram(...command: string[]): string[] {
 
 /** Makes a sandbox, and removes it when `check` has ended. @param program arguments of Python */
 export async function withSandbox<T>(
-  { privileged, environment, dir }: CardSandboxes,
+  { privileged, environment, dir }: GpuSandboxes,
   gpus: GpuDevice[],
   program: string[],
   check: (sandbox: CheckSandbox) => Promise<T>

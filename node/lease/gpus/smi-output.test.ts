@@ -1,5 +1,5 @@
 import test from 'ava'
-import { type InstanceProcess, parseCardRow, ProcessReader } from './smi-output.ts'
+import { type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
 
 function processesOf(text: string) {
   const cards = new Map<string, InstanceProcess[]>()
@@ -10,7 +10,7 @@ function processesOf(text: string) {
 
 test('a row of nvidia-smi has a number for each value that the driver tells', (t) => {
   t.deepEqual(
-    parseCardRow('GPU-1b1ff1b8-5a0f-3f2b-9a53-6a1b0c7d2e11, 00000000:18:00.0, 97, 20480, 24564, 71, 412.73, 450.00'),
+    parseGpuRow('GPU-1b1ff1b8-5a0f-3f2b-9a53-6a1b0c7d2e11, 00000000:18:00.0, 97, 20480, 24564, 71, 412.73, 450.00'),
     {
       uuid: 'GPU-1b1ff1b8-5a0f-3f2b-9a53-6a1b0c7d2e11',
       busId: '00000000:18:00.0',
@@ -23,7 +23,7 @@ test('a row of nvidia-smi has a number for each value that the driver tells', (t
     }
   )
   t.deepEqual(
-    parseCardRow('GPU-aa, 00000000:5E:00.0, [N/A], 13, 40960, 34, [Not Supported], [N/A]'),
+    parseGpuRow('GPU-aa, 00000000:5E:00.0, [N/A], 13, 40960, 34, [Not Supported], [N/A]'),
     { uuid: 'GPU-aa', busId: '00000000:5E:00.0', memoryUsedMib: 13, memoryTotalMib: 40960, temperatureC: 34 },
     'as in MIG mode'
   )
@@ -38,7 +38,7 @@ test('messages and GPUs that are lost are no rows', (t) => {
     'GPU-aa, 00000000:5E:00.0, [Unknown Error], [Unknown Error], [Unknown Error], [Unknown Error], [Unknown Error], [Unknown Error]',
     'GPU-aa, 00000000:5E:00.0, 1, 2'
   ])
-    t.is(parseCardRow(line), undefined, line)
+    t.is(parseGpuRow(line), undefined, line)
 })
 
 test('the processes of each GPU are read with their kind, memory and MIG instance', (t) => {

@@ -1,8 +1,8 @@
 /** Reads what `nvidia-smi` prints in its two loops, line by line. */
-import type { CardProcess, CardSample } from './samples.ts'
+import type { GpuProcess, GpuSample } from './samples.ts'
 
 /** The columns of the loop over all GPUs. */
-export const CARD_FIELDS = [
+export const GPU_FIELDS = [
   'uuid',
   'pci.bus_id',
   'utilization.gpu',
@@ -13,15 +13,15 @@ export const CARD_FIELDS = [
   'power.limit'
 ]
 
-export interface CardRow extends Omit<CardSample, 'atMs' | 'processes'> {
+export interface GpuRow extends Omit<GpuSample, 'atMs' | 'processes'> {
   /** Such as `00000000:3B:00.0`. The list of processes names GPUs by it. */
   busId: string
 }
 
 /** One row of `--query-gpu`. Undefined for an error message, and for a GPU that does not answer any more. */
-export function parseCardRow(line: string): CardRow | undefined {
+export function parseGpuRow(line: string): GpuRow | undefined {
   const [uuid = '', busId = '', ...rest] = line.split(',').map((part) => part.trim())
-  if (!/^GPU-[0-9a-f-]+$/i.test(uuid) || rest.length !== CARD_FIELDS.length - 2) return undefined
+  if (!/^GPU-[0-9a-f-]+$/i.test(uuid) || rest.length !== GPU_FIELDS.length - 2) return undefined
   const [utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW] = rest.map(numberOf)
   const values = { utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW }
   if (Object.values(values).every((value) => value === undefined)) return undefined
@@ -39,7 +39,7 @@ export function known<K extends string>(values: Record<K, number | undefined>): 
 }
 
 /** A program on a GPU. In MIG mode it runs in one instance. */
-export interface InstanceProcess extends CardProcess {
+export interface InstanceProcess extends GpuProcess {
   gpuInstance?: number
   computeInstance?: number
 }
@@ -86,7 +86,7 @@ export class ProcessReader {
 }
 
 /** `C`, `G` or `C+G`. A client of CUDA's multi-process service has `M+C`. */
-function kindOf(type: string): CardProcess['kind'] {
+function kindOf(type: string): GpuProcess['kind'] {
   if (!type.includes('G')) return 'compute'
   return type.includes('C') ? 'both' : 'graphics'
 }

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { findEnvironment } from '../environment/environment.ts'
 import { whyNot } from '../../machine/privileged/_lab.ts'
-import { FakeCard, whyNoCompiler } from './_cuda.ts'
+import { FakeGpu, whyNoCompiler } from './_cuda.ts'
 
 const environment = await findEnvironment()
 const reasons = [await whyNot(), whyNoCompiler(), environment === undefined ? 'needs Ray: swarm setup' : '']
@@ -9,8 +9,8 @@ const reason = reasons.filter((text) => text !== '').join('; ')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, gcc, Ray${reason === '' ? '' : `: ${reason}`}]`
 
-async function startCard(t: ExecutionContext): Promise<FakeCard> {
-  const card = await FakeCard.start()
+async function startCard(t: ExecutionContext): Promise<FakeGpu> {
+  const card = await FakeGpu.start()
   t.teardown(() => card.stop())
   return card
 }
@@ -69,7 +69,7 @@ real(`${NEEDS} a card without a device node or without the driver's library fail
 
 real(`${NEEDS} an AMD card passes if its driver lets a job open it`, async (t) => {
   // The numbers of /dev/null stand for a driver that answers. 226 is that of graphics cards, which has no driver here.
-  const card = await FakeCard.start({
+  const card = await FakeGpu.start({
     nodes: `mkdir /dev/dri
 mknod -m 666 /dev/kfd c 1 3
 mknod -m 666 /dev/dri/renderD128 c 1 3

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import type { SandboxSpec } from '../../machine/privileged/verbs.ts'
-import type { CardSandboxes } from './sandbox.ts'
-import { testCard } from './test-gpu.ts'
+import type { GpuSandboxes } from './sandbox.ts'
+import { testGpu } from './test-gpu.ts'
 
 /** Sandboxes whose program prints this, never ends, and cannot be killed. */
-function stuckSandboxes(t: ExecutionContext, printed: string): CardSandboxes {
+function stuckSandboxes(t: ExecutionContext, printed: string): GpuSandboxes {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-card-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const privileged = {
@@ -25,7 +25,7 @@ function stuckSandboxes(t: ExecutionContext, printed: string): CardSandboxes {
 
 test('a card whose test hangs in the driver and cannot be killed fails with the step in which it hangs', async (t) => {
   const sandboxes = stuckSandboxes(t, '{"step": "load"}\n{"step": "cuInit"}\n')
-  const { works, problem, fix } = await testCard(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
+  const { works, problem, fix } = await testGpu(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
   t.false(works)
   t.is(problem, 'the CUDA test hung in cuInit for 0.001 s')
   t.is(fix, 'restart the machine')
@@ -33,7 +33,7 @@ test('a card whose test hangs in the driver and cannot be killed fails with the 
 
 test('a card that computes right and then does not let go of the program fails, too', async (t) => {
   const sandboxes = stuckSandboxes(t, '{"step": "cuMemFree_v2"}\n{"works": true, "cuda": 13000}\n')
-  const { works, problem } = await testCard(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
+  const { works, problem } = await testGpu(sandboxes, { uuid: 'GPU-1', minor: 1 }, { limitMs: 1 })
   t.false(works)
   t.regex(problem, /^the CUDA test hung in its end /)
 })

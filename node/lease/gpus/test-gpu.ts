@@ -7,10 +7,10 @@ import { aborted } from 'node:util'
 import { fieldsIn } from '../../core/text/json.ts'
 import { within } from '../../core/waiting.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import { type CardSandboxes, unitProgram, withSandbox } from './sandbox.ts'
+import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
 
 /** The result of a test. */
-export interface CardVerdict {
+export interface GpuVerdict {
   works: boolean
   /** What is wrong, as the end of "GPU 0: …". Empty if the card works. */
   problem: string
@@ -41,11 +41,11 @@ interface Line {
 }
 
 /** Tests a GPU that no job uses. Never rejects: whatever keeps the test from running would stop a job too. */
-export async function testCard(
-  sandboxes: CardSandboxes,
+export async function testGpu(
+  sandboxes: GpuSandboxes,
   device: GpuDevice,
   { limitMs = LIMIT_MS, signal = new AbortController().signal }: { limitMs?: number; signal?: AbortSignal } = {}
-): Promise<CardVerdict> {
+): Promise<GpuVerdict> {
   const start = performance.now()
   const isAmd = device.driver === 'amd'
   const test = isAmd
@@ -58,7 +58,7 @@ export async function testCard(
   return { ...verdict, ms: Math.round(performance.now() - start) }
 }
 
-type Verdict = Omit<CardVerdict, 'ms'>
+type Verdict = Omit<GpuVerdict, 'ms'>
 
 /** Reads what the program wrote. @param limitMs how long it was waited for, if it did not end */
 function judge(log: string, kind: 'AMD' | 'CUDA', limitMs: number | undefined): Verdict {

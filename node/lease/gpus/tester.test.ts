@@ -1,18 +1,18 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import test from 'ava'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
-import { CardTester } from './tester.ts'
-import type { CardVerdict } from './test-gpu.ts'
+import { GpuTester } from './tester.ts'
+import type { GpuVerdict } from './test-gpu.ts'
 
-const WORKS: CardVerdict = { works: true, problem: '', fix: '', cuda: '13.0', ms: 1 }
-const FAILS: CardVerdict = { works: false, problem: 'error 999', fix: 'restart', cuda: '', ms: 1 }
+const WORKS: GpuVerdict = { works: true, problem: '', fix: '', cuda: '13.0', ms: 1 }
+const FAILS: GpuVerdict = { works: false, problem: 'error 999', fix: 'restart', cuda: '', ms: 1 }
 
 /** Cards whose tests end when the test case says so. */
 function bench(units: string[], firstPauseMs = 1) {
   const busy = new Set<string>()
   const events: SwarmEvent[] = []
-  const tests = new Map<string, (verdict: CardVerdict) => void>()
-  const tester = new CardTester({
+  const tests = new Map<string, (verdict: GpuVerdict) => void>()
+  const tester = new GpuTester({
     devices: new Map(units.map((unit, minor) => [unit, { uuid: unit, minor }])),
     test: async ({ uuid }) =>
       await new Promise((resolve) => {
@@ -26,7 +26,7 @@ function bench(units: string[], firstPauseMs = 1) {
   const until = async (is: () => boolean): Promise<void> => {
     while (!is()) await wait(1)
   }
-  const end = async (unit: string, verdict: CardVerdict): Promise<void> => {
+  const end = async (unit: string, verdict: GpuVerdict): Promise<void> => {
     await until(() => tests.has(unit))
     const finish = tests.get(unit)
     tests.delete(unit)

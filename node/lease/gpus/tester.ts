@@ -6,12 +6,12 @@
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import type { CardVerdict } from './test-gpu.ts'
+import type { GpuVerdict } from './test-gpu.ts'
 import type { Reasons } from './withheld.ts'
 
 export interface TesterOptions {
   devices: ReadonlyMap<UnitId, GpuDevice>
-  test: (device: GpuDevice, signal: AbortSignal) => Promise<CardVerdict>
+  test: (device: GpuDevice, signal: AbortSignal) => Promise<GpuVerdict>
   /** Whether no job uses the unit, and none can get it. */
   isIdle: (unit: UnitId) => boolean
   /** Called when `testing` or `failed` has changed. */
@@ -35,7 +35,7 @@ const LONGEST_PAUSE_MS = 3_600_000
 /** How often it is checked whether a card has become free. */
 const FREE_POLL_MS = 250
 
-export class CardTester {
+export class GpuTester {
   readonly #options: TesterOptions
   /** Cards that wait for their test, or that are being tested. */
   readonly #due: Set<UnitId>

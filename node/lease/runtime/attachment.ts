@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url'
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { SAVED_ROOM } from '../../files/storage/room.ts'
-import { DOOR_URL, Inside } from '../sandbox/spec.ts'
+import { JOB_API_URL, Inside } from '../sandbox/spec.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { sshPackageFolder } from '../environment/ssh-package.ts'
 import type { ImageSettings } from '../image/settings.ts'
@@ -58,7 +58,7 @@ export function saverSpec(python: string, logFile: string): ExecSpec {
       LANG: 'C.UTF-8',
       PATH: '/usr/bin:/bin',
       SWARM_OUTPUT: Inside.output,
-      SWARM_STORAGE: `${DOOR_URL}${SAVED_ROOM.path}`
+      SWARM_STORAGE: `${JOB_API_URL}${SAVED_ROOM.path}`
     },
     cwd: '/',
     stdout: 'pipe',

@@ -48,15 +48,15 @@ export const Inside = {
 const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 
 /** Where the node listens for the job's processes, inside the job's own namespace (see `node/files/job-api`). */
-export const DOOR_URL = 'http://127.0.0.1:20080'
+export const JOB_API_URL = 'http://127.0.0.1:20080'
 
 /** Variables by which all programs of a job find what Swarm offers them. */
 export const SERVICES = {
-  SWARM_API: DOOR_URL,
+  SWARM_API: JOB_API_URL,
   SWARM_DATA: Inside.data,
-  SWARM_DATA_URL: `${DOOR_URL}/data`,
+  SWARM_DATA_URL: `${JOB_API_URL}/data`,
   SWARM_OUTPUT: Inside.output,
-  SWARM_STORAGE: `${DOOR_URL}/storage`
+  SWARM_STORAGE: `${JOB_API_URL}/storage`
 } as const
 
 /** Threads for the messages of one worker. As many as gRPC starts on a machine of this many cores. */

@@ -9,10 +9,10 @@ import type { ExecutionContext } from 'ava'
 import type { NvidiaPlaces } from './nvidia.ts'
 
 /** What each field of `--query-gpu` prints. A field that is not here prints [N/A]. */
-export type Card = Record<string, string>
+export type Gpu = Record<string, string>
 
 export interface StandIn {
-  cards?: Card[]
+  cards?: Gpu[]
   /** Printed before and after the rows. */
   before?: string
   after?: string

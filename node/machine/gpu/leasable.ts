@@ -6,7 +6,7 @@ import type { AmdGpu } from './amd.ts'
 import type { NvidiaGpu } from './nvidia.ts'
 
 /** A GPU or a MIG slice that makes one unit. */
-export interface Card {
+export interface Gpu {
   unit: UnitId
   model: string
   vramMib: number
@@ -25,15 +25,15 @@ export interface MachineGpus {
 
 /** A card with the names by which its owner can choose it. */
 interface NamedCard {
-  card: Card
+  card: Gpu
   names: string[]
 }
 
 /** The cards that the owner offers, and a sentence for each that cannot be offered. */
-export function selectCards(
+export function selectGpus(
   { gpus, amdGpus = [] }: MachineGpus,
   gpuIds: readonly string[] | undefined
-): { cards: Card[]; problems: string[] } {
+): { cards: Gpu[]; problems: string[] } {
   const all: NamedCard[] = [
     ...gpus.flatMap((gpu) => cardsOf(gpu).map((card) => ({ card, names: [String(gpu.index), gpu.uuid, card.unit] }))),
     ...amdGpus.map((gpu) => ({ card: amdCard(gpu), names: [String(gpu.index), gpu.id] }))
@@ -67,7 +67,7 @@ function choose(
 }
 
 /** In WSL each job can use all GPUs, so only one is offered. */
-function shareable(cards: Card[]): { cards: Card[]; hidden: string[] } {
+function shareable(cards: Gpu[]): { cards: Gpu[]; hidden: string[] } {
   const shared = cards.filter(({ device }) => device?.driver === 'wsl')
   if (shared.length < 2) return { cards, hidden: [] }
   const [best, ...others] = shared.toSorted((a, b) => b.vramMib - a.vramMib)
@@ -84,7 +84,7 @@ function withoutSlice({ index }: NvidiaGpu): string {
   return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C makes one`
 }
 
-function cardsOf(gpu: NvidiaGpu): Card[] {
+function cardsOf(gpu: NvidiaGpu): Gpu[] {
   const compute = gpu.computeCapability === '' ? {} : { compute: gpu.computeCapability }
   if (!gpu.migEnabled) {
     const device = { uuid: gpu.uuid, minor: gpu.minor, ...(gpu.isWsl === true ? { driver: 'wsl' as const } : {}) }
@@ -97,10 +97,10 @@ function cardsOf(gpu: NvidiaGpu): Card[] {
   }))
 }
 
-function amdCard({ id, name, vramMib, renderMinor }: AmdGpu): Card {
+function amdCard({ id, name, vramMib, renderMinor }: AmdGpu): Gpu {
   return { ...cardOf(id, name, vramMib), device: { uuid: id, minor: renderMinor, driver: 'amd' } }
 }
 
-function cardOf(unit: UnitId, name: string, vramMib: number): Card {
+function cardOf(unit: UnitId, name: string, vramMib: number): Gpu {
   return { unit, model: gpuClass(name), vramMib, memoryGb: marketedGb(name, vramMib), claimed: false }
 }

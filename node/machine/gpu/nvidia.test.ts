@@ -1,13 +1,13 @@
 import { join } from 'node:path'
 import test from 'ava'
-import { type Card, standIn } from './_smi.ts'
+import { type Gpu, standIn } from './_smi.ts'
 import { detectNvidia } from './nvidia.ts'
 import { makeUnits } from './units.ts'
 
 const uuid = (index: number): string => `GPU-${String(index).repeat(8)}-5a0f-3f2b-9a53-6a1b0c7d2e11`
 
 /** A healthy card, with what its owner's driver printed. */
-function card(index: number, name: string, memory: string, fields: Card = {}): Card {
+function card(index: number, name: string, memory: string, fields: Gpu = {}): Gpu {
   return {
     index: String(index),
     uuid: uuid(index),

@@ -2,7 +2,7 @@
 import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../privileged/verbs.ts'
-import { type Card, type MachineGpus, selectCards } from './leasable.ts'
+import { type Gpu, type MachineGpus, selectGpus } from './leasable.ts'
 import { divide, offeredMemoryMib } from './shares.ts'
 
 /** What the machine has. */
@@ -40,9 +40,9 @@ export interface Units {
  * @throws GpuGrammarError if the claimed GPUs are not valid
  */
 export function makeUnits(machine: Machine, settings: UnitSettings): Units {
-  const { cards, problems } = selectCards(machine, settings.gpuIds)
+  const { cards, problems } = selectGpus(machine, settings.gpuIds)
   const claimed = parseClaimedGpus(settings.claimGpus ?? '').map((gpu) => ({ ...gpu, claimed: true }))
-  const all: Card[] = [...cards, ...claimed]
+  const all: Gpu[] = [...cards, ...claimed]
   const shared = {
     cpus: Math.min(settings.cpus ?? machine.cores, machine.cores),
     memoryMib: offeredMemoryMib(machine.memoryMib, settings.memoryMib)
@@ -58,4 +58,4 @@ export function makeUnits(machine: Machine, settings: UnitSettings): Units {
   }
 }
 
-const CPU: Card = { unit: 'cpu:0', model: 'cpu', vramMib: 0, memoryGb: 0, claimed: false }
+const CPU: Gpu = { unit: 'cpu:0', model: 'cpu', vramMib: 0, memoryGb: 0, claimed: false }

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import { FIVE, type Keeper, signedBy } from '../../../protocol/network/_maintainers.ts'
+import { FIVE, type Maintainer, signedBy } from '../../../protocol/network/_maintainers.ts'
 import type { FileParcel } from '../../../protocol/network/file-wire.ts'
 import { createVerify } from '../p2p/identity.ts'
 import { NetworkFiles, type NetworkFilesOptions } from './network-files.ts'
@@ -12,7 +12,7 @@ import { NetworkFiles, type NetworkFilesOptions } from './network-files.ts'
 export function version(
   number: number,
   changes: Parameters<typeof signedBy>[1] = {},
-  by: readonly Keeper[] = FIVE.slice(0, 3)
+  by: readonly Maintainer[] = FIVE.slice(0, 3)
 ): FileParcel {
   return signedBy(by, { version: number, ...changes })
 }

@@ -6,12 +6,12 @@ import { packFile } from '../../../protocol/network/file-wire.ts'
 import { systemClock } from '../../core/clock.ts'
 import { createVerify } from '../p2p/identity.ts'
 import { scratch, version } from './_files.ts'
-import { Keepers, type KeepersOptions } from './maintainers.ts'
+import { Maintainers, type MaintainersOptions } from './maintainers.ts'
 
 const first = version(1, { seeds: [{ peer: keeper(80).peer, address: '127.0.0.1:4101' }] })
 
-function open(t: ExecutionContext, changes: Partial<KeepersOptions>): Keepers {
-  return new Keepers({
+function open(t: ExecutionContext, changes: Partial<MaintainersOptions>): Maintainers {
+  return new Maintainers({
     ...{ network: 'open', folder: scratch(t), clock: systemClock, verify: createVerify(), verifyProof: () => false },
     ...{ outside: { closed: undefined }, shipped: () => [first], onUnwritten: t.fail, isWelcome: () => false },
     ...changes
@@ -19,7 +19,7 @@ function open(t: ExecutionContext, changes: Partial<KeepersOptions>): Keepers {
 }
 
 test('seeds that come with Swarm are only known to nodes that a person has started', (t) => {
-  const namesOf = (keepers: Keepers): string[] => keepers.sources(undefined, () => false).map(({ name }) => name)
+  const namesOf = (keepers: Maintainers): string[] => keepers.sources(undefined, () => false).map(({ name }) => name)
   t.deepEqual(namesOf(open(t, {})), ['seeds'])
   const outside = { closed: 'a test has started it' }
   t.deepEqual(namesOf(open(t, { outside })), [])

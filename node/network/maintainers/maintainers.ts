@@ -17,7 +17,7 @@ import { createPublicCopies, type PublicCopies } from './public-copies.ts'
 import { firstFiles } from './read-file.ts'
 import { seedSource } from './seeds.ts'
 
-export interface KeepersOptions {
+export interface MaintainersOptions {
   network: string
   /** The setting. */
   networkFile?: string | undefined
@@ -60,14 +60,14 @@ export interface NetworkFileView {
   withheld?: Withheld
 }
 
-export class Keepers {
-  readonly #options: KeepersOptions
+export class Maintainers {
+  readonly #options: MaintainersOptions
   readonly #files: NetworkFiles | undefined
   #exchange: FileExchange | undefined
   #copies: PublicCopies | undefined
 
   /** @throws NetworkFileError if the file in the settings cannot be used */
-  constructor(options: KeepersOptions) {
+  constructor(options: MaintainersOptions) {
     this.#options = options
     const { clock, verify, verifyProof, onUnwritten } = options
     const [trusted, ...more] = firstFiles(options, verify)

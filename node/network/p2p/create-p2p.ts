@@ -17,7 +17,7 @@ import { listenError } from './errors.ts'
 import { createGossip, type Gossip } from './gossip/gossip.ts'
 import { createVerify } from './identity.ts'
 import { createJoiner } from './joining/joiner.ts'
-import { createDoor } from './joining/admission.ts'
+import { createAdmission } from './joining/admission.ts'
 import { createJoinerMemory } from './joining/memory.ts'
 import { composeLibp2p } from './libp2p.ts'
 import type { P2pOptions } from './options.ts'
@@ -173,7 +173,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     onResolved: rules.trust,
     resolveTxt: options.resolveTxt
   })
-  const door = createDoor(node, { maxConnections, publicPeers, joiner, needsRelay: reach.needsRelay })
+  const door = createAdmission(node, { maxConnections, publicPeers, joiner, needsRelay: reach.needsRelay })
   const tableRefresh = createTableRefresh(node, profile.refreshTableMs)
   const gossipRepair = createGossipRepair(node, gossip, profile)
 

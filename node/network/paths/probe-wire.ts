@@ -87,7 +87,7 @@ export interface Pong extends Probe {
 }
 
 /** The relays that the sender can use by now, the nearest first. */
-export interface RelayNews {
+export interface RelayUpdate {
   type: 'relays'
   relays: RelayPoint[]
 }
@@ -138,7 +138,7 @@ export function tagOf(data: Buffer): string | undefined {
 }
 
 /** Decodes a probe. Undefined if it was not made with this key. */
-export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayNews | undefined {
+export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayUpdate | undefined {
   const codeAt = data.length - CODE_BYTES
   if (!timingSafeEqual(codeOf(key, data.subarray(0, codeAt)), data.subarray(codeAt))) return undefined
   if (data[TYPE_AT] === RELAYS) return { type: 'relays', relays: relaysIn(data.subarray(LIST_AT, codeAt)) }
@@ -155,7 +155,7 @@ export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayNew
 /** The relays of a list that have a usable address. None if the list is malformed. */
 function relaysIn(list: Uint8Array): RelayPoint[] {
   try {
-    const { relays } = wire.RelayList.toObject(wire.RelayList.decode(list), { defaults: true }) as RelayNews
+    const { relays } = wire.RelayList.toObject(wire.RelayList.decode(list), { defaults: true }) as RelayUpdate
     return relays.slice(0, MOST_RELAYS).filter(({ address, port }) => isIP(address) !== 0 && port > 0 && port <= 0xffff)
   } catch {
     return []

@@ -3,9 +3,9 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { NodeErrorCode } from '../../core/errors.ts'
 
 /** The state of each is in a file of this name, such as `map.json`. */
-export type EntryKind = 'study' | 'map' | 'steps' | 'service' | 'batch' | 'job'
+export type WorkloadKind = 'study' | 'map' | 'steps' | 'service' | 'batch' | 'job'
 
-export type EntryFault =
+export type WorkloadFault =
   | 'UNKNOWN'
   /** There is one with this name that does something else. */
   | 'DIFFERS'
@@ -23,8 +23,8 @@ export type EntryFault =
   | 'ADDRESS'
 
 /** A request that cannot be carried out. The message says what to do. */
-export class EntryError extends SwarmError {
-  constructor(kind: EntryKind, fault: EntryFault, message: string, options?: ErrorOptions) {
+export class WorkloadError extends SwarmError {
+  constructor(kind: WorkloadKind, fault: WorkloadFault, message: string, options?: ErrorOptions) {
     super(`${kind[0]?.toUpperCase()}${kind.slice(1)}Error`, `ERR_${kind.toUpperCase()}_${fault}`, message, options)
   }
 }

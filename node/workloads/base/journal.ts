@@ -9,7 +9,7 @@ import {
   openSync,
   readFileSync
 } from 'node:fs'
-import { EntryError, type EntryKind } from './errors.ts'
+import { WorkloadError, type WorkloadKind } from './errors.ts'
 
 export class Journal {
   readonly file: string
@@ -27,13 +27,13 @@ export class Journal {
   }
 
   /** Does all that the lines say once more. @throws EntryError DAMAGED, which names the line that `take` does not understand */
-  replay(kind: EntryKind, take: (line: string) => void): void {
+  replay(kind: WorkloadKind, take: (line: string) => void): void {
     for (const [at, line] of this.lines().entries())
       try {
         take(line)
       } catch (cause) {
         const message = `${this.file}:${at + 1} cannot be read: ${(cause as Error).message}`
-        throw new EntryError(kind, 'DAMAGED', message, { cause })
+        throw new WorkloadError(kind, 'DAMAGED', message, { cause })
       }
   }
 

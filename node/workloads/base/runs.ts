@@ -1,6 +1,6 @@
 /** Studies, maps and steps: each has a name, runs until it is done, and is shown, followed, stopped and forgotten the same way. */
-import { type Entry, Entries } from './workloads.ts'
-import { EntryError, type EntryFault } from './errors.ts'
+import { type Workload, Workloads } from './workloads.ts'
+import { WorkloadError, type WorkloadFault } from './errors.ts'
 
 export interface RunView {
   state: string
@@ -9,7 +9,7 @@ export interface RunView {
   version: number
 }
 
-export interface Run<View> extends Entry {
+export interface Run<View> extends Workload {
   readonly view: View
   /** Resolves when it has ended, or is left. */
   readonly left: Promise<void>
@@ -26,7 +26,7 @@ const WORDS = {
   steps: { are: 'are', a: 'steps', they: 'they', them: 'them', their: 'their', all: 'steps', command: 'steps' }
 }
 
-export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Entries<R, State> {
+export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Workloads<R, State> {
   declare protected readonly kind: keyof typeof WORDS
 
   /** How one is shown that nobody looks after. */
@@ -107,7 +107,7 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     throw this.error('DIFFERS', `there ${are} ${a} ${name} already, with ${their} results in ${before}: ${next}`)
   }
 
-  protected error(fault: EntryFault, message: string): EntryError {
-    return new EntryError(this.kind, fault, message)
+  protected error(fault: WorkloadFault, message: string): WorkloadError {
+    return new WorkloadError(this.kind, fault, message)
   }
 }

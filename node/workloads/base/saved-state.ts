@@ -1,7 +1,7 @@
 /** The state of an entry. It is on the disk before anybody sees it, so a restart never shows an earlier one. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Queue } from '../../core/turns.ts'
-import type { EntryFolder, PackedProgram } from './workload-folder.ts'
+import type { WorkloadFolder, PackedProgram } from './workload-folder.ts'
 
 const RETRY_MS = 1_000
 
@@ -9,7 +9,7 @@ const RETRY_MS = 1_000
 export type Decision<State> = (state: State) => State | undefined | Promise<State | undefined>
 
 export class SavedState<State> {
-  readonly #folder: Pick<EntryFolder<State>, 'save'>
+  readonly #folder: Pick<WorkloadFolder<State>, 'save'>
   readonly #onChange: () => void
   readonly #changes = new Queue()
   readonly #closed = new AbortController()
@@ -17,7 +17,7 @@ export class SavedState<State> {
   #trouble = ''
 
   /** @param onChange called when `settle` has changed the state, or `trouble` */
-  constructor(folder: Pick<EntryFolder<State>, 'save'>, value: State, onChange: () => void = () => {}) {
+  constructor(folder: Pick<WorkloadFolder<State>, 'save'>, value: State, onChange: () => void = () => {}) {
     this.#folder = folder
     this.#value = value
     this.#onChange = onChange

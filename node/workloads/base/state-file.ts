@@ -5,14 +5,14 @@ import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { EntryError, type EntryKind } from './errors.ts'
+import { WorkloadError, type WorkloadKind } from './errors.ts'
 
 export class StateFile<State> {
   readonly file: string
-  protected readonly kind: EntryKind
+  protected readonly kind: WorkloadKind
 
   /** @param kind what the state is of, for errors */
-  constructor(file: string, kind: EntryKind) {
+  constructor(file: string, kind: WorkloadKind) {
     this.file = file
     this.kind = kind
   }
@@ -25,7 +25,7 @@ export class StateFile<State> {
       const { code, message } = cause as NodeJS.ErrnoException
       if (code === 'ENOENT') return undefined
       const text = `${this.file} cannot be read (${message}): remove it to start again`
-      throw new EntryError(this.kind, 'DAMAGED', text, { cause })
+      throw new WorkloadError(this.kind, 'DAMAGED', text, { cause })
     }
   }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { EntryFolder } from './workload-folder.ts'
+import { WorkloadFolder } from './workload-folder.ts'
 
 interface State {
   version: number
@@ -12,13 +12,13 @@ async function setUp(t: ExecutionContext) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-entry-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   const make = async (name: string, version: number) => {
-    const folder = new EntryFolder<State>(join(dir, name), 'map')
+    const folder = new WorkloadFolder<State>(join(dir, name), 'map')
     const archive = join(dir, `${name}.packed`)
     writeFileSync(archive, `program ${version}`)
     await folder.save({ version }, { archive, env: { VERSION: String(version) } })
     return folder
   }
-  const all = async (folder: EntryFolder<State>) => [
+  const all = async (folder: WorkloadFolder<State>) => [
     await folder.read(),
     await folder.env(),
     readFileSync(folder.archive, 'utf8')
@@ -33,7 +33,7 @@ test('a crash while a changed program is put in place leaves no mix of it with t
   const next = await make('other', 2)
   renameSync(next.archive, folder.archive)
   renameSync(next.dir, join(folder.dir, '.next'))
-  const again = new EntryFolder<State>(join(dir, 'entry'), 'map')
+  const again = new WorkloadFolder<State>(join(dir, 'entry'), 'map')
   t.deepEqual(await all(again), [{ version: 2 }, { VERSION: '2' }, 'program 2'])
 })
 

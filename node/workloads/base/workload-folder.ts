@@ -9,7 +9,7 @@ import { syncToDisk } from '../../core/disk/replace-file.ts'
 import type { PackedArchive, PackOptions } from '../../files/archive/pack.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
-import type { EntryKind } from './errors.ts'
+import type { WorkloadKind } from './errors.ts'
 import { StateFile } from './state-file.ts'
 
 /** A name is also the name of the folder. */
@@ -24,10 +24,10 @@ export interface PackedProgram {
 const ARCHIVE = 'program.tar.zst'
 const ENV = 'env.json'
 
-export class EntryFolder<State> extends StateFile<State> {
+export class WorkloadFolder<State> extends StateFile<State> {
   readonly dir: string
 
-  constructor(dir: string, kind: EntryKind) {
+  constructor(dir: string, kind: WorkloadKind) {
     super(join(dir, `${kind}.json`), kind)
     this.dir = dir
   }

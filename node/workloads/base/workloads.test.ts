@@ -2,14 +2,14 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { Entries, type Entry } from './workloads.ts'
+import { Workloads, type Workload } from './workloads.ts'
 
-interface Named extends Entry {
+interface Named extends Workload {
   name: string
 }
 
 /** Entries that wait until they may be read, and note who was left. */
-class Noted extends Entries<Named, string> {
+class Noted extends Workloads<Named, string> {
   readonly mayRead = Promise.withResolvers<void>()
   readonly left: string[] = []
 

@@ -7,18 +7,18 @@ import { join } from 'node:path'
 import { Changes } from '../../core/changes.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Turns } from '../../core/turns.ts'
-import { EntryFolder, PROGRAM_NAME } from './workload-folder.ts'
-import type { EntryKind } from './errors.ts'
+import { WorkloadFolder, PROGRAM_NAME } from './workload-folder.ts'
+import type { WorkloadKind } from './errors.ts'
 
-export interface Entry {
+export interface Workload {
   /** No longer looks after the entry. Its jobs go on, and the next life of the node finds them. */
   leave: () => Promise<void>
 }
 
-export abstract class Entries<E extends Entry, State> {
+export abstract class Workloads<E extends Workload, State> {
   /** To be told of each change of an entry. */
   protected readonly changes = new Changes()
-  protected readonly kind: EntryKind
+  protected readonly kind: WorkloadKind
   /** The folder with the folders of all entries. */
   protected readonly root: string
   readonly #entries = new Map<string, E>()
@@ -27,7 +27,7 @@ export abstract class Entries<E extends Entry, State> {
   #opening: Promise<void> | undefined
   #isClosed = false
 
-  constructor(kind: EntryKind, root: string) {
+  constructor(kind: WorkloadKind, root: string) {
     this.kind = kind
     this.root = root
   }
@@ -51,8 +51,8 @@ export abstract class Entries<E extends Entry, State> {
     return this.#entries.get(name)
   }
 
-  protected folder(name: string): EntryFolder<State> {
-    return new EntryFolder(join(this.root, name), this.kind)
+  protected folder(name: string): WorkloadFolder<State> {
+    return new WorkloadFolder(join(this.root, name), this.kind)
   }
 
   /** The names of all folders, also of those that nobody looks after. */

@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Semaphore } from '../../core/semaphore.ts'
 import { Queue } from '../../core/turns.ts'
 import { type ClientFiles, nowS } from '../client-files/client-files.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
-import type { Entry } from '../base/workloads.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
+import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from '../serving/api-errors.ts'
 import type { Figures } from '../serving/metrics.ts'
@@ -47,7 +47,7 @@ const NOT_ASKED = {
   cancelled: { code: 'batch_cancelled', message: 'This request was not executed, because the batch was cancelled.' }
 }
 
-export class BatchRun implements Entry {
+export class BatchRun implements Workload {
   readonly #parts: BatchParts
   readonly #state: SavedState<BatchRecord>
   readonly #results: Results
@@ -56,7 +56,7 @@ export class BatchRun implements Entry {
   #end: End | undefined
   #running: Promise<void> = Promise.resolve()
 
-  constructor(parts: BatchParts, folder: EntryFolder<BatchRecord>, record: BatchRecord) {
+  constructor(parts: BatchParts, folder: WorkloadFolder<BatchRecord>, record: BatchRecord) {
     this.#parts = parts
     this.#state = new SavedState(folder, record)
     this.#results = new Results(folder.dir)

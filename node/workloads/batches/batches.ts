@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { BATCH_FILE_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { RefusedError } from '../serving/api-errors.ts'
-import { Entries } from '../base/workloads.ts'
+import { Workloads } from '../base/workloads.ts'
 import type { Asker } from '../serving/gateway/gateway.ts'
 import { findTarget, servicesFor } from '../serving/gateway/target.ts'
 import type { Services } from '../serving/services.ts'
@@ -20,7 +20,7 @@ export interface BatchesOptions {
 }
 
 /** All batches, also those that have ended. */
-export class Batches extends Entries<BatchRun, BatchRecord> {
+export class Batches extends Workloads<BatchRun, BatchRecord> {
   readonly #parts: BatchParts
 
   constructor({ services, files, dataDir }: BatchesOptions) {

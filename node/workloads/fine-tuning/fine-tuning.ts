@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto'
 import { basename, join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { RefusedError } from '../serving/api-errors.ts'
-import { Entries } from '../base/workloads.ts'
+import { Workloads } from '../base/workloads.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ServiceSetup } from '../serving/setup.ts'
 import { Adapters, type TunedServices } from './adapters.ts'
@@ -21,7 +21,7 @@ export interface FineTuningOptions {
 }
 
 /** All jobs, also those that have ended. */
-export class FineTuning extends Entries<TuningRun, TuningRecord> {
+export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   readonly #options: FineTuningOptions
   readonly #adapters: Adapters
 

@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path'
 import { valueIn } from '../../core/text/json.ts'
-import { EntryFolder } from '../base/workload-folder.ts'
+import { WorkloadFolder } from '../base/workload-folder.ts'
 import { Journal } from '../base/journal.ts'
 import type { TuningEvent, TuningRecord } from './tuning-job.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
 
-export class JobFolder extends EntryFolder<TuningRecord> {
+export class JobFolder extends WorkloadFolder<TuningRecord> {
   readonly #events: Journal
 
   constructor(dir: string) {

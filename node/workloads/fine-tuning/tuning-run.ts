@@ -7,7 +7,7 @@ import { isDiskFull } from '../../core/disk/disk-space.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { given } from '../../core/given.ts'
 import { JobPhase } from '../../jobs/job.ts'
-import type { Entry } from '../base/workloads.ts'
+import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { isStopping } from '../base/errors.ts'
 import { endDetail } from '../../jobs/job-end.ts'
@@ -20,7 +20,7 @@ import { newId, nowS } from '../client-files/client-files.ts'
 
 const FULL_DISK_RETRY_MS = 5_000
 
-export class TuningRun implements Entry {
+export class TuningRun implements Workload {
   readonly folder: JobFolder
   readonly #parts: TuningParts
   readonly #state: SavedState<TuningRecord>

@@ -4,7 +4,7 @@ import { HOUR_MS } from '../../core/text/duration.ts'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
 import { PiecePhase } from '../../../protocol/map/pieces.ts'
 import { wantedWorkers } from '../../../protocol/map/size.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
 import type { Run } from '../base/runs.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { Checker } from './checking/checker.ts'
@@ -32,7 +32,7 @@ const MAX_WARNINGS = 20
 
 export interface MapRunOptions {
   node: MapNode
-  folder: EntryFolder<MapSetup>
+  folder: WorkloadFolder<MapSetup>
   /** Folder with a folder for the log of each job. */
   logs: string
   setup: MapSetup

@@ -1,7 +1,7 @@
 /** How the steps of a submission hang together, with errors that say what is wrong. */
 import { circleIn } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
-import { EntryError } from '../base/errors.ts'
+import { WorkloadError } from '../base/errors.ts'
 import { findSources, type Source } from '../maps/inputs/sources.ts'
 import type { StepSubmission } from './setup.ts'
 
@@ -102,6 +102,6 @@ function checkMapInputs(steps: readonly Ordered[]): void {
   }
 }
 
-function wrong(message: string): EntryError {
-  return new EntryError('steps', 'ORDER', message)
+function wrong(message: string): WorkloadError {
+  return new WorkloadError('steps', 'ORDER', message)
 }

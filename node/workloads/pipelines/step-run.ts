@@ -3,7 +3,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { nextSteps, StepPhase } from '../../../protocol/steps/order.ts'
 import { Queue } from '../../core/turns.ts'
 import { ResultGoneError } from '../../files/data/errors.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isStopping } from '../base/errors.ts'
 import { packageWarnings } from '../../jobs/package-changes.ts'
 import { knownJob } from '../base/program-job.ts'
@@ -26,7 +26,7 @@ export interface StepRunOptions {
   node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs'> & IdentityNode
   maps: StepMaps
   folders: StepFolders
-  folder: EntryFolder<StepsSetup>
+  folder: WorkloadFolder<StepsSetup>
   setup: StepsSetup
   /** The packed working directory with this digest. */
   archive: (digest: string) => string

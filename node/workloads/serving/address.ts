@@ -9,7 +9,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Queue } from '../../core/turns.ts'
 import { StateFile } from '../base/state-file.ts'
-import { EntryError } from '../base/errors.ts'
+import { WorkloadError } from '../base/errors.ts'
 import type { FigureRow, Figures } from './metrics.ts'
 import { type ApiRoute, Gateway } from './gateway/gateway.ts'
 import { Keys } from './keys.ts'
@@ -169,6 +169,6 @@ async function openNetwork(gateway: Gateway, { host, port }: Listener): Promise<
     return { host, port: await gateway.listenOnNetwork(host, port) }
   } catch (cause) {
     const message = `the address ${host}:${port} cannot be opened (${(cause as Error).message}): choose another one of this machine`
-    throw new EntryError('service', 'ADDRESS', message, { cause })
+    throw new WorkloadError('service', 'ADDRESS', message, { cause })
   }
 }

@@ -3,7 +3,7 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { Queue } from '../../core/turns.ts'
 import { PROGRAM_NAME } from '../base/workload-folder.ts'
 import { StateFile } from '../base/state-file.ts'
-import { EntryError } from '../base/errors.ts'
+import { WorkloadError } from '../base/errors.ts'
 import { Joined, type JoinedView } from './joined.ts'
 
 export class JoinedServices {
@@ -44,12 +44,12 @@ export class JoinedServices {
     // `v1` begins the paths of OpenAI's API, so it would get the requests to all services.
     if (!PROGRAM_NAME.test(called) || called === 'v1') {
       const message = 'the service cannot have this name here: choose another with --name'
-      throw new EntryError('service', 'NAME_TAKEN', message)
+      throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     return await this.#requests.run(async () => {
       if (isTaken(called) || this.#joined.has(called)) {
         const message = `this node has a service ${called} already: choose another name for this one with --name`
-        throw new EntryError('service', 'NAME_TAKEN', message)
+        throw new WorkloadError('service', 'NAME_TAKEN', message)
       }
       const joined = this.#add(called, text)
       try {

@@ -2,7 +2,7 @@
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { Queue } from '../../core/turns.ts'
 import { StateFile } from '../base/state-file.ts'
-import { EntryError } from '../base/errors.ts'
+import { WorkloadError } from '../base/errors.ts'
 import { Guest, type KeyPlan, type KeyRecord } from './guest.ts'
 
 /** Usage is written at most this often. A crash loses no more of it. */
@@ -29,7 +29,7 @@ export class Keys {
     const guests = await this.#load()
     if (guests.has(plan.name)) {
       const message = `there is a key for ${plan.name} already: choose another name, or remove it with \`swarm serve key remove ${plan.name}\``
-      throw new EntryError('service', 'KEY_TAKEN', message)
+      throw new WorkloadError('service', 'KEY_TAKEN', message)
     }
     const key = `swarm-${randomBytes(24).toString('base64url')}`
     const used = { requests: 0, tokens: { prompt: 0, completion: 0 } }
@@ -50,7 +50,7 @@ export class Keys {
     const guest = guests.get(name)
     if (guest === undefined) {
       const message = `there is no key for ${name}; \`swarm serve key list\` shows those that there are`
-      throw new EntryError('service', 'KEY_UNKNOWN', message)
+      throw new WorkloadError('service', 'KEY_UNKNOWN', message)
     }
     await this.#replace(name, undefined)
     guest.revoke()

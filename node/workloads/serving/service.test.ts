@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { EntryFolder, type PackedProgram } from '../base/workload-folder.ts'
+import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { inWords } from '../base/state-file.ts'
 import { FakeNode } from './_fake-node.ts'
@@ -15,7 +15,7 @@ const job = { needs, command: ['python', 'main.py'] } as unknown as ProgramJob
 const plan = { job, port: 8000, replicas: 1, maxRequests: 256, loadMs: 60_000 }
 
 /** Saves a change of the program only when the test allows it. */
-class SlowFolder extends EntryFolder<ServiceSetup> {
+class SlowFolder extends WorkloadFolder<ServiceSetup> {
   readonly saving = Promise.withResolvers<void>()
   readonly mayEnd = Promise.withResolvers<void>()
 
@@ -40,7 +40,7 @@ test('a change is kept on the disk if the program before first answers while it 
   const folder = new SlowFolder(join(dir, 'chat'), 'service')
   const setup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now() }
   await folder.save(setup, { archive, env: {} })
-  const earlier = new EntryFolder<ServiceSetup>(join(folder.dir, 'earlier'), 'service')
+  const earlier = new WorkloadFolder<ServiceSetup>(join(folder.dir, 'earlier'), 'service')
   await earlier.save({ ...setup, generation: 0 }, await folder.program())
   const answered = Promise.withResolvers<void>()
   const service = new Service({
@@ -73,7 +73,7 @@ test('if nobody takes a changed program after a pause has begun for it, the old 
   node.room = 1
   const archive = join(dir, 'packed')
   await writeFile(archive, '')
-  const folder = new EntryFolder<ServiceSetup>(join(dir, 'chat'), 'service')
+  const folder = new WorkloadFolder<ServiceSetup>(join(dir, 'chat'), 'service')
   const setup = { ...plan, name: 'chat', generation: 1, openedAt: Date.now() }
   await folder.save(setup, { archive, env: {} })
   let skippedMs = 0
@@ -120,7 +120,7 @@ async function onFullDisk(t: ExecutionContext, { ends = false } = {}) {
   const archive = join(dir, 'packed')
   await writeFile(archive, '')
   const disk = { isFull: false }
-  class FullFolder extends EntryFolder<ServiceSetup> {
+  class FullFolder extends WorkloadFolder<ServiceSetup> {
     override async save(setup: ServiceSetup, program?: PackedProgram): Promise<void> {
       if (disk.isFull) throw inWords(this.file, Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' }))
       await super.save(setup, program)

@@ -1,7 +1,7 @@
 /** Runs one service: keeps up the replicas that its setup and its requests need. */
 import { join } from 'node:path'
-import { EntryFolder, type PackedProgram } from '../base/workload-folder.ts'
-import type { Entry } from '../base/workloads.ts'
+import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
+import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from './api-errors.ts'
 import { isGivenTo, viewOf, whyNone } from './description.ts'
@@ -30,7 +30,7 @@ const UNKNOWN_START_MS = 120_000
 
 export interface ServiceOptions {
   node: ServingNode
-  folder: EntryFolder<ServiceSetup>
+  folder: WorkloadFolder<ServiceSetup>
   /** Folder with a folder for the log and the results of each replica. */
   results: string
   setup: ServiceSetup
@@ -41,14 +41,14 @@ export interface ServiceOptions {
   onChange: () => void
 }
 
-export class Service implements Backends, Entry {
+export class Service implements Backends, Workload {
   readonly prefixes = new Prefixes()
   readonly line = new WaitingLine()
   readonly spare = new Spare(() => this.limits())
   readonly #options: ServiceOptions
   readonly #state: SavedState<ServiceSetup>
   /** The last program that has answered. It is kept until a changed one answers, and takes its place again if that does not run. */
-  readonly #earlier: EntryFolder<ServiceSetup>
+  readonly #earlier: WorkloadFolder<ServiceSetup>
   readonly replicas: ReplicaSet
   readonly scaler: Scaler
   readonly #held: HeldRequests
@@ -62,7 +62,7 @@ export class Service implements Backends, Entry {
     const { node, folder, results, now, setup } = options
     this.#options = options
     this.#state = new SavedState(folder, setup, () => this.#onChange())
-    this.#earlier = new EntryFolder(join(folder.dir, 'earlier'), 'service')
+    this.#earlier = new WorkloadFolder(join(folder.dir, 'earlier'), 'service')
     this.#held = new HeldRequests({ most: () => this.setup.maxRequests, whyNone: () => this.whyNone() })
     this.replicas = new ReplicaSet({
       ...{ node, folder, results, now },

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import type { DataNode } from '../../files/data/data-node.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
-import { Entries } from '../base/workloads.ts'
-import { EntryError } from '../base/errors.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
+import { Workloads } from '../base/workloads.ts'
+import { WorkloadError } from '../base/errors.ts'
 import { filesBeside, type PinningNode, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
@@ -50,7 +50,7 @@ export interface ServiceList {
   network?: Listener
 }
 
-export class Services extends Entries<Service, ServiceSetup> {
+export class Services extends Workloads<Service, ServiceSetup> {
   /** Where programs reach the services. Other parts of the API can add their paths to it. */
   readonly address: ServiceAddress
   readonly joined: JoinedServices
@@ -111,12 +111,12 @@ export class Services extends Entries<Service, ServiceSetup> {
     const { name } = plan
     if (this.joined.all.some((joined) => joined.name === name)) {
       const message = `this node uses a service ${name} of another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
-      throw new EntryError('service', 'NAME_TAKEN', message)
+      throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     const known = this.get(name)
     if (namedAfter !== undefined && known?.isGiven(namedAfter) === false) {
       const message = `there is a service ${name} already, and it does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to change it`
-      throw new EntryError('service', 'NAME_TAKEN', message)
+      throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     const asked = { ...plan, job: await this.#withCommits(plan.job) }
     const folder = this.folder(name)
@@ -214,7 +214,7 @@ export class Services extends Entries<Service, ServiceSetup> {
     await this.address.close()
   }
 
-  #start(folder: EntryFolder<ServiceSetup>, setup: ServiceSetup, isNew = false): void {
+  #start(folder: WorkloadFolder<ServiceSetup>, setup: ServiceSetup, isNew = false): void {
     const { node } = this.#options
     const now = (): number => performance.now()
     const results = join(this.#options.dataDir, 'replicas', setup.name)
@@ -235,7 +235,7 @@ export class Services extends Entries<Service, ServiceSetup> {
     const service = this.get(name)
     if (service !== undefined) return service
     const message = `this node has no service ${name}; \`swarm serve list\` shows its services`
-    throw new EntryError('service', 'UNKNOWN', message)
+    throw new WorkloadError('service', 'UNKNOWN', message)
   }
 }
 

@@ -1,7 +1,7 @@
 /** Lets other people use the services of this node, and this node use theirs. */
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Access, Listener } from './address.ts'
-import { EntryError } from '../base/errors.ts'
+import { WorkloadError } from '../base/errors.ts'
 import type { KeyPlan } from './guest.ts'
 import type { JoinedView } from './joined.ts'
 import type { KeyView } from './keys.ts'
@@ -72,6 +72,6 @@ export class Sharing {
   }
 }
 
-function unknown(message: string): EntryError {
-  return new EntryError('service', 'UNKNOWN', message)
+function unknown(message: string): WorkloadError {
+  return new WorkloadError('service', 'UNKNOWN', message)
 }

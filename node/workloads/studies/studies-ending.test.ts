@@ -6,7 +6,7 @@ import type { StudyRecord } from '../../../protocol/tune/study.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { FakeNode } from './_fake-node.ts'
 import { beforeAppend, isOver, learning, setUp, until } from './_studies.ts'
-import { EntryFolder } from '../base/workload-folder.ts'
+import { WorkloadFolder } from '../base/workload-folder.ts'
 import type { StudySetup, TrialView } from './view.ts'
 
 /** Lets the node accept `count` jobs and then fail with an error. Returns a function that repairs it. */
@@ -171,7 +171,7 @@ test('a study that is submitted again gets its new reportTimeout', async (t) => 
   await studies.begin(submission())
   await studies.begin({ ...submission(), reportTimeoutMs: 90_000 })
   t.is(
-    (await new EntryFolder<StudySetup>(join(dir, 'data', 'studies', 'digits'), 'study').read())?.reportTimeoutMs,
+    (await new WorkloadFolder<StudySetup>(join(dir, 'data', 'studies', 'digits'), 'study').read())?.reportTimeoutMs,
     90_000
   )
 })

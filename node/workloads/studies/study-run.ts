@@ -17,7 +17,7 @@ import {
 import { hasJob, isOver } from '../../../protocol/tune/trial-phases.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { Queue } from '../../core/turns.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isStopping } from '../base/errors.ts'
 import type { Run } from '../base/runs.ts'
 import { noProviderReason, noProviderText, Placement } from './placement.ts'
@@ -30,7 +30,7 @@ import { type StudySetup, studyView, type StudyView } from './view.ts'
 
 export interface StudyRunOptions extends Pick<SearcherQueueOptions, 'python' | 'searcher'> {
   node: StudyNode
-  folder: EntryFolder<StudySetup>
+  folder: WorkloadFolder<StudySetup>
   setup: StudySetup
 
   /** Called when the view has changed. */

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { LogEvent } from '../../core/events/events.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
-import type { EntryFolder } from '../base/workload-folder.ts'
+import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { knownJob } from '../base/program-job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -37,7 +37,7 @@ const SEARCH_EVENTS = new Set(['job:offered', 'job:attempt-failed', 'job:planned
 
 export interface TrialJobsOptions {
   node: StudyNode
-  folder: EntryFolder<StudySetup>
+  folder: WorkloadFolder<StudySetup>
   setup: StudySetup
   listener: TrialJobsListener
   signal: AbortSignal

@@ -7,7 +7,7 @@ import { brotliCompressSync } from 'node:zlib'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { createShownNode } from '../../../node/app/dashboard/_shown-node.ts'
 import { CHROMIUM, LAUNCH, showPage } from '../../../node/app/dashboard/_shown-dashboard.ts'
-import { readPageFiles } from '../../../node/app/dashboard/files.ts'
+import { readDashboardFiles } from '../../../node/app/dashboard/files.ts'
 import { answer, apiClient } from '../../../node/app/http/client.ts'
 import { socketPath } from '../../../node/app/http/socket.ts'
 import { MachineUsage } from '../../../node/core/usage/machine.ts'
@@ -58,7 +58,7 @@ export const paintBench: Bench = {
       for (let run = 0; run < PAINTS; run++) later.push(-(await paintMs(page, empty)) + (await paintMs(page, address)))
       await shown.close()
       server.close()
-      const files = [...(await readPageFiles()).values()]
+      const files = [...(await readDashboardFiles()).values()]
       return {
         page_paint_over_empty_ms: later,
         page_compressed_kb: [files.reduce((sum, { body }) => sum + brotliCompressSync(body).length, 0) / 1000]

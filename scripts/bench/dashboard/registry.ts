@@ -1,7 +1,7 @@
 /** Benches of `npm run bench:page`: the page in the browser. */
 import type { Entry } from '../bench.ts'
 
-export const PAGE_BENCHES: Entry[] = [
+export const DASHBOARD_BENCHES: Entry[] = [
   {
     names: ['page_paint_over_empty_ms', 'page_compressed_kb'],
     load: async () => (await import('./dashboard.ts')).paintBench

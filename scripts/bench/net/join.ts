@@ -50,7 +50,7 @@ export const monthBench: Bench = {
 }
 
 /** Five times ten newcomers at a node that has room for 40, most of which is taken. */
-export const doorBench: Bench = {
+export const admissionBench: Bench = {
   figures: [
     { name: 'join_door_cpu_ms', unit: 'ms', goal: 40, better: 'less', pick: mean },
     { name: 'join_door_outside', unit: '', goal: 0, better: 'less', pick: most }

@@ -5,7 +5,7 @@ import type { Entry } from '../bench.ts'
 export const NET_BENCHES: Entry[] = [
   { names: ['join_first_link_s', 'join_third_link_s'], load: async () => (await import('./join.ts')).junkBench },
   { names: ['join_after_month_s'], load: async () => (await import('./join.ts')).monthBench },
-  { names: ['join_door_cpu_ms', 'join_door_outside'], load: async () => (await import('./join.ts')).doorBench },
+  { names: ['join_door_cpu_ms', 'join_door_outside'], load: async () => (await import('./join.ts')).admissionBench },
   { names: ['join_idle_cpu_pct'], load: async () => (await import('./join.ts')).idleBench },
   {
     names: ['home_jobs_ended_well', 'home_start_over_public', 'home_packet_over_public'],

@@ -3,8 +3,8 @@
  * known each other for ten days, beside the same givers without anybody who only takes.
  */
 import type { Bench } from '../bench.ts'
-import type { StandingMarketResult } from './market.ts'
-import { runStandingNetwork } from './network.ts'
+import type { ReputationMarketResult } from './market.ts'
+import { runReputationNetwork } from './network.ts'
 
 const SEED = 1
 const DAYS = 10
@@ -18,9 +18,9 @@ export const bench: Bench = {
     { name: 'standing_network_fakes', unit: '1', goal: 0.1, better: 'less' }
   ],
   async run(report) {
-    const run = (name: string, onlyGivers: boolean): StandingMarketResult => {
+    const run = (name: string, onlyGivers: boolean): ReputationMarketResult => {
       const onHour = (hour: number): void => report(`${name}: hour ${hour} of ${HOURS}`)
-      const result = runStandingNetwork({ seed: SEED, days: DAYS, hours: HOURS, onlyGivers, onHour })
+      const result = runReputationNetwork({ seed: SEED, days: DAYS, hours: HOURS, onlyGivers, onHour })
       report(`${name}: givers wait ${result.waitP50.toFixed(1)} min, p95 ${result.waitP95.toFixed(0)}`)
       return result
     }

@@ -9,9 +9,9 @@ import { Kernel } from '../../../protocol/simulate/kernel.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import { Books } from './books.ts'
-import { type Kind, kindsIn, LARGE_WORLD, type StandingWorld } from './worlds.ts'
+import { type Kind, kindsIn, LARGE_WORLD, type ReputationWorld } from './worlds.ts'
 
-export interface StandingMarketOptions {
+export interface ReputationMarketOptions {
   seed: number
   /** The givers' own demand, as a part of what their GPUs can do. */
   load: number
@@ -21,12 +21,12 @@ export interface StandingMarketOptions {
   introductions?: boolean
   days?: number
   /** @default `LARGE_WORLD` */
-  world?: StandingWorld
+  world?: ReputationWorld
   /** The wall clock at the end. */
   endAt?: number
 }
 
-export interface StandingMarketResult {
+export interface ReputationMarketResult {
   /** Minutes that runs of givers waited. */
   waitP50: number
   waitP95: number
@@ -59,20 +59,20 @@ interface Peer {
   strangersAt: number
 }
 
-export function runStandingMarket(options: StandingMarketOptions): StandingMarketResult {
+export function runReputationMarket(options: ReputationMarketOptions): ReputationMarketResult {
   return new Market(options).run()
 }
 
 /** The ledgers of all peers at the end, by their numbers. */
-export function ledgersAfter(options: StandingMarketOptions): readonly Ledger[] {
+export function ledgersAfter(options: ReputationMarketOptions): readonly Ledger[] {
   const market = new Market(options)
   market.run()
   return market.ledgers
 }
 
 class Market {
-  readonly #options: StandingMarketOptions
-  readonly #world: StandingWorld
+  readonly #options: ReputationMarketOptions
+  readonly #world: ReputationWorld
   readonly #kernel = new Kernel()
   readonly #random: Stream
   readonly #peers: Peer[]
@@ -84,7 +84,7 @@ class Market {
   #asked = 0
   #served = 0
 
-  constructor(options: StandingMarketOptions) {
+  constructor(options: ReputationMarketOptions) {
     this.#options = options
     this.#random = new Stream(options.seed, Purpose.workload)
     this.#world = options.world ?? LARGE_WORLD
@@ -101,7 +101,7 @@ class Market {
     return this.#books.ledgers
   }
 
-  run(): StandingMarketResult {
+  run(): ReputationMarketResult {
     const { onlineMs, offlineMs, batch, meanRunMs } = this.#world
     const everyMs = (meanRunMs * batch * (onlineMs + offlineMs)) / (onlineMs * this.#options.load)
     const ask = (peer: Peer): void => {

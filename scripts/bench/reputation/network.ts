@@ -10,10 +10,10 @@ import { Run } from '../../../testnet/sim/run.ts'
 import { type NodeClass, PLAIN_PLACE, type Scenario } from '../../../testnet/sim/scenario/scenario.ts'
 import { EPOCH_AT } from '../../../testnet/sim/machines/times.ts'
 import { named, PLAIN_JOBS } from '../../../testnet/sim/workload/jobs.ts'
-import { ledgersAfter, type StandingMarketResult } from './market.ts'
+import { ledgersAfter, type ReputationMarketResult } from './market.ts'
 import { type Kind, kindsIn, SMALL_WORLD } from './worlds.ts'
 
-export interface StandingNetworkOptions {
+export interface ReputationNetworkOptions {
   seed: number
   /** Leaves out everybody who gives nothing. */
   onlyGivers?: boolean
@@ -39,12 +39,12 @@ interface Wish {
   durationMs: number
 }
 
-export function runStandingNetwork(options: StandingNetworkOptions): StandingMarketResult {
+export function runReputationNetwork(options: ReputationNetworkOptions): ReputationMarketResult {
   return new Network(options).run()
 }
 
 class Network {
-  readonly #options: StandingNetworkOptions
+  readonly #options: ReputationNetworkOptions
   readonly #kinds: Kind[]
   readonly #random: Stream
   readonly #part: MachinesPart
@@ -59,7 +59,7 @@ class Network {
   readonly #taken: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
   #served = 0
 
-  constructor(options: StandingNetworkOptions) {
+  constructor(options: ReputationNetworkOptions) {
     this.#options = options
     const { seed, hours, days, onlyGivers = false } = options
     this.#kinds = kindsIn(SMALL_WORLD, onlyGivers)
@@ -81,7 +81,7 @@ class Network {
     this.#run = new Run(scenarioOf(this.#kinds, this.#endMs), seed, { parts: [this.#part] })
   }
 
-  run(): StandingMarketResult {
+  run(): ReputationMarketResult {
     const { batch, meanRunMs } = SMALL_WORLD
     const everyMs = (batch * meanRunMs) / LOAD
     const next = this.#kinds.map((kind, node) => this.#firstMs(kind, node, everyMs))

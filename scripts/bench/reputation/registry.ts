@@ -2,7 +2,7 @@
 import type { Entry } from '../bench.ts'
 
 /** The benches in the order in which they run. Each is a file that exports `bench`. */
-export const STANDING_BENCHES: Entry[] = [
+export const REPUTATION_BENCHES: Entry[] = [
   {
     names: [
       'standing_wait_min',

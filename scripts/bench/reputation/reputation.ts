@@ -3,7 +3,7 @@
  * days. Only the second half counts. It has the ledger of nodes, and none of their messages.
  */
 import type { Bench, FigureSpec } from '../bench.ts'
-import { runStandingMarket, type StandingMarketResult } from './market.ts'
+import { runReputationMarket, type ReputationMarketResult } from './market.ts'
 
 const SEEDS = 3
 const [LOAD, FULL_LOAD] = [0.7, 0.95]
@@ -12,7 +12,7 @@ const pick = (runs: number[]): number => runs.reduce((sum, value) => sum + value
 const less = (name: string, unit: string, goal: number): FigureSpec => ({ name, unit, goal, better: 'less', pick })
 const more = (name: string, goal: number): FigureSpec => ({ name, unit: '1', goal, better: 'more', pick })
 
-function textOf({ waitP50, waitP95, fakes, newcomers }: StandingMarketResult): string {
+function textOf({ waitP50, waitP95, fakes, newcomers }: ReputationMarketResult): string {
   const waits = `givers wait ${waitP50.toFixed(1)} min, p95 ${waitP95.toFixed(0)}`
   return `${waits}; fakes take ${(100 * fakes).toFixed(1)} %; ${(100 * newcomers).toFixed(0)} % of newcomers are served`
 }
@@ -28,14 +28,14 @@ export const bench: Bench = {
     more('standing_newcomers_full', 0.75)
   ],
   async run(report) {
-    const results: StandingMarketResult[] = []
-    const full: StandingMarketResult[] = []
+    const results: ReputationMarketResult[] = []
+    const full: ReputationMarketResult[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {
       for (const [load, into] of [
         [LOAD, results],
         [FULL_LOAD, full]
       ] as const) {
-        const result = runStandingMarket({ seed, load })
+        const result = runReputationMarket({ seed, load })
         into.push(result)
         report(`seed ${seed} of ${SEEDS}, load ${load}: ${textOf(result)}`)
       }

@@ -2,7 +2,7 @@
 
 export type Kind = 'giver' | 'rider' | 'fake' | 'newcomer'
 
-export interface StandingWorld {
+export interface ReputationWorld {
   /** Givers come first. Each has one GPU. */
   counts: ReadonlyArray<readonly [kind: Kind, count: number]>
   /** The fakes belong to one attacker, in so many networks, and always ask. */
@@ -20,7 +20,7 @@ export interface StandingWorld {
 
 const HOUR_MS = 3_600_000
 
-export const LARGE_WORLD: StandingWorld = {
+export const LARGE_WORLD: ReputationWorld = {
   counts: [
     ['giver', 150],
     ['rider', 250],
@@ -37,7 +37,7 @@ export const LARGE_WORLD: StandingWorld = {
 }
 
 /** Small enough for the whole protocol. */
-export const SMALL_WORLD: StandingWorld = {
+export const SMALL_WORLD: ReputationWorld = {
   counts: [
     ['giver', 20],
     ['rider', 26],
@@ -54,7 +54,7 @@ export const SMALL_WORLD: StandingWorld = {
 }
 
 /** The kinds of all peers, by their numbers. */
-export function kindsIn({ counts }: StandingWorld, onlyGivers = false): Kind[] {
+export function kindsIn({ counts }: ReputationWorld, onlyGivers = false): Kind[] {
   return counts.flatMap(([kind, count]) =>
     onlyGivers && kind !== 'giver' ? [] : Array.from({ length: count }, () => kind)
   )

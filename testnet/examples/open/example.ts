@@ -3,9 +3,9 @@ import type { NodeStatus } from '../../../node/jobs/node.ts'
 import { until } from '../../local/process.ts'
 import type { Example, StepRun } from '../runner/definition.ts'
 import type { ExampleNetwork } from '../runner/network.ts'
-import { found, isPublic, keepersIn, keyOf, seedOf } from './founding.ts'
+import { found, isPublic, maintainersIn, keyOf, seedOf } from './founding.ts'
 
-const fileIn = (network: ExampleNetwork, name: string): string => join(keepersIn(network.testnet.dir), name)
+const fileIn = (network: ExampleNetwork, name: string): string => join(maintainersIn(network.testnet.dir), name)
 
 /** Begins anew as somebody who has just installed Swarm: without a key, peers and newer files. */
 async function becomeNewcomer({ testnet, requester }: ExampleNetwork): Promise<void> {

@@ -7,15 +7,15 @@ import { loadOrCreateIdentity } from '../../../node/network/p2p/identity.ts'
 import type { NodePlan } from '../../local/plan.ts'
 import { startDht } from './public-dht.ts'
 
-export const KEEPERS = ['anna', 'ben', 'clara', 'dora', 'emil'] as const
+export const MAINTAINERS = ['anna', 'ben', 'clara', 'dora', 'emil'] as const
 const DAY_MS = 86_400_000
 
 /** The folder in which the keepers of a testnet have their keys and files. */
-export const keepersIn = (dir: string): string => join(dir, 'keepers')
+export const maintainersIn = (dir: string): string => join(dir, 'keepers')
 
 /** A keeper's public key. It is made if there is none. */
 export const keyOf = (dir: string, name: string): string =>
-  loadOrCreateIdentity(join(keepersIn(dir), `${name}.key`)).peer
+  loadOrCreateIdentity(join(maintainersIn(dir), `${name}.key`)).peer
 
 export const isPublic = ({ role }: NodePlan): boolean => role === 'meeting-point'
 
@@ -26,9 +26,9 @@ export function seedOf({ dataDir, address }: NodePlan): { peer: string; address:
 
 /** All public nodes but the last one are seeds. Every node gets the file that would come with Swarm, and no address. */
 export async function found(nodes: readonly NodePlan[], dir: string): Promise<void> {
-  const folder = keepersIn(dir)
+  const folder = maintainersIn(dir)
   mkdirSync(folder, { recursive: true })
-  const keys = KEEPERS.map((name) => loadOrCreateIdentity(join(folder, `${name}.key`)))
+  const keys = MAINTAINERS.map((name) => loadOrCreateIdentity(join(folder, `${name}.key`)))
   const seeds = nodes.filter(isPublic).slice(0, -1).map(seedOf)
   const draft = { ...EMPTY_DRAFT, keepers: keys.map(({ peer }) => peer), threshold: 3, seeds }
   const madeAt = Date.now()

@@ -20,7 +20,7 @@ function unchanged(peers: number): Maintained {
 }
 
 /** Maintains all meshes of a model. */
-export class MeshKeeper {
+export class MeshManager {
   #core: GossipCore
   #overlay: Overlay
   /** Places of the peers in the mesh of one node, and of those that it may add. */

@@ -15,8 +15,8 @@ import type { GossipCore, GossipListener, GossipNetwork } from './core.ts'
 import { GOSSIP_KINDS, GossipEvent, noCounts } from './core.ts'
 import { GossipDraws } from './draws.ts'
 import type { MeshRules } from '../scenario/modules.ts'
-import { MeshKeeper } from './mesh.ts'
-import { OwnMeshKeeper } from './own-mesh.ts'
+import { MeshManager } from './mesh.ts'
+import { OwnMeshManager } from './own-mesh.ts'
 import { MessageTable } from './messages.ts'
 import { GOSSIPSUB, type GossipOptions } from '../scenario/gossip-options.ts'
 import { MAX_TOPICS, Overlay } from './overlay.ts'
@@ -55,7 +55,7 @@ export class GossipModel {
   #core: GossipCore
   #network: GossipNetwork
   #router: Router
-  #mesh: MeshKeeper
+  #mesh: MeshManager
   #connections: Connections
   #draws: GossipDraws
   #firstKind: number
@@ -82,7 +82,7 @@ export class GossipModel {
     for (let node = 0; node < nodes; node++) this.#drawPhase(node)
     this.#core = this.#makeCore(listener)
     this.#router = new Router(this.#core)
-    this.#mesh = rules === undefined ? new MeshKeeper(this.#core) : new OwnMeshKeeper(this.#core, rules)
+    this.#mesh = rules === undefined ? new MeshManager(this.#core) : new OwnMeshManager(this.#core, rules)
     this.#connections = new Connections(this.#core, (node, place, topic) => this.#mesh.onSubscriber(node, place, topic))
   }
 

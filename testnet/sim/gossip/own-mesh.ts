@@ -2,10 +2,10 @@
 import type { MeshPeer, MeshRules, MeshView } from '../scenario/modules.ts'
 import { ModuleError } from '../scenario/module-error.ts'
 import type { GossipCore } from './core.ts'
-import { type Maintained, MeshKeeper } from './mesh.ts'
+import { type Maintained, MeshManager } from './mesh.ts'
 
 /** Asks the module at each heartbeat. GRAFT and PRUNE of others are handled as in GossipSub. */
-export class OwnMeshKeeper extends MeshKeeper {
+export class OwnMeshManager extends MeshManager {
   #core: GossipCore
   #rules: MeshRules
 

@@ -1,9 +1,9 @@
 /** What several parts of a job's view ask of the node. */
-import type { JobStory } from '../../../jobs/job.ts'
+import type { JobEventHistory } from '../../../jobs/job.ts'
 import { ask } from '../api.tsx'
 
 /** What happened to a job, without messages, reports and receipts. */
-export type RoadView = Omit<JobStory, 'receipts'>
+export type TimelineView = Omit<JobEventHistory, 'receipts'>
 
 /** Submits the job once more and shows the new one. Null leaves a flag out. */
 export async function runAgain(job: string, flags: Record<string, string | boolean | null> = {}): Promise<void> {

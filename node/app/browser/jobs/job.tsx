@@ -11,12 +11,12 @@ import { Ask, Button, Confirm, Field, flagsIn } from '../parts/controls.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, Failed, Theirs, OnlyHere } from '../parts/layout.tsx'
 import { Files } from './files.tsx'
-import { type RoadView, runAgain } from './job-api.ts'
+import { type TimelineView, runAgain } from './job-api.ts'
 import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
-import { Road } from './timeline.tsx'
+import { Timeline } from './timeline.tsx'
 
 const JOB_MS = 2000
 const ROAD_MS = 20_000
@@ -26,7 +26,7 @@ export function Job({ job }: { job: string }): JSX.Element {
   // The members are asked for it, so it is read again when something has happened.
   const stage =
     view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.filter(({ lost }) => lost).length}`
-  const { data: road } = useLive<RoadView>(view === undefined ? undefined : `jobs/${job}/road?at=${stage}`, ROAD_MS)
+  const { data: road } = useLive<TimelineView>(view === undefined ? undefined : `jobs/${job}/road?at=${stage}`, ROAD_MS)
   if (view === undefined) return <Failed failure={failure} />
   return (
     <>
@@ -34,7 +34,7 @@ export function Job({ job }: { job: string }): JSX.Element {
       <Failed failure={failure} />
       {road?.idle !== undefined && <p class="notice warn">{idleText(road.idle, (peer) => nameOf(view, peer))}</p>}
       <Nobody view={view} />
-      {road !== undefined && <Road road={road} view={view} />}
+      {road !== undefined && <Timeline road={road} view={view} />}
       <Reports view={view} />
       <Log view={view} />
       <Members view={view} road={road} />

@@ -7,9 +7,9 @@ import { roleNames } from '../../cli/run/progress/text.ts'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, Table, Theirs, ONLY_LOOKS } from '../parts/layout.tsx'
 import { Spark } from '../parts/spark.tsx'
-import type { RoadView } from './job-api.ts'
+import type { TimelineView } from './job-api.ts'
 
-export function Members({ view, road }: { view: JobView; road: RoadView | undefined }): JSX.Element | null {
+export function Members({ view, road }: { view: JobView; road: TimelineView | undefined }): JSX.Element | null {
   if (view.members.length === 0) return null
   return (
     <Card title="Providers">

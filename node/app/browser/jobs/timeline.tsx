@@ -6,7 +6,7 @@ import { capitalised } from '../../cli/format/text.ts'
 import { count, duration, elapsed, listed } from '../../cli/format/units.ts'
 import { again, memberLost, nameOf, reason } from '../../cli/run/progress/text.ts'
 import { Card, Numbers } from '../parts/layout.tsx'
-import type { RoadView } from './job-api.ts'
+import type { TimelineView } from './job-api.ts'
 
 interface Stop {
   at: number
@@ -14,7 +14,7 @@ interface Stop {
   look?: 'bad' | 'good'
 }
 
-export function Road({ road: { events, spans }, view }: { road: RoadView; view: JobView }): JSX.Element {
+export function Timeline({ road: { events, spans }, view }: { road: TimelineView; view: JobView }): JSX.Element {
   const stops = events.flatMap((event) => stopOf(event, view))
   const steps = view.startedAt === undefined ? [] : stepsOf(view, events)
   const totalMs = steps.reduce((sum, { ms }) => sum + ms, 0)

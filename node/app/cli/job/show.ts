@@ -2,7 +2,7 @@
 import { answer } from '../../http/client.ts'
 import type { ReceiptJson } from '../../http/schema/receipts.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
-import type { JobStory, JobView, ProgressView } from '../../../jobs/job.ts'
+import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.ts'
 import type { Invocation } from '../command/command.ts'
 import { units } from '../format/gpus.ts'
 import { heldUpText } from '../format/held-up.ts'
@@ -34,7 +34,7 @@ export interface ShowFlags {
   events?: true
 }
 
-type Story = Omit<JobStory, 'receipts'> & { receipts: ReceiptJson[] }
+type Story = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] }
 
 /** Prints a summary or, if asked for, the events or the time that each step took. */
 export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> {

@@ -3,10 +3,10 @@ import type { Command } from 'commander'
 import { below } from '../command/command.ts'
 import { several } from '../run/submission/flags.ts'
 
-export function addKeeperCommands(program: Command): void {
+export function addMaintainerCommands(program: Command): void {
   const add = below(below(program)('keeper', 'look after an open network, together with other keepers'))
   add('key', "make a keeper's key, or show whose it is")
-    .runs(() => import('./key.ts'), 'keeperKey')
+    .runs(() => import('./key.ts'), 'maintainerKey')
     .argument('[file]', 'default: swarm-keeper.key')
   withDecisions(add('new', 'write the first network file'))
     .runs(() => import('./draft.ts'), 'newFile')

@@ -8,7 +8,7 @@ import { printJson } from '../terminal/output.ts'
 
 export const KEY_FILE = 'swarm-keeper.key'
 
-export async function keeperKey({ args, output }: Invocation<object>): Promise<void> {
+export async function maintainerKey({ args, output }: Invocation<object>): Promise<void> {
   const file = resolve(args[0] ?? KEY_FILE)
   const isNew = !existsSync(file)
   const { peer } = loadOrCreateIdentity(file)

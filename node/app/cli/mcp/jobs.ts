@@ -13,7 +13,7 @@ import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count, credits } from '../format/units.ts'
 import { commandWords } from '../run/command-words.ts'
-import { withHubNews } from '../run/submission/hub-notices.ts'
+import { withHubNotices } from '../run/submission/hub-notices.ts'
 import { withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
 import { readSubmission, type RunFlags, type Submission } from '../run/submission/submission.ts'
@@ -89,7 +89,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
     const submission: Submission = { ...read, needs: { ...read.needs, maxPriceMicroPerGpuHour: priceMicro } }
     const say = (text: string): void => invocation.output.err.line(text)
     const send = async () => await answer(client.jobs.$post({ json: submission }))
-    const { job: name, archive } = await withHubNews(client, submission, say, send)
+    const { job: name, archive } = await withHubNotices(client, submission, say, send)
     return { name, archive }
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))

@@ -5,7 +5,7 @@ import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { credits, dateTime } from '../format/units.ts'
-import { withHubNews } from '../run/submission/hub-notices.ts'
+import { withHubNotices } from '../run/submission/hub-notices.ts'
 import type { ServeFlags } from '../serve/flags.ts'
 import { knownModel } from '../serve/model.ts'
 import { readService } from '../serve/submission.ts'
@@ -41,7 +41,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   await spending.spend(plan, async ({ perHourMicro }) => {
     const body = { ...read, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
     const send = async () => await answer(client.services.$post({ json: body }))
-    await withHubNews(client, body.job, (text) => output.err.line(text), send)
+    await withHubNotices(client, body.job, (text) => output.err.line(text), send)
     return { name: read.name }
   })
   return await serviceText(client, read.name)

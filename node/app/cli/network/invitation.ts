@@ -14,12 +14,15 @@ export function invitationOf(
   const closed = knownNetwork(dataDir, status.network)
   if (closed === undefined) return undefined
   // Those through which this node came are the last choice: they may have gone since.
-  const addresses = [...new Set([...doorsOf(status), ...closed.addresses])]
+  const addresses = [...new Set([...bootstrapAddresses(status), ...closed.addresses])]
   return writeNetworkText({ name: status.network, secret: closed.secret, addresses })
 }
 
 /** Addresses at which newcomers can begin, those that work from everywhere first. */
-export function doorsOf({ joinAddresses = [], addrs }: Pick<NodeStatus, 'joinAddresses' | 'addrs'>): string[] {
+export function bootstrapAddresses({
+  joinAddresses = [],
+  addrs
+}: Pick<NodeStatus, 'joinAddresses' | 'addrs'>): string[] {
   const direct = [...joinAddresses, ...addrs].filter(isDirect)
   const isNear = (address: string): boolean => !['public', 'name'].includes(addressKind(multiaddr(address)))
   return [...new Set(direct.map(withoutPeer))].sort((a, b) => Number(isNear(a)) - Number(isNear(b)))

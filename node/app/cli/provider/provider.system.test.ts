@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import type { JobStory } from '../../../jobs/job.ts'
+import type { JobEventHistory } from '../../../jobs/job.ts'
 import { TASK_OUTPUT } from '../../../lease/runtime/_task-output.ts'
 import { makePlace, type Running, start, swarm } from '../_harness.ts'
 
@@ -90,9 +90,9 @@ onProvider(
 
     const [id = ''] = /j-[0-9a-f]{16}/.exec((await requester.run('job', 'list', '--state', 'failed')).stdout) ?? []
     // The provider tells it by itself, beside the end of the job.
-    let usage: JobStory['usage']
+    let usage: JobEventHistory['usage']
     while (usage === undefined)
-      ({ usage } = JSON.parse((await requester.run('job', 'show', id, '--json')).stdout) as JobStory)
+      ({ usage } = JSON.parse((await requester.run('job', 'show', id, '--json')).stdout) as JobEventHistory)
     t.is(usage.length, 1)
     const [cpu] = usage[0]?.meters ?? []
     t.like(cpu, { unit: 'cpu', model: 'cpu' })

@@ -16,7 +16,7 @@ import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
 import { inputWarning, timesWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
-import { printApt, printHubs, printImage, withHubNews } from './submission/hub-notices.ts'
+import { printApt, printHubs, printImage, withHubNotices } from './submission/hub-notices.ts'
 import type { LabelOf } from './submission/needs.ts'
 import { npmNote } from './submission/npm-packages.ts'
 import { printPackages, withProject } from './submission/packages.ts'
@@ -93,7 +93,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
   const send = async (): ReturnType<typeof submit> => await submit(client, submission, interrupt.signal)
-  const submitted = await withHubNews(client, submission, steps.note, send).finally(steps.close)
+  const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
     err.line('interrupted before the job was submitted; nothing runs')
     return INTERRUPT_EXIT_CODE

@@ -12,7 +12,7 @@ import { type Output, printJson, processOutput, type Sink, warn } from '../termi
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../run/after-file.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
-import { printHubs, withHubNews } from '../run/submission/hub-notices.ts'
+import { printHubs, withHubNotices } from '../run/submission/hub-notices.ts'
 import { printLeftOut } from '../run/run.ts'
 import { failureLines } from '../run/progress/summary.ts'
 import { createSteps } from '../format/steps.ts'
@@ -36,7 +36,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, body.job.needs, output.err)
   const send = async (): Promise<ServiceView> => await answer(client.services.$post({ json: body }))
-  const view = await withHubNews(client, body.job, (text) => output.err.line(text), send)
+  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
   printLeftOut(output.err, view.leftOut)
   printHubs(output.err, body.job.data, place.config)
   printPackages(output.err, project)

@@ -12,7 +12,7 @@ import { liveLines } from '../terminal/live-lines.ts'
 import { type Output, printJson, processOutput } from '../terminal/output.ts'
 import { flagsAroundFile } from '../run/after-file.ts'
 import { addRunFlags } from '../run/submission/flags.ts'
-import { withHubNews } from '../run/submission/hub-notices.ts'
+import { withHubNotices } from '../run/submission/hub-notices.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
 import { printLeftOut } from '../run/run.ts'
@@ -44,7 +44,7 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
   }
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
   const begin = async (): Promise<StepsView> => await answer(client.steps.$post({ json: body }))
-  const view = await withHubNews(client, { data }, (text) => output.err.line(text), begin)
+  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin)
   printLeftOut(output.err, view.leftOut)
   return await follow(client, output, view, flags.detach === true)
 }

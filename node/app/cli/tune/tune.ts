@@ -9,7 +9,7 @@ import { connect, findNode } from '../connection/connect.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { type Output, warn } from '../terminal/output.ts'
-import { withHubNews } from '../run/submission/hub-notices.ts'
+import { withHubNotices } from '../run/submission/hub-notices.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
 import { printLeftOut } from '../run/run.ts'
@@ -39,7 +39,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   await waitForProviders(client, place, body.job.needs, output.err)
   await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
-  const view = await withHubNews(client, body.job, (text) => output.err.line(text), begin)
+  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin)
   printLeftOut(output.err, view.leftOut)
   printPackages(output.err, project)
   return await followStudy(client, output, view, flags.detach === true)

@@ -5,7 +5,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { EventsQuery } from '../schema/jobs.ts'
-import { DrainSchema, PackedFileSchema, PageListenSchema, ShutdownSchema } from '../schema/status.ts'
+import { DrainSchema, PackedFileSchema, DashboardListenSchema, ShutdownSchema } from '../schema/status.ts'
 import { accept } from '../validate.ts'
 import { streamedEvents } from './streamed.ts'
 
@@ -14,7 +14,7 @@ export function nodeRoutes(context: ApiContext) {
   return new Hono()
     .get('/status', async (c) => c.json(await node.status()))
     .post('/dashboard', async (c) => c.json({ url: await page.open() }))
-    .put('/dashboard/network', accept('json', PageListenSchema), async (c) => {
+    .put('/dashboard/network', accept('json', DashboardListenSchema), async (c) => {
       const { dataDir } = await node.status()
       return c.json(await page.openNetwork(c.req.valid('json').host, join(dataDir, 'page')))
     })

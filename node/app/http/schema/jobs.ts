@@ -256,7 +256,7 @@ const NetworkSchema: z.ZodType<JobNetwork> = z.object({
   untold: z.array(z.object({ attempt: Count, peer: z.string(), reason: z.string() }))
 })
 
-export const StorySchema = z.object({
+export const EventHistorySchema = z.object({
   view: JobSchema,
   events: z.array(EventSchema),
   spans: z.array(SpanSchema),
@@ -267,7 +267,7 @@ export const StorySchema = z.object({
   idle: IdleSchema.optional()
 })
 
-export const RoadSchema = StorySchema.omit({ receipts: true })
+export const TimelineSchema = EventHistorySchema.omit({ receipts: true })
 
 export const ResultSchema: z.ZodType<JobResult> = z.object({
   ...all(z.string(), 'job', 'output', 'log'),

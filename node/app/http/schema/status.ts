@@ -220,10 +220,10 @@ export const DrainSchema = z.object({
  */
 export const ShutdownSchema = z.object({ force: z.boolean(), restart: z.boolean().default(false) })
 
-export const PageSchema = z.object({ url: z.string() })
+export const NodeDashboardSchema = z.object({ url: z.string() })
 /** An address of this machine. */
-export const PageListenSchema = z.object({
+export const DashboardListenSchema = z.object({
   host: z.string().regex(/^[\w.:-]{1,253}$/, 'must be an address of this machine')
 })
 /** `fingerprint`: SHA-256 of the certificate. */
-export const NetworkPageSchema = z.object({ url: z.string(), fingerprint: z.string() })
+export const NetworkDashboardSchema = z.object({ url: z.string(), fingerprint: z.string() })

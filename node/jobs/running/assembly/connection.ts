@@ -5,7 +5,7 @@ import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
 import { UDP_PROBE } from '../../../network/paths/mirror-probe.ts'
-import { Keepers } from '../../../network/maintainers/maintainers.ts'
+import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
 import { meetingKeyOf } from '../../../network/p2p/network-key.ts'
 import { type Outside, startingAt } from '../../../network/p2p/outside.ts'
@@ -28,7 +28,7 @@ export async function connect(
   const { config, closedNetwork, clock, identity, verify, events, metrics, traffic, host, outside } = foundation
   /** Notices if another machine uses this node's key. */
   const twins = new TwinWatch(clock)
-  const keepers = new Keepers({
+  const keepers = new Maintainers({
     ...{ network: config.network, networkFile: config.networkFile, folder: config.dataDir },
     ...{ verify, clock, outside, onUnwritten: foundation.onUnwritten },
     verifyProof: (peer, proof) => proves(peer, proof, { network: config.network, verify }),

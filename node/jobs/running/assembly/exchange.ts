@@ -9,7 +9,7 @@ import { PROGRAM_ROOM, SAVED_ROOM } from '../../../files/storage/room.ts'
 import { StorageService } from '../../../files/storage/service.ts'
 import { TransferClient } from '../../../files/transfer/client.ts'
 import { Collector } from '../../../files/transfer/collector.ts'
-import { attemptOwner, Keeper } from '../../../files/transfer/result-holder.ts'
+import { attemptOwner, ResultHolder } from '../../../files/transfer/result-holder.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
 import { logWriters } from '../views.ts'
@@ -55,7 +55,7 @@ export function openExchange(
   const kept = new KeptResults({ ...parts, cache: bulk.cache, addrs: () => p2p.addrs() })
   const client = new TransferClient(p2p, local, metrics, emit)
   const shared = { ...parts, client, report, emit }
-  const keeper = stoppedAtEnd(new Keeper(shared))
+  const keeper = stoppedAtEnd(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
   const hasSucceeded = (job: JobId): boolean =>

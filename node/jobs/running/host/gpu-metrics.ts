@@ -1,5 +1,5 @@
 /** Passes on how the GPUs are doing: to the node's metrics, and to the history of this machine. */
-import type { CardSample } from '../../../lease/gpus/samples.ts'
+import type { GpuSample } from '../../../lease/gpus/samples.ts'
 import type { GpuLevel, Metrics } from '../../../core/events/metrics.ts'
 import type { GpuLevels } from '../../../core/usage/machine.ts'
 import { type Levels, LEVELS } from '../../../core/usage/view.ts'
@@ -8,7 +8,7 @@ import type { Resources } from '../../../machine/gpu/resources.ts'
 const MIB = 2 ** 20
 
 /** A GPU that is not heard of any more leaves the metrics. */
-export function measureGpus(gauges: Metrics['gpus'], samples: readonly CardSample[]): void {
+export function measureGpus(gauges: Metrics['gpus'], samples: readonly GpuSample[]): void {
   for (const gauge of Object.values(gauges)) gauge.reset()
   for (const { uuid, utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW } of samples) {
     const set = (level: GpuLevel, value: number | undefined, scale = 1): void => {
@@ -23,7 +23,7 @@ export function measureGpus(gauges: Metrics['gpus'], samples: readonly CardSampl
 }
 
 /** The samples of those GPUs that this machine can offer, under the names of their units. */
-export function gpuLevels(resources: Resources | undefined, samples: readonly CardSample[]): GpuLevels[] {
+export function gpuLevels(resources: Resources | undefined, samples: readonly GpuSample[]): GpuLevels[] {
   const { units = [], devices } = resources ?? {}
   return units.flatMap(({ unit, model }) => {
     const uuid = devices?.get(unit)?.uuid

@@ -7,9 +7,9 @@ import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import type { PeerId, UnitId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Duplex } from 'node:stream'
-import type { Cards } from '../../../lease/gpus/gpus.ts'
+import type { Gpus } from '../../../lease/gpus/gpus.ts'
 import { type MeasuredUnit, runInSandbox } from '../../../lease/gpus/meter.ts'
-import type { CardSandboxes } from '../../../lease/gpus/sandbox.ts'
+import type { GpuSandboxes } from '../../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
 import { OwnUnits } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
@@ -30,7 +30,7 @@ const MIB = 2 ** 20
 export interface HostParts {
   /** The Python environments of jobs. */
   layers?: Layers | undefined
-  cards?: Cards | undefined
+  cards?: Gpus | undefined
   /** The unpacked layers of container images. */
   imageLayers?: LayerStore | undefined
 }
@@ -55,7 +55,7 @@ export class Hosting {
   #host: Host
   #work: WorkRuntime
   #environments: Environments | undefined
-  #cards: Cards | undefined
+  #cards: Gpus | undefined
   #imageLayers: LayerStore | undefined
   #onChange = (): void => {}
   #retrying: Promise<void> | undefined
@@ -195,13 +195,13 @@ export class Hosting {
 }
 
 /** A machine without GPUs loads none of this. */
-async function openCards(options: HostingOptions, host: Host): Promise<Cards | undefined> {
+async function openCards(options: HostingOptions, host: Host): Promise<Gpus | undefined> {
   const { config, clock, self, leased, stateOf, events } = options
   const { resources } = host
   if (resources === undefined || resources.gpus.length + resources.devices.size === 0) return undefined
-  const { Cards } = await import('../../../lease/gpus/gpus.ts')
+  const { Gpus } = await import('../../../lease/gpus/gpus.ts')
   const sandboxes = sandboxesOf(config, host)
-  return new Cards({
+  return new Gpus({
     ...{ config, clock, resources },
     jobs: { node: ownerName(self), leased },
     ...(sandboxes === undefined ? {} : { tests: { sandboxes, stateOf, events } })
@@ -222,7 +222,7 @@ async function openImageLayers(
 }
 
 /** What sandboxes for checks are made with, if this machine can make any. */
-function sandboxesOf({ dataDir }: Config, { privileged, environment }: Host): CardSandboxes | undefined {
+function sandboxesOf({ dataDir }: Config, { privileged, environment }: Host): GpuSandboxes | undefined {
   return privileged && environment && { privileged, environment, dir: workFolder(dataDir) }
 }
 

@@ -3,7 +3,7 @@ import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { JobDataView } from '../../../files/data/progress.ts'
 import { given } from '../../../core/given.ts'
 import type { EventLog, LogEvent } from '../../../core/events/events.ts'
-import type { JobMember, JobNetwork, JobStory, JobView, Span } from '../../job.ts'
+import type { JobMember, JobNetwork, JobEventHistory, JobView, Span } from '../../job.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { checkPairs } from '../../../files/transfer/pair-feed.ts'
@@ -27,7 +27,7 @@ export interface FoundJob {
  * Collects the story of a job. A member that does not answer in time has no part in it. Members of a job that ended long
  * ago have forgotten it, so they are not asked.
  */
-export async function jobStory({ view, record, isPast }: FoundJob, parts: StoryParts): Promise<JobStory> {
+export async function jobEventHistory({ view, record, isPast }: FoundJob, parts: StoryParts): Promise<JobEventHistory> {
   const { events, receipts, paths } = parts
   const history = await events.history(view.job)
   const asked = isPast ? [] : committedMembers(view)

@@ -20,7 +20,7 @@ import { memberToReplace } from './replacement.ts'
 import { EarlierJobs } from './earlier-jobs.ts'
 import { findProviders, type ProviderSearch } from './provider-search.ts'
 import { jobResult } from './results.ts'
-import { type FoundJob, jobStory } from './event-history.ts'
+import { type FoundJob, jobEventHistory } from './event-history.ts'
 import { packJob } from './submit.ts'
 import { jobView, jobViews } from '../views.ts'
 
@@ -194,8 +194,8 @@ export class RequesterSide {
     return { ...recipe, job, command: view.command, variables, archive: archive.sha256 }
   }
 
-  async story(job: JobId): Promise<Job.JobStory> {
-    return await jobStory(await this.#find(job), this.parts)
+  async story(job: JobId): Promise<Job.JobEventHistory> {
+    return await jobEventHistory(await this.#find(job), this.parts)
   }
 
   async *logs(job: JobId, options: LogOptions = {}): AsyncGenerator<Job.LogChunk> {

@@ -102,7 +102,7 @@ export function cudaOfBuild(build: string): string {
 }
 
 /** What a provider has. Empty: not known. */
-export interface Cards {
+export interface Gpus {
   driver: string
   /** The compute capabilities of the job's GPUs. */
   compute: readonly string[]
@@ -113,10 +113,10 @@ export interface Cards {
  * @param gpus what the job asks for. Nothing is checked without GPUs, or if the user has said that any driver or any GPU will do
  * @throws LayerError failed, so that the job goes on with another provider
  */
-export function checkCards(
+export function checkGpus(
   packages: readonly CudaPackage[],
   gpus: GpuRequest | undefined,
-  { driver, compute }: Cards
+  { driver, compute }: Gpus
 ): void {
   // Without CUDA's runtime beside it, torch is a build for CPUs, as an owner's mirror may have it.
   const hasRuntime = packages.some(({ name }) => /^(nvidia-cuda-runtime|cuda-toolkit)/.test(name))

@@ -11,7 +11,7 @@ import type { BlobSource } from '../../../files/blob/source.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { cacheOf, library, GatedSource, noise, scratch, writeSet } from '../../../files/data/_sets.ts'
 import type { InPlaceSet } from '../../../files/data/in-place.ts'
-import { Door } from '../../../files/job-api/server.ts'
+import { JobApiServer } from '../../../files/job-api/server.ts'
 import type { FileGate, GateEvents } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { dataCause, LeaseData } from './data.ts'
@@ -248,7 +248,7 @@ test('members fetch from each other, and only with the bearer of the attempt', a
   const first = await lease(t, await cacheOf(t))
   first.begin([datasetOf(set)], new GatedSource('requester', set))
   await first.emitted('data:complete')
-  const door = new Door({ bearer: () => 'secret' }).add(first.data.meshRoute)
+  const door = new JobApiServer({ bearer: () => 'secret' }).add(first.data.meshRoute)
   const listener = createServer().listen(0, '127.0.0.1')
   await new Promise((resolve) => listener.once('listening', resolve))
   door.serve(listener)
@@ -342,10 +342,10 @@ test('a stop ends downloads without a failure, and allows the cache to remove th
 /** Sends a request to the lease's route and returns the status. `onArrived` is called when the route has the request. */
 async function served(t: ExecutionContext, data: LeaseData, path: string, onArrived = () => {}): Promise<number> {
   const { createServer } = await import('node:http')
-  const { DoorRefusal } = await import('../../../files/job-api/route.ts')
+  const { JobApiRefusal } = await import('../../../files/job-api/route.ts')
   const server = createServer((request, response) => {
     Promise.resolve(data.route.handle(request, response)).catch((error: unknown) => {
-      response.writeHead(error instanceof DoorRefusal ? error.status : 500).end()
+      response.writeHead(error instanceof JobApiRefusal ? error.status : 500).end()
     })
     onArrived()
   }).listen(0, '127.0.0.1')

@@ -15,8 +15,8 @@ import { ArrivingSet, type ArrivingSetOptions } from '../../../files/data/arrivi
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { dataRoute } from '../../../files/data/route.ts'
-import { MESH_DOOR_PORT } from '../../../files/job-api/mesh-agent.ts'
-import type { DoorRoute } from '../../../files/job-api/route.ts'
+import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
+import type { JobApiRoute } from '../../../files/job-api/route.ts'
 import type { FileGate } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
@@ -52,9 +52,9 @@ export class LeaseData {
   /** The folder that the sandbox sees as `/data`. */
   readonly folder: string
   /** Serves the data sets to the job's own processes, see `dataRoute`. */
-  readonly route: DoorRoute
+  readonly route: JobApiRoute
   /** Serves the chunks that are here to the nodes of the other members. */
-  readonly meshRoute: DoorRoute
+  readonly meshRoute: JobApiRoute
   readonly #options: LeaseDataOptions
   #staging: string
   #sets: ArrivingSet[] = []
@@ -146,7 +146,7 @@ export class LeaseData {
     if (this.#sets.length === 0 || this.#stopping.signal.aborted) return
     const { privileged, name } = this.#options
     for (const { peer, address } of others) {
-      const connect = async (): Promise<Socket> => await privileged.connect(name, MESH_DOOR_PORT, address)
+      const connect = async (): Promise<Socket> => await privileged.connect(name, MESH_JOB_API_PORT, address)
       // The requester is a source already, even if it is a member too.
       if (peer !== this.#options.requester) this.addSource(new HttpSource({ id: peer, connect, headers }))
     }

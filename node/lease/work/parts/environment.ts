@@ -9,7 +9,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
-import { checkCards } from '../../environment/packages/cuda.ts'
+import { checkGpus } from '../../environment/packages/cuda.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
 import { CHANGES_NOTE, LAYER_INSIDE, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
@@ -122,7 +122,7 @@ export class LeaseEnvironment {
     if (requirements === undefined) return this.#lock.resolve('')
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host builds no environments')
     const { lock, text, isForeign } = await this.#findLock(layers, requirements, driver, indexes)
-    if (gpus !== undefined && cards !== undefined) checkCards(parseLock(lock), gpus, cards)
+    if (gpus !== undefined && cards !== undefined) checkGpus(parseLock(lock), gpus, cards)
     this.#known = lock
     this.#lock.resolve(lock)
     const members = this.#otherMembers()

@@ -1,17 +1,17 @@
 import test from 'ava'
-import type { CardFault } from '../../gpus/faults.ts'
-import { LeaseCards } from './gpus.ts'
+import type { GpuFault } from '../../gpus/faults.ts'
+import { LeaseGpus } from './gpus.ts'
 
 const unit = { unit: 'GPU-a', model: 'rtx4090', vramMib: 1, memoryGb: 24, claimed: false, cpus: 1, memoryMib: 1 }
 const TEXT = 'a GPU of this provider (rtx4090) broke, which is no fault of the program: the GPU has fallen off the bus'
 
 /** A lease on GPU-a. What is in `unread` comes with the next look at the log. */
 function lease() {
-  const listeners = new Set<(fault: CardFault) => void>()
-  const unread: CardFault[] = []
+  const listeners = new Set<(fault: GpuFault) => void>()
+  const unread: GpuFault[] = []
   const broken: string[] = []
   const end = new AbortController()
-  const cards = new LeaseCards({
+  const cards = new LeaseGpus({
     cardFaults: {
       subscribe(onFault) {
         listeners.add(onFault)

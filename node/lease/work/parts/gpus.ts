@@ -1,21 +1,21 @@
 /** Tells a job whose GPU broke that the fault is the provider's and not its own. */
 import type { UnitOffer } from '../../../../protocol/messages/messages.ts'
-import type { CardFault, CardFaults } from '../../gpus/faults.ts'
+import type { GpuFault, GpuFaults } from '../../gpus/faults.ts'
 import type { LeaseContext } from './parts.ts'
 
-export interface LeaseCardsOptions extends Pick<LeaseContext, 'signal'> {
+export interface LeaseGpusOptions extends Pick<LeaseContext, 'signal'> {
   /** Absent on machines without GPUs. */
-  cardFaults?: CardFaults
+  cardFaults?: GpuFaults
   effect: { units: readonly UnitOffer[] }
   /** Called if the program cannot go on. */
   onBroken: (reason: string) => void
 }
 
-export class LeaseCards {
-  readonly #options: LeaseCardsOptions
+export class LeaseGpus {
+  readonly #options: LeaseGpusOptions
   #reason: string | undefined
 
-  constructor(options: LeaseCardsOptions) {
+  constructor(options: LeaseGpusOptions) {
     this.#options = options
     const end = options.cardFaults?.subscribe((fault) => this.#onFault(fault))
     if (end !== undefined) options.signal.addEventListener('abort', end, { once: true })
@@ -27,7 +27,7 @@ export class LeaseCards {
     return this.#reason
   }
 
-  #onFault({ units, reason, isFatal }: CardFault): void {
+  #onFault({ units, reason, isFatal }: GpuFault): void {
     const { effect, onBroken } = this.#options
     const broken = effect.units.find(({ unit }) => units.includes(unit))
     if (broken === undefined) return

@@ -4,7 +4,7 @@ import type { Report } from '../../../../protocol/machine.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { hostNetwork } from '../../../files/job-api/_listener.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import { LeaseDoor } from './job-api.ts'
+import { LeaseJobApi } from './job-api.ts'
 
 /** The addresses of a job's namespace are replaced by addresses of this host that no other test uses. */
 const net = `127.${200 + (process.pid % 50)}`
@@ -16,7 +16,7 @@ const moved: Privileged = {
 
 test('reports of the program are sent with the lease, and the last one is sent when the program has ended', async (t) => {
   const reports: Report[] = []
-  const door = new LeaseDoor({
+  const door = new LeaseJobApi({
     ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },
     epoch: 7,
     name: 'x',
@@ -46,7 +46,7 @@ test('reports of the program are sent with the lease, and the last one is sent w
 
 test('a member learns when the door of another one closes, and need not wait for it', async (t) => {
   const make = () =>
-    new LeaseDoor({
+    new LeaseJobApi({
       ...{ lease: 'j-0123456789abcdef/1', job: 'j-0123456789abcdef', attempt: 1 },
       epoch: 7,
       name: 'x',

@@ -7,8 +7,8 @@ import { createHmac } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Report } from '../../../../protocol/machine.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
-import { Door } from '../../../files/job-api/server.ts'
-import { MESH_DOOR_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.ts'
+import { JobApiServer } from '../../../files/job-api/server.ts'
+import { MESH_JOB_API_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.ts'
 import { Reporter, reportRoute } from '../../../files/job-api/report.ts'
 import type { ReplicaMember } from '../../../files/storage/replicas.ts'
 import { SAVED_ROOM } from '../../../files/storage/room.ts'
@@ -16,7 +16,7 @@ import { unlessAborted } from '../../../core/shared-work.ts'
 import { within } from '../../../core/waiting.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
-import { DOOR_URL } from '../../sandbox/spec.ts'
+import { JOB_API_URL } from '../../sandbox/spec.ts'
 import type { LeaseContext } from './parts.ts'
 import { LeaseStorage } from './storage.ts'
 
@@ -24,8 +24,8 @@ import { LeaseStorage } from './storage.ts'
 const TRY_EVERY_MS = 250
 const ANSWER_MS = 5000
 
-/** What `LeaseDoor` needs. */
-export interface LeaseDoorOptions
+/** What `LeaseJobApi` needs. */
+export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
   privileged: Privileged
   report: (report: Extract<Report, { type: 'reported' | 'stored' }>) => void
@@ -35,27 +35,27 @@ export interface LeaseDoorOptions
 }
 
 /** The doors of one lease. */
-export class LeaseDoor {
+export class LeaseJobApi {
   /** For the processes of the job on this member. */
-  readonly own: Door
+  readonly own: JobApiServer
   /** For the nodes of the other members. */
-  readonly mesh: Door
+  readonly mesh: JobApiServer
   /** Sends requests to the doors of the other members. */
   readonly agent: MeshAgent
-  readonly #options: LeaseDoorOptions
+  readonly #options: LeaseJobApiOptions
   readonly #reporter: Reporter
   readonly #storage: LeaseStorage | undefined
   readonly #saved: LeaseStorage | undefined
   #bearer: string | undefined
 
-  constructor(options: LeaseDoorOptions) {
+  constructor(options: LeaseJobApiOptions) {
     this.#options = options
     const { lease, epoch, emit, report, privileged, name } = options
     const onError = (path: string, error: unknown): void =>
       emit('door:failed', { path, reason: error instanceof Error ? error.message : String(error) })
     this.#reporter = new Reporter((progress) => report({ type: 'reported', lease, epoch, ...progress }))
-    this.own = new Door({ onError }).add(reportRoute(this.#reporter))
-    this.mesh = new Door({ onError, bearer: () => this.#bearer })
+    this.own = new JobApiServer({ onError }).add(reportRoute(this.#reporter))
+    this.mesh = new JobApiServer({ onError, bearer: () => this.#bearer })
     const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
     this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })
     this.#saved = options.saved && new LeaseStorage({ ...options, storages: options.saved, room: SAVED_ROOM })
@@ -75,10 +75,10 @@ export class LeaseDoor {
     if (storage !== undefined && isElastic === true) this.#saved?.begin(this, members, storage)
     const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
     this.#bearer = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
-    const { hostname, port } = new URL(DOOR_URL)
+    const { hostname, port } = new URL(JOB_API_URL)
     await Promise.all([
       privileged.listen(name, hostname, Number(port)).then((listener) => this.own.serve(listener)),
-      privileged.listen(name, meshAddress, MESH_DOOR_PORT).then((listener) => this.mesh.serve(listener))
+      privileged.listen(name, meshAddress, MESH_JOB_API_PORT).then((listener) => this.mesh.serve(listener))
     ])
   }
 

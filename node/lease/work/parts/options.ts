@@ -2,13 +2,13 @@
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { LeaseKey } from '../../../../protocol/machine.ts'
 import type { Blob, Dataset, GpuRequest, PeerId, UnitId, UnitOffer } from '../../../../protocol/messages/messages.ts'
-import type { CardSamples } from '../../gpus/samples.ts'
+import type { GpuSamples } from '../../gpus/samples.ts'
 import type { Clock } from '../../../core/clock.ts'
-import type { Cards } from '../../environment/packages/cuda.ts'
+import type { Gpus } from '../../environment/packages/cuda.ts'
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { LayerStore } from '../../image/layer-store.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
-import type { CardFaults } from '../../gpus/faults.ts'
+import type { GpuFaults } from '../../gpus/faults.ts'
 import type { GpuDevice, PowerLimit, Privileged } from '../../../machine/privileged/verbs.ts'
 import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
 import type { Images } from '../../../files/images/images.ts'
@@ -61,7 +61,7 @@ export interface LeaseInfo {
   indexes?: IndexNeeds
   /** The GPUs that the job asks for, and those that it has. */
   gpus?: GpuRequest | undefined
-  cards?: Cards
+  cards?: Gpus
 }
 
 /** What work on this host needs. */
@@ -81,9 +81,9 @@ export interface WorkOptions {
   /** The power limits that the owner wants for the GPUs of these units. Default: none. */
   powerLimits?: (units: readonly UnitOffer[]) => PowerLimit[]
   /** How the GPUs are doing. Absent if there are none. */
-  cards?: CardSamples
+  cards?: GpuSamples
   /** Absent on machines without GPUs. */
-  cardFaults?: CardFaults
+  cardFaults?: GpuFaults
   /** What jobs with container images or packages need. Absent if none run here. */
   images?: { registries: Images; packages: DebianPackages; layers: LayerStore }
   /** The largest result that a job may leave here. */

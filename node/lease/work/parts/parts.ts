@@ -10,9 +10,9 @@ import type { RayNode } from '../../runtime/lease.ts'
 import type { LocalLease } from '../../../files/transfer/local.ts'
 import { PairFeed } from '../../../files/transfer/pair-feed.ts'
 import { LeaseAttachments } from './attachments.ts'
-import { LeaseCards } from './gpus.ts'
+import { LeaseGpus } from './gpus.ts'
 import { dataCause, LeaseData } from './data.ts'
-import { LeaseDoor } from './job-api.ts'
+import { LeaseJobApi } from './job-api.ts'
 import { LeaseEgress } from './egress.ts'
 import { LeaseEnvironment } from './environment.ts'
 import { LeaseFiles } from './files.ts'
@@ -45,10 +45,10 @@ export interface LeaseParts extends LocalLease {
   program: LeaseProgram
   attachments: LeaseAttachments
   ports: LeasePorts
-  cards: LeaseCards
+  cards: LeaseGpus
   environment: LeaseEnvironment
   image: LeaseImage
-  door: LeaseDoor
+  door: LeaseJobApi
   /** Absent on a node that cannot fetch data sets. */
   data?: LeaseData | undefined
   results: LeaseResults
@@ -124,7 +124,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...{ ...context, image, files, network },
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
-  const door = new LeaseDoor({ ...context, report: (report) => reports.send(report) })
+  const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   // The program and the other members get data sets through the door.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
@@ -141,7 +141,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       ...context,
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
     }),
-    cards: new LeaseCards({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
+    cards: new LeaseGpus({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
     environment: new LeaseEnvironment({
       ...context,
       layers: options.layers,

@@ -13,7 +13,7 @@ import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts
 import { forwardRoute, storageRoute } from '../../../files/storage/storage-route.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
-import type { LeaseDoor } from './job-api.ts'
+import type { LeaseJobApi } from './job-api.ts'
 import type { LeaseContext } from './parts.ts'
 
 /** If no other member can take the second copy, they are asked again after this time. */
@@ -63,7 +63,7 @@ export class LeaseStorage {
   /**
    * Adds the storage's routes to the doors. @param members all members of the attempt, in the order of the signed list
    */
-  begin(door: Pick<LeaseDoor, 'own' | 'mesh' | 'agent'>, members: readonly ReplicaMember[], info: StorageInfo): void {
+  begin(door: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>, members: readonly ReplicaMember[], info: StorageInfo): void {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
     door.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
@@ -98,7 +98,7 @@ export class LeaseStorage {
 
   /** Serves the storage. It is opened at its first use, or at once if earlier attempts may have left files. */
   #serve(
-    door: Pick<LeaseDoor, 'own' | 'mesh' | 'agent'>,
+    door: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>,
     members: readonly ReplicaMember[],
     info: StorageInfo,
     openStore: () => Promise<DiskStore>
@@ -116,7 +116,7 @@ export class LeaseStorage {
 
   #open(
     store: DiskStore,
-    { agent }: Pick<LeaseDoor, 'agent'>,
+    { agent }: Pick<LeaseJobApi, 'agent'>,
     members: readonly ReplicaMember[],
     { requester, holders }: StorageInfo
   ): PrimaryStorage {

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { CardSample } from '../../gpus/samples.ts'
+import type { GpuSample } from '../../gpus/samples.ts'
 import { LeaseUsage } from './usage.ts'
 
 const unit = (name: string, model: string) => ({
@@ -11,7 +11,7 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
   let now = 1000
   let cpuMs = 500
   let taken = {}
-  let onSamples = (_: readonly CardSample[]): void => {}
+  let onSamples = (_: readonly GpuSample[]): void => {}
   const usage = new LeaseUsage({
     effect: { units: [unit('GPU-a', 'rtx4090'), unit('claimed:0', 'a100')] },
     name: '0123456789',

@@ -1,5 +1,5 @@
 /** Measures how busy the GPUs, the cores and the memory of one lease are, from the start of its work to its end. */
-import type { CardSample, CardSamples } from '../../gpus/samples.ts'
+import type { GpuSample, GpuSamples } from '../../gpus/samples.ts'
 import { known } from '../../gpus/smi-output.ts'
 import type { SetProgress } from '../../../files/data/progress.ts'
 import type { UnitId } from '../../../../protocol/messages/messages.ts'
@@ -32,7 +32,7 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   effect: Pick<LeaseContext['effect'], 'units'>
   privileged: Pick<Privileged, 'usage' | 'diskUsageMib'>
   devices: ReadonlyMap<UnitId, GpuDevice>
-  cards?: CardSamples
+  cards?: GpuSamples
   /** How much of its data sets the lease has. */
   data: () => readonly SetProgress[]
   /** Gets what the lease has taken in all, before it ends. */
@@ -90,7 +90,7 @@ export class LeaseUsage {
     this.feed.end()
   }
 
-  #onCards(samples: readonly CardSample[]): void {
+  #onCards(samples: readonly GpuSample[]): void {
     const at = this.#options.clock.wallMs()
     for (const sample of samples) {
       const { utilisationPct, memoryUsedMib: memoryMib, temperatureC, powerW, memoryTotalMib } = sample

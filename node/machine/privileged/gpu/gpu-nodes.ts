@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { findTool, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
-import { capabilityFile, cardAddress } from './gpu-proc.ts'
+import { capabilityFile, gpuAddress } from './gpu-proc.ts'
 import type { GpuDevice } from '../verbs.ts'
 
 /** The major number of NVIDIA's control node and cards. Other nodes get one when their module is loaded. */
@@ -60,7 +60,7 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
     const fix = "load AMD's driver: modprobe amdgpu"
     return ['/dev/kfd', `/dev/dri/renderD${minor}`].map((path) => ({ path, fix }))
   }
-  const isThere = cardAddress(minor) !== undefined
+  const isThere = gpuAddress(minor) !== undefined
   const card = (path: string, number: number): Node => {
     const made = { major: NVIDIA_MAJOR, minor: number, options: [`-c=${number}`] }
     return { path, ...(isThere ? { made } : {}), fix: '`nvidia-smi` says what is wrong with the driver or the card' }

@@ -42,7 +42,7 @@ function copyFiles(gpus: readonly GpuDevice[], copy: string, parameters: string)
   // CUDA tries to correct the mode of a device node if it is not as the driver's parameters say, and gives up if it
   // cannot. With this parameter it takes the nodes as they are.
   write(join(copy, 'nvidia/params'), parameters.replace(/^(ModifyDeviceFiles): 1$/m, '$1: 0'))
-  const cards = gpus.flatMap(({ minor }) => cardAddress(minor) ?? [])
+  const cards = gpus.flatMap(({ minor }) => gpuAddress(minor) ?? [])
   for (const name of [...SHARED_FILES, ...cards.map((address) => `nvidia/gpus/${address}/information`)]) {
     const file = join(FOLDER, name)
     if (existsSync(file)) write(join(copy, name), readText(file))
@@ -54,7 +54,7 @@ function copyFiles(gpus: readonly GpuDevice[], copy: string, parameters: string)
 }
 
 /** The PCI address of the card with this device minor. Undefined if the driver does not list it. */
-export function cardAddress(minor: number): string | undefined {
+export function gpuAddress(minor: number): string | undefined {
   return namesIn(CARDS).find((address) => parseMinor(readText(join(CARDS, address, 'information'))) === minor)
 }
 

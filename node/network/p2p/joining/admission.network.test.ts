@@ -2,7 +2,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import test, { type ExecutionContext } from 'ava'
 import { connected, makeNode, stopAll, type TestNode, until } from '../_net.ts'
 import type { P2pOptions } from '../options.ts'
-import { DOOR_PROTOCOL } from './admission.ts'
+import { ADMISSION_PROTOCOL } from './admission.ts'
 import type { PeerSource } from '../peer-source.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
@@ -58,7 +58,8 @@ test.serial('a node that others reach only through the busy one may stay', async
   // It is asked to go, since six of seven connections are taken.
   const home = await makeNewcomer(t, door)
   const isAsked = (): boolean =>
-    libp2p?.getConnections().some(({ streams }) => streams.some(({ protocol }) => protocol === DOOR_PROTOCOL)) === true
+    libp2p?.getConnections().some(({ streams }) => streams.some(({ protocol }) => protocol === ADMISSION_PROTOCOL)) ===
+    true
   await home.p2p.start()
   await until(isAsked, 'it is asked to go')
   await until(() => !isAsked(), 'it has answered')

@@ -16,7 +16,7 @@ import { RELAYED_TAG } from '../relay/relay-server.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** A frame with addresses, one a line. The answer is one byte: 1 if the peer goes, 0 if it would like to stay. */
-export const DOOR_PROTOCOL = '/swarm/door/1.0.0'
+export const ADMISSION_PROTOCOL = '/swarm/door/1.0.0'
 const MAX_BYTES = 4096
 const SEND_MS = 5000
 /** How often a newcomer looks whether it has another connection. */
@@ -24,7 +24,7 @@ const LOOK_MS = 50
 /** Streams that a connection is not closed for: those of jobs, and those of relays. */
 const IN_USE = /^\/(swarm\/(mesh|job|blob|relay|direct)|libp2p\/circuit)\//
 
-export interface DoorOptions {
+export interface AdmissionOptions {
   maxConnections: number
   publicPeers: Pick<PublicPeers, 'list'>
   joiner: Pick<Joiner, 'sentOn' | 'isBootstrap'>
@@ -32,9 +32,9 @@ export interface DoorOptions {
   needsRelay: (peer: PeerId) => boolean
 }
 
-export type Door = ReturnType<typeof createDoor>
+export type Admission = ReturnType<typeof createAdmission>
 
-export function createDoor(node: SwarmLibp2p, options: DoorOptions) {
+export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
   const { maxConnections, publicPeers, joiner, needsRelay } = options
   const rng = createRng(Math.floor(Math.random() * 2 ** 32))
   const stopped = new AbortController()
@@ -52,7 +52,7 @@ export function createDoor(node: SwarmLibp2p, options: DoorOptions) {
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(MOVE_MS)])
     let wantsToStay = false
     try {
-      const stream = await connection.newStream(DOOR_PROTOCOL, { signal })
+      const stream = await connection.newStream(ADMISSION_PROTOCOL, { signal })
       signal.addEventListener('abort', () => stream.abort(new Error('the newcomer has not answered')), { once: true })
       await sendFrame(stream, Buffer.from(others.join('\n')), signal)
       await stream.close({ signal })
@@ -99,14 +99,14 @@ export function createDoor(node: SwarmLibp2p, options: DoorOptions) {
   }
   const onIdentify = ({ detail: { connection, protocols } }: CustomEvent<IdentifyResult>): void => {
     // Connections that this node has opened count too: its searches in the DHT never close theirs.
-    if (isRelayed(connection.remoteAddr) || !protocols.includes(DOOR_PROTOCOL)) return
+    if (isRelayed(connection.remoteAddr) || !protocols.includes(ADMISSION_PROTOCOL)) return
     if (isBusy(node.getConnections().length, maxConnections)) void sendOn(connection).catch(() => undefined)
   }
 
   return {
     /** Is called before the node connects to anybody, since peers are told at once what it speaks. */
     start: async (): Promise<void> => {
-      await node.handle(DOOR_PROTOCOL, serve, { maxInboundStreams: 1 })
+      await node.handle(ADMISSION_PROTOCOL, serve, { maxInboundStreams: 1 })
       node.addEventListener('peer:identify', onIdentify)
     },
     stop: () => stopped.abort(new Error('this node is stopping'))

@@ -16,7 +16,7 @@ import type { Reach } from '../p2p.ts'
 import type { Profile, ProfileName } from '../profile.ts'
 import { addressOf, type PublicPeers } from '../relay/public-peers.ts'
 import { createReachability } from './reachability.ts'
-import { createRelayKeeper, createRelaySearch } from '../relay/relay-manager.ts'
+import { createRelayManager, createRelaySearch } from '../relay/relay-manager.ts'
 import { createRelayRate } from '../relay/relay-rate.ts'
 import { createRelayServer } from '../relay/relay-server.ts'
 import type { Reservations } from '../relay/relay-transport.ts'
@@ -76,7 +76,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   })
   const keeper =
     reservations &&
-    createRelayKeeper({
+    createRelayManager({
       reservations,
       peers: publicPeers.list,
       ping: (peer, signal) => node.services.ping.ping(peerIdFromString(peer), { signal }),

@@ -20,7 +20,7 @@ const PING_MS = 5000
 const PAUSE_MS = 5000
 const MAX_PAUSE_MS = 600_000
 
-export interface RelayKeeperOptions {
+export interface RelayManagerOptions {
   reservations: Reservations
   /** Connected public nodes, the nearest first. */
   peers: () => PublicPeer[]
@@ -31,9 +31,9 @@ export interface RelayKeeperOptions {
   search: (signal: AbortSignal) => Promise<void>
 }
 
-export type RelayKeeper = ReturnType<typeof createRelayKeeper>
+export type RelayManager = ReturnType<typeof createRelayManager>
 
-export function createRelayKeeper(options: RelayKeeperOptions) {
+export function createRelayManager(options: RelayManagerOptions) {
   const { reservations } = options
   const stopped = new AbortController()
   const refusals = new RecentMap<PeerId, { pauseMs: number; until: number }>(1024)

@@ -1,7 +1,7 @@
 /** All pieces of a map: what each is, and a key by which it is known again when the same command is entered later. */
 import { hash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
-import type { EntryError } from '../../base/errors.ts'
+import type { WorkloadError } from '../../base/errors.ts'
 import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
 import { type InputFile, isTable, type Source, wrong } from './sources.ts'
 
@@ -207,6 +207,6 @@ class LineReader {
   }
 }
 
-export function hasChanged({ path }: InputFile): EntryError {
+export function hasChanged({ path }: InputFile): WorkloadError {
   return wrong(`${path} has changed since the map began: enter the same command again, which does what has changed`)
 }

@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises'
 import { basename, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
-import { EntryError } from '../../base/errors.ts'
+import { WorkloadError } from '../../base/errors.ts'
 import { matches, PATTERN, type PatternPlace } from './patterns.ts'
 
 /** A file as it was when the map began. */
@@ -189,6 +189,6 @@ async function checkLines({ path, name }: InputFile): Promise<void> {
     throw wrong(`${name} is a ${format} file, and --chunk cuts lines of text: unpack it first, or leave --chunk out`)
 }
 
-export function wrong(message: string): EntryError {
-  return new EntryError('map', 'INPUT', message)
+export function wrong(message: string): WorkloadError {
+  return new WorkloadError('map', 'INPUT', message)
 }

@@ -1,5 +1,5 @@
 /** Keeps a map from mixing results of two versions of a data set or requirements file. */
-import { EntryError } from '../../base/errors.ts'
+import { WorkloadError } from '../../base/errors.ts'
 import type { ProgramJob } from '../../base/program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { changeSince, type Contents, type IdentityNode } from './identity.ts'
@@ -15,7 +15,7 @@ export async function checkUnchanged(node: IdentityNode, { job, contents }: Begu
   const change = contents && (await changeSince(contents, node, job))
   if (change === undefined) return
   const next = 'enter the same command again, which repeats all pieces'
-  throw new EntryError('map', 'INPUT', `${change} has changed since the map began: ${next}`)
+  throw new WorkloadError('map', 'INPUT', `${change} has changed since the map began: ${next}`)
 }
 
 /** The node for the workers of a map. Each job reads the data sets anew, so it is refused once they have changed. */

@@ -3,7 +3,7 @@ import { existsSync, globSync, statSync } from 'node:fs'
 import { open, readdir, rename } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
-import { EntryError } from '../../base/errors.ts'
+import { WorkloadError } from '../../base/errors.ts'
 import type { MapSetup } from '../setup.ts'
 import { filesInJournal } from './outcomes.ts'
 import { RESULTS_FILE } from './outputs.ts'
@@ -86,7 +86,7 @@ export class ResultFolder {
     const foreign = SUMMARIES.find((name) => !written.files.has(name) && written.isTaken(name))
     if (foreign === undefined || this.#isOfOldVersion || (await this.#hasTable())) return
     const message = `${written.pathOf(foreign)} was not written by this map: move it away, or name another folder with --output`
-    throw new EntryError('map', 'DIFFERS', message)
+    throw new WorkloadError('map', 'DIFFERS', message)
   }
 
   /** Records what 0.3.0 has written, while the journal still names it. */

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { MAX_OPINIONS } from '../../../../protocol/map/checks.ts'
 import { Queue } from '../../../core/turns.ts'
 import type { Replica } from '../../serving/replicas/replica.ts'
-import { EntryError } from '../../base/errors.ts'
+import { WorkloadError } from '../../base/errors.ts'
 import { hasChanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
 import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
@@ -234,7 +234,7 @@ export class WorkerLink {
         await work()
         return this.#delivering.clear()
       } catch (error) {
-        if (error instanceof EntryError) throw error
+        if (error instanceof WorkloadError) throw error
         if (!signal.aborted) await this.#delivering.add(error)
         await this.#pause(RETRY_MS)
       }

@@ -1,7 +1,7 @@
 /** The jobs that do the pieces of a map. They are kept in number like the replicas of a service, and by the same code. */
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
-import type { EntryFolder } from '../../base/workload-folder.ts'
+import type { WorkloadFolder } from '../../base/workload-folder.ts'
 import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
@@ -39,7 +39,7 @@ export type MapNode = ServingNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'lo
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
   node: MapNode
-  folder: EntryFolder<MapSetup>
+  folder: WorkloadFolder<MapSetup>
   /** Folder with a folder for the log of each job. */
   logs: string
   setup: MapSetup

@@ -6,7 +6,7 @@ import type { Guest } from '../guest.ts'
 import type { Keys } from '../keys.ts'
 
 /** How a request comes in. */
-export type Door = 'loopback' | 'network' | 'node'
+export type ListenerKind = 'loopback' | 'network' | 'node'
 
 /** Programs of the owner have no `guest`. */
 export interface Caller {
@@ -16,7 +16,7 @@ export interface Caller {
 /** @param options the key of the owner, for programs of this machine, and those of other people */
 export async function findCaller(
   options: { key: string; keys: Pick<Keys, 'find'> },
-  door: Door,
+  door: ListenerKind,
   { headers }: IncomingMessage
 ): Promise<Caller | Refusal> {
   const { key, keys } = options

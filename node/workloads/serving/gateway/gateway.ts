@@ -10,7 +10,7 @@ import type { Duplex } from 'node:stream'
 import { errorBody, refuse } from '../api-errors.ts'
 import { ask, NOT_FOR_GUESTS } from './ask.ts'
 import { BodyRoom } from './body-room.ts'
-import { type Door, findCaller } from './callers.ts'
+import { type ListenerKind, findCaller } from './callers.ts'
 import type { Figures } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
 import type { Keys } from '../keys.ts'
@@ -49,7 +49,7 @@ export class Gateway {
   readonly #options: GatewayOptions
   readonly #pages: WebPages
   readonly #bodies = new BodyRoom()
-  readonly #servers: Record<Door, Server>
+  readonly #servers: Record<ListenerKind, Server>
   /** Node closes only connections that it has opened. */
   readonly #accepted = new Set<Duplex>()
 
@@ -98,7 +98,7 @@ export class Gateway {
     await Promise.all(Object.values(this.#servers).map(closed))
   }
 
-  #door(door: Door): Server {
+  #door(door: ListenerKind): Server {
     const server = createServer((req, res) => {
       this.#answer(door, req, res).catch(() => res.destroy())
     })
@@ -109,7 +109,7 @@ export class Gateway {
     return server
   }
 
-  async #answer(door: Door, req: IncomingMessage, res: ServerResponse): Promise<void> {
+  async #answer(door: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
     this.#pages.mark(req, res)
     if (this.#pages.answer(req, res)) return
     const running = new AbortController()

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
-import type { EntryFolder } from '../../base/workload-folder.ts'
+import type { WorkloadFolder } from '../../base/workload-folder.ts'
 import { isStopping } from '../../base/errors.ts'
 import { endDetail, jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, priceLimit, spent } from './budget.ts'
@@ -27,7 +27,7 @@ const KEPT_RESULTS = 20
 
 export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   node: ServingNode
-  folder: Pick<EntryFolder<ServiceSetup>, 'env' | 'archive'>
+  folder: Pick<WorkloadFolder<ServiceSetup>, 'env' | 'archive'>
   /** Folder with a folder for the log and the results of each replica: GENERATION-TIME, the time when it was submitted. */
   results: string
   setup: () => ServiceSetup

@@ -1,6 +1,6 @@
 /** Finds providers with other GPUs or in other regions for a job that found none. */
 import { EndCause, RefusalCode } from '../../../../../protocol/messages/messages.ts'
-import { gpuClass, MARKETED_CARDS } from '../../../../../protocol/fit/gpu-models.ts'
+import { gpuClass, MARKETED_GPUS } from '../../../../../protocol/fit/gpu-models.ts'
 import { isGpu } from '../../../../../protocol/fit/units.ts'
 import { editDistance } from '../../../../core/config/errors.ts'
 import { answer, type ApiClient } from '../../../http/client.ts'
@@ -39,7 +39,7 @@ export function otherGpus(
   )
   if (there.size === 0) return ''
   const shown = (model: string): string => plain(model).toUpperCase()
-  const known = new Set([...there, ...MARKETED_CARDS.map(({ model }) => model)])
+  const known = new Set([...there, ...MARKETED_GPUS.map(({ model }) => model)])
   const meant = models.flatMap((model) =>
     known.has(model) ? [] : (nearest(model, there) ?? nearest(model, known) ?? [])
   )

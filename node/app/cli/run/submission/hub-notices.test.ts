@@ -2,14 +2,14 @@ import test from 'ava'
 import { apiClient } from '../../../http/client.ts'
 import { socketPath } from '../../../http/socket.ts'
 import { makePlace, serveDouble } from '../../_harness.ts'
-import { withHubNews } from './hub-notices.ts'
+import { withHubNotices } from './hub-notices.ts'
 
 test('the node learns the token of a person before it lists a model, and of no other data set', async (t) => {
   const { dataDir } = makePlace(t)
   const node = await serveDouble(t, dataDir)
   const client = apiClient(socketPath(dataDir))
   const submit = async (path: string, hub?: string): Promise<void> =>
-    await withHubNews(
+    await withHubNotices(
       client,
       { data: [{ name: 'model', path, ...(hub === undefined ? {} : { hub }) }] },
       () => {},

@@ -29,7 +29,7 @@ const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
  * Does `work`, in which the node lists models and images, and says when a busy server keeps it waiting. The node gets the
  * token and the login with which the person reads gated models and private images, since it may run as somebody else.
  */
-export async function withHubNews<T>(
+export async function withHubNotices<T>(
   client: ApiClient,
   { data = [], image, apt, after = [] }: Fetched,
   say: (text: string) => void,
