@@ -66,8 +66,8 @@ test('a copy has what a running node needs, and stays as it is when the clone an
   const { root, write, home } = makeClone(t)
   const node = await use(t, root, home)
   t.deepEqual(filesIn(node.copy), [
-    'node/python/swarm/__init__.py',
     'node/late.ts',
+    'node/python/swarm/__init__.py',
     'package.json',
     'proto/gen/swarm.js',
     'protocol/peer.ts'
