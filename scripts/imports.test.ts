@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test from 'ava'
 import { folderCycles } from './folder-cycles.ts'
-import { checkImports, importsOf, readDeclared, readSources, resolveImport } from './imports.ts'
+import { checkImports, importsOf, isTestFile, readDeclared, readSources, resolveImport } from './imports.ts'
 import { ROOT } from './suite.ts'
 
 const declared = { all: new Set(['libp2p', 'uint8arrays', 'ava', 'protobufjs']), dev: new Set(['ava']) }
@@ -14,6 +14,31 @@ function check(files: Record<string, string>): string[] {
   const sources = new Map(Object.entries(files))
   return checkImports(sources, declared, (path) => sources.has(path))
 }
+
+/** Every import between files of the repository, as the importing file and its target. */
+const edges = [...repository].flatMap(([file, source]) =>
+  importsOf(source).map((specifier) => ({ file, target: resolveImport(file, specifier) }))
+)
+
+test('no layer of the node imports a later one, except in tests', (t) => {
+  const layers = ['machine', 'core', 'network', 'files', 'lease', 'jobs', 'workloads', 'app']
+  const layerOf = (path: string): number => layers.findIndex((layer) => path.startsWith(`node/${layer}/`))
+  const inLayers = edges.filter(({ file }) => layerOf(file) >= 0 && !isTestFile(file))
+  t.is(new Set(inLayers.map(({ file }) => layerOf(file))).size, layers.length, 'every layer exists')
+  t.deepEqual(
+    inLayers.filter(({ file, target }) => layerOf(target) > layerOf(file)),
+    []
+  )
+})
+
+test('maps, pipelines and the base of the workloads import nothing of serving', (t) => {
+  const independent = edges.filter(({ file }) => /^node\/workloads\/(base|maps|pipelines)\//.test(file))
+  t.not(independent.length, 0)
+  t.deepEqual(
+    independent.filter(({ target }) => target.startsWith('node/workloads/serving/')),
+    []
+  )
+})
 
 test('every import of this repository is allowed', (t) => {
   t.deepEqual(

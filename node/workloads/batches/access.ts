@@ -1,8 +1,8 @@
 /** How the lines of a batch get to replicas: through the service that has their model, and within the limits of their key. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Changes } from '../../core/changes.ts'
-import type { Refusal } from '../serving/api-errors.ts'
-import { isFull } from '../serving/connections.ts'
+import type { Refusal } from '../base/api-errors.ts'
+import { isFull } from '../base/replicas/connections.ts'
 import type { Figures } from '../serving/metrics.ts'
 import type { Guest, Tokens } from '../serving/guest.ts'
 import { costOf } from '../serving/gateway/api-paths.ts'

@@ -1,7 +1,7 @@
 /** The batches of this node: files of questions that its services answer while they have nothing else to do. */
 import { join } from 'node:path'
 import { BATCH_FILE_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import type { Asker } from '../serving/gateway/gateway.ts'
 import { findTarget, servicesFor } from '../serving/gateway/target.ts'

@@ -9,7 +9,7 @@ import { isDiskFull, usableBytes } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { readJson } from '../../core/text/json.ts'
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 
 const GIB = 1024 * 1024 * 1024
 /** All files of the programs of this machine together, and those of each other key. */

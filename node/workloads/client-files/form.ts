@@ -1,5 +1,5 @@
 /** Reads a form part by part, in the shape in which browsers and OpenAI's clients send files. So no file has to fit into memory. */
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 
 const MAX_HEAD_BYTES = 16 * 1024
 const END_OF_HEAD = Buffer.from('\r\n\r\n')

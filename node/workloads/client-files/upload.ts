@@ -2,7 +2,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { BATCH_FILE_S, type ClientFiles, type FileObject } from './client-files.ts'
 import { partsOf } from './form.ts'
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 
 const MIB = 1024 * 1024
 /** What OpenAI takes for a batch. */

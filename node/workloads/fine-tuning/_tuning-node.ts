@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { Duplex } from 'node:stream'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { Attachment, JobResult, JobSubmission, JobView } from '../../jobs/job.ts'
-import { FakeNode, type Program } from '../serving/_fake-node.ts'
+import { FakeNode, type Program } from '../base/_fake-node.ts'
 import { FrameReader, Received, Sent } from '../../files/transfer/shell-frames.ts'
 
 /** Plays a program that trains: writes to `output`, and rejects if it fails. */

@@ -1,7 +1,7 @@
 /** How a running engine is told to load an adapter. */
 import type { IncomingMessage } from 'node:http'
 import { TuningEngine } from '../serving/setup.ts'
-import type { Asked } from '../serving/connections.ts'
+import type { Asked } from '../base/replicas/connections.ts'
 
 const LOAD_TIMEOUT_MS = 300_000
 /**

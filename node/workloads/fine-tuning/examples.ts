@@ -1,7 +1,7 @@
 /** Checks the lines of a training file before any provider is paid for reading them. */
 import { readFile } from 'node:fs/promises'
 import { setImmediate } from 'node:timers/promises'
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 import type { Check } from '../client-files/upload.ts'
 
 const ROLES = ['system', 'developer', 'user', 'assistant', 'tool', 'function']

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto'
 import { basename, join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
-import { RefusedError } from '../serving/api-errors.ts'
+import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ServiceSetup } from '../serving/setup.ts'

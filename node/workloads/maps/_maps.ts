@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava'
 import { freePort } from '../../core/_free-port.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import { FakeNode } from '../serving/_fake-node.ts'
+import { FakeNode } from '../base/_fake-node.ts'
 import { Maps, type MapsOptions, type MapSubmission } from './maps.ts'
 import { MapState, type MapView } from './setup.ts'
 

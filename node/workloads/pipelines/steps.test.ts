@@ -5,7 +5,7 @@ import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { ResultGoneError } from '../../files/data/errors.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import { FakeNode } from '../serving/_fake-node.ts'
+import { FakeNode } from '../base/_fake-node.ts'
 import type { StepsSubmission, StepsView } from './setup.ts'
 import { Steps, type StepsOptions } from './steps.ts'
 

@@ -1,7 +1,7 @@
 /** An engine that answers in the shapes of OpenAI's API, without a model. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
-import type { Program } from './_fake-node.ts'
+import type { Program } from '../base/_fake-node.ts'
 
 /** The words of its answers, each a token. */
 export const WORDS = ['Grüße', ' from', ' the', ' engine']

@@ -1,7 +1,7 @@
 /** Programs of replicas that answer as engines for models do, for tests. */
 import type { RequestListener, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
-import type { Program } from './_fake-node.ts'
+import type { Program } from '../base/_fake-node.ts'
 
 /** An engine that names itself in `x-replica`, and leaves the answer to questions to the test. */
 export const engine =

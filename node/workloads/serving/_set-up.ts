@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import { FakeNode, type Program } from './_fake-node.ts'
+import { FakeNode, type Program } from '../base/_fake-node.ts'
 import { Services, type ServicesOptions, type ServiceSubmission } from './services.ts'
 
 /** Longer than a timer of Node can wait. */

@@ -2,7 +2,7 @@ import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { polite, readyCount, strict } from './_engines.ts'
-import type { Program } from './_fake-node.ts'
+import type { Program } from '../base/_fake-node.ts'
 import { setUp, until } from './_set-up.ts'
 
 test('a changed program takes over without a failed request', async (t) => {

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import test from 'ava'
-import type { Program } from './_fake-node.ts'
+import type { Program } from '../base/_fake-node.ts'
 import { setUp, until } from './_set-up.ts'
 
 /** Answers questions when the test says so. */

@@ -1,9 +1,10 @@
 /** What clients and people see of a service. */
 import { isHubAddress, parseHubAddress } from '../../files/models/address.ts'
-import type { Refusal } from './api-errors.ts'
-import { spent } from './replicas/budget.ts'
+import type { Refusal } from '../base/api-errors.ts'
+import { spent } from '../base/replicas/budget.ts'
 import type { Service } from './service.ts'
-import { isResting, ReplicaState, type ServiceSetup, type ServiceView } from './setup.ts'
+import { ReplicaState } from '../base/replicas/plan.ts'
+import { isResting, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
 import { given } from '../../core/given.ts'
 

@@ -2,7 +2,7 @@
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../core/semaphore.ts'
-import { limitHeaders, type Refusal } from './api-errors.ts'
+import { limitHeaders, type Refusal } from '../base/api-errors.ts'
 
 /** When a client with too many requests at one time may try again. */
 const SOON_MS = 1000

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { inWords } from '../base/state-file.ts'
-import { FakeNode } from './_fake-node.ts'
+import { FakeNode } from '../base/_fake-node.ts'
 import { Service } from './service.ts'
 import type { ServiceSetup, ServiceView } from './setup.ts'
 

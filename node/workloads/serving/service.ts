@@ -3,18 +3,18 @@ import { join } from 'node:path'
 import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
-import type { Refusal } from './api-errors.ts'
+import type { Refusal } from '../base/api-errors.ts'
 import { isGivenTo, viewOf, whyNone } from './description.ts'
 import type { Backends, Limits } from './gateway/forward.ts'
 import { HeldRequests } from './gateway/held-requests.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import { WaitingLine } from './gateway/waiting-line.ts'
-import { affordable } from './replicas/budget.ts'
-import type { Replica, ServingNode } from './replicas/replica.ts'
-import { ReplicaSet } from './replicas/replica-set.ts'
-import { Scaler } from './replicas/scaler.ts'
-import type { Decision } from './replicas/scaling.ts'
+import { affordable } from '../base/replicas/budget.ts'
+import type { Replica, ReplicaNode } from '../base/replicas/replica.ts'
+import { ReplicaSet } from '../base/replicas/replica-set.ts'
+import { Scaler } from './scaling/scaler.ts'
+import type { Decision } from './scaling/scaling.ts'
 import {
   isResting,
   rangeOf,
@@ -29,7 +29,7 @@ import { changed, givenUp, knownModels, observed, replaced, restingAfterEnd, wit
 const UNKNOWN_START_MS = 120_000
 
 export interface ServiceOptions {
-  node: ServingNode
+  node: ReplicaNode
   folder: WorkloadFolder<ServiceSetup>
   /** Folder with a folder for the log and the results of each replica. */
   results: string

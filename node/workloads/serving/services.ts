@@ -10,7 +10,7 @@ import { filesBeside, type PinningNode, type ProgramJob, withPinnedSystem } from
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
-import type { ServingNode } from './replicas/replica.ts'
+import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Service } from './service.ts'
 import { Sharing } from './sharing.ts'
 import { ShownBatches } from './shown-batches.ts'
@@ -30,7 +30,7 @@ export interface ServiceSubmission extends ServicePlan {
 }
 
 export interface ServicesOptions {
-  node: ServingNode & Pick<SwarmNode, 'invited'> & PinningNode & { data: Pick<DataNode, 'pin'> }
+  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & { data: Pick<DataNode, 'pin'> }
   dataDir: string
   maxArchiveBytes: () => number
   /** Web pages that may ask services, besides those of this machine. Default: none */

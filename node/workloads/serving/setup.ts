@@ -1,24 +1,11 @@
 /** Services as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { ProgramJob } from '../base/program-job.ts'
+import type { ReplicaRange, ReplicaSetPlan, ReplicaSetSetup, ReplicaView } from '../base/replicas/plan.ts'
 import type { FigureRow } from './metrics.ts'
 
-/** From so many replicas to so many, as requests need them. */
-export interface ReplicaRange {
-  min: number
-  max: number
-}
-
 /** What a service runs, and how many times. */
-export interface ServicePlan {
-  /** The jobs of all replicas. */
-  job: ProgramJob
-  /** The port at which the program answers HTTP. */
-  port: number
-  /** A path that answers with 2xx once the program can take requests. Without one, any answer counts that is no error. */
-  health?: string | undefined
-  /** With 0 the service rests: it keeps its name, its address and its keys, and answers nothing. */
-  replicas: number | ReplicaRange
+export interface ServicePlan extends ReplicaSetPlan {
   /** The most requests that a replica gets at one time. */
   maxRequests: number
   /** How many of them its program answers at one time. The others wait, and keys take turns. Default: all */
@@ -27,14 +14,8 @@ export interface ServicePlan {
   targetRequests?: number | undefined
   /** Replicas that follow demand: the last one ends after this time without a request, if none has to be kept. */
   idleMs?: number | undefined
-  /** The most that all replicas together may cost in an hour, in millionths of a credit. Default: no limit. */
-  budgetMicroPerHour?: number | undefined
   /** When all replicas end, so that the service rests. Default: when its user stops it. */
   endsAt?: number | undefined
-  /** How long the program may take until it answers. */
-  loadMs: number
-  /** Whether the service may pause while its program is changed, if no provider has room for the old and the new one. */
-  mayPause?: boolean | undefined
   /** Absent if its model cannot be fine-tuned. */
   tuning?: TuningPlan | undefined
 }
@@ -43,19 +24,11 @@ export interface ServicePlan {
 export type ServiceChange = Partial<Pick<ServicePlan, 'replicas' | 'parallelRequests' | 'mayPause' | 'endsAt'>>
 
 /** The content of `service.json`. */
-export interface ServiceSetup extends ServicePlan {
-  name: string
-  openedAt: number
-  /** Grows with each change of the program. Replicas of earlier ones are replaced. */
-  generation: number
-  /** The programs before, whose replicas may still run, also after a restart of the node. */
-  earlier?: ReplicaPlan[]
+export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
   /** Whether this program has ever answered. The one before is kept until then. */
   hasAnswered?: boolean
   /** The last change did not run, and this program took its place again. Absent after another change. */
   takenBack?: { generation: number; failure: string }
-  /** Why the service was given up. Absent while it is kept up. */
-  failure?: string
   /** Names of its models when a replica was last ready. Requests name them also while no replica runs. */
   models?: string[]
 }
@@ -68,42 +41,6 @@ export function rangeOf({ replicas }: Pick<ServicePlan, 'replicas'>): ReplicaRan
 /** Whether its user has ended all replicas, and no request starts one. */
 export function isResting(plan: Pick<ServicePlan, 'replicas'>): boolean {
   return rangeOf(plan).max === 0
-}
-
-/** What it takes to follow the replicas of one generation. */
-export type ReplicaPlan = Pick<ServiceSetup, 'generation' | 'port' | 'health' | 'loadMs' | 'job'>
-
-export const ReplicaState = {
-  /** Its job looks for a provider, or is being prepared there. */
-  placing: 'placing',
-  /** All providers that fit are busy. Its job asks them again and again. */
-  waiting: 'waiting',
-  /** The program runs and does not answer yet. */
-  loading: 'loading',
-  ready: 'ready',
-  /** It was ready, and does not answer its health check. It gets no requests. */
-  silent: 'silent',
-  /** It gets no new requests, and ends when it has answered those that it has. */
-  leaving: 'leaving'
-} as const
-export type ReplicaState = (typeof ReplicaState)[keyof typeof ReplicaState]
-
-export interface ReplicaView {
-  job: JobId
-  state: ReplicaState
-  generation: number
-  /** Names of its providers. Empty until they are found. */
-  providers: string[]
-  /** What it does, such as `fetching model: 26 % of 8.0 GB`. Absent if it takes requests. */
-  doing?: string
-  /** When it began with that. Present with `doing`. */
-  sinceAt?: number
-  /** Requests under way. */
-  outstanding: number
-  /** Requests that it has answered. */
-  answered: number
-  /** How long requests wait for the first byte. Absent before the first. */
-  firstByteMs?: number
 }
 
 /** A batch that a service answers. */

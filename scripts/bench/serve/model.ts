@@ -1,5 +1,5 @@
 /** Engines in virtual time, behind the balancer of services. They have unequal speeds, and keep the beginnings of prompts. */
-import { Load, type Loaded, quickest } from '../../../node/workloads/serving/load.ts'
+import { Load, type Loaded, quickest } from '../../../node/workloads/base/replicas/load.ts'
 import { digestsOf, Prefixes } from '../../../node/workloads/serving/gateway/prefixes.ts'
 import { Kernel } from '../../../testnet/sim/kernel.ts'
 import { lognormal } from '../../../testnet/sim/math/distribution.ts'

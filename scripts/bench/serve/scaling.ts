@@ -9,7 +9,7 @@ import {
   decideReplicas,
   SECONDS,
   type Scale
-} from '../../../node/workloads/serving/replicas/scaling.ts'
+} from '../../../node/workloads/serving/scaling/scaling.ts'
 import type { Bench } from '../bench.ts'
 import { DAY_S, requestsOf, SERVICE_KINDS, type TimedRequest } from './demand.ts'
 

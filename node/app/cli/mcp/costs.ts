@@ -1,6 +1,6 @@
 /** What the jobs and services of agents have cost, and can still cost. */
 import type { JobView } from '../../../jobs/job.ts'
-import { hourlyCost } from '../../../workloads/serving/replicas/budget.ts'
+import { hourlyCost } from '../../../workloads/base/replicas/budget.ts'
 import { answer, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { HOUR_MS } from '../format/units.ts'
 import { type CostOf, END_MS, type Expense } from './spending.ts'

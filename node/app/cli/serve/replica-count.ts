@@ -1,6 +1,7 @@
 /** The number of replicas as people write it: `2`, or `1..8` if it shall follow demand. */
 import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
-import type { ReplicaRange, ServicePlan } from '../../../workloads/serving/setup.ts'
+import type { ReplicaRange } from '../../../workloads/base/replicas/plan.ts'
+import type { ServicePlan } from '../../../workloads/serving/setup.ts'
 import { UsageError } from '../command/errors.ts'
 import { count } from '../format/units.ts'
 

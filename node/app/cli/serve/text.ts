@@ -1,5 +1,6 @@
 /** What the command line says of services. */
-import type { BatchView, ReplicaView, ServiceView } from '../../../workloads/serving/setup.ts'
+import type { ReplicaView } from '../../../workloads/base/replicas/plan.ts'
+import type { BatchView, ServiceView } from '../../../workloads/serving/setup.ts'
 import { plain } from '../format/text.ts'
 import { duration, roughly } from '../format/units.ts'
 import type { Sink } from '../terminal/output.ts'

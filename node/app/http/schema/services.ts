@@ -1,7 +1,8 @@
 /** Schemas of services, and of the request that starts one. */
 import * as z from 'zod'
 import { MAX_REPLICAS } from '../../../jobs/fields/table.ts'
-import { ReplicaState, type ReplicaView, type ServiceView, TuningEngine } from '../../../workloads/serving/setup.ts'
+import { ReplicaState, type ReplicaView } from '../../../workloads/base/replicas/plan.ts'
+import { type ServiceView, TuningEngine } from '../../../workloads/serving/setup.ts'
 import { apiShape } from '../../../jobs/fields/schema.ts'
 import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'

@@ -1,5 +1,5 @@
 /** Decides when a worker is given up because requests to it keep failing. */
-import type { Replica } from '../../serving/replicas/replica.ts'
+import type { Replica } from '../../base/replicas/replica.ts'
 
 /** With the pauses between them, that takes five seconds or more. */
 const MAX_IN_A_ROW = 10

@@ -6,10 +6,10 @@ import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
 import type { PinningNode } from '../../base/program-job.ts'
-import type { Turn } from '../../serving/load.ts'
-import type { Replica, ServingNode } from '../../serving/replicas/replica.ts'
-import { ReplicaSet } from '../../serving/replicas/replica-set.ts'
-import { ReplicaState, type ServiceSetup } from '../../serving/setup.ts'
+import type { Turn } from '../../base/replicas/load.ts'
+import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
+import { ReplicaSet } from '../../base/replicas/replica-set.ts'
+import { ReplicaState, type ReplicaSetSetup } from '../../base/replicas/plan.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import type { MapSetup, WorkerView } from '../setup.ts'
 import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
@@ -34,7 +34,7 @@ export interface Origin {
 }
 
 /** The part of a node that maps use. */
-export type MapNode = ServingNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs'> & PinningNode
+export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs'> & PinningNode
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
@@ -84,7 +84,7 @@ export class Workers {
   constructor(options: WorkersOptions) {
     const { node, folder, logs, wanted, now, onChange, giveUp } = options
     this.#options = options
-    const setup = asService(options.setup)
+    const setup = asReplicaSet(options.setup)
     this.#replicas = new ReplicaSet({
       ...{ node, folder, results: logs, wanted, now, onChange, giveUp },
       setup: () => setup,
@@ -283,8 +283,8 @@ function placeOf(addrs: readonly string[]): string {
   return four ?? six ?? ''
 }
 
-/** What keeps replicas goes by the plan of a service. */
-function asService({ name, openedAt, job }: MapSetup): ServiceSetup {
+/** The workers of a map are the replicas of one program. */
+function asReplicaSet({ name, openedAt, job }: MapSetup): ReplicaSetSetup {
   return {
     ...{ name, openedAt, generation: 1 },
     // A map has many jobs, whose ends are no news.
@@ -292,7 +292,6 @@ function asService({ name, openedAt, job }: MapSetup): ServiceSetup {
     port: PORT,
     health: '/health',
     loadMs: LOAD_MS,
-    replicas: { min: 0, max: Number.MAX_SAFE_INTEGER },
-    maxRequests: 1
+    replicas: { min: 0, max: Number.MAX_SAFE_INTEGER }
   }
 }

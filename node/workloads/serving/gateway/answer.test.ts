@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI, { APIError } from 'openai'
-import type { Program } from '../_fake-node.ts'
+import type { Program } from '../../base/_fake-node.ts'
 import { engine } from '../_engines.ts'
 import { setUp, until } from '../_set-up.ts'
 

@@ -1,8 +1,8 @@
 /** Passes the answer of a replica on to a client while it comes. One that was cut short never looks whole. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { errorBody, type Refusal } from '../api-errors.ts'
-import type { Asked } from '../connections.ts'
+import { errorBody, type Refusal } from '../../base/api-errors.ts'
+import type { Asked } from '../../base/replicas/connections.ts'
 import type { RequestFigures } from '../metrics.ts'
 import { eachPart } from './each-part.ts'
 import type { Meter } from './meter.ts'

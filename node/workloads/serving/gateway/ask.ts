@@ -1,7 +1,7 @@
 /** Brings a request to the service that it is for, and counts what the answer took. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { headersForReplica } from './answer.ts'
-import { type Refusal, refuse } from '../api-errors.ts'
+import { type Refusal, refuse } from '../../base/api-errors.ts'
 import { costOf, isForGuests } from './api-paths.ts'
 import type { Figures } from '../metrics.ts'
 import { type Backend, forward } from './forward.ts'

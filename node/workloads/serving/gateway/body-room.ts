@@ -1,7 +1,7 @@
 /** The memory for the bodies of all requests under way. Further requests wait for room. */
 import type { IncomingMessage } from 'node:http'
 import { Semaphore } from '../../../core/semaphore.ts'
-import type { Refusal } from '../api-errors.ts'
+import type { Refusal } from '../../base/api-errors.ts'
 import { bodyAtHand, bodyOf, MAX_BODY_BYTES } from './question.ts'
 
 const MAX_BYTES = 512 * 1024 * 1024

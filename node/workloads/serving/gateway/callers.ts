@@ -1,7 +1,7 @@
 /** Finds out who sends a request, by its key and the door through which it comes. */
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import type { Refusal } from '../api-errors.ts'
+import type { Refusal } from '../../base/api-errors.ts'
 import type { Guest } from '../guest.ts'
 import type { Keys } from '../keys.ts'
 

@@ -1,9 +1,9 @@
 /** Passes a request to a replica, and to another one if that fails before anything of the answer has come. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { breakOff, pass, type Passed } from './answer.ts'
-import { type Refusal, refuse } from '../api-errors.ts'
-import { type Asked, isFull } from '../connections.ts'
-import { type Loaded, quickest, type Turn } from '../load.ts'
+import { type Refusal, refuse } from '../../base/api-errors.ts'
+import { type Asked, isFull } from '../../base/replicas/connections.ts'
+import { type Loaded, quickest, type Turn } from '../../base/replicas/load.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
 import type { WaitingLine } from './waiting-line.ts'

@@ -1,5 +1,5 @@
 /** Requests that wait for a replica to start. Services that may have no replica at all start one when a request comes. */
-import type { Refusal } from '../api-errors.ts'
+import type { Refusal } from '../../base/api-errors.ts'
 
 /** Clients of OpenAI's API give up after 10 minutes. They get an answer before that. */
 const MAX_HELD_MS = 9 * 60_000

@@ -1,6 +1,6 @@
 /** The body of a request: read whole, so that another replica can get it too, and understood as far as it matters here. */
 import type { IncomingMessage } from 'node:http'
-import type { Refusal } from '../api-errors.ts'
+import type { Refusal } from '../../base/api-errors.ts'
 import { eachPart } from './each-part.ts'
 import { jsonFault } from './json-fault.ts'
 import { withMember } from './json-member.ts'

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava'
-import { Load } from '../load.ts'
+import { Load } from '../../base/replicas/load.ts'
 import type { Backend } from './forward.ts'
 import { Spare } from './spare.ts'
 

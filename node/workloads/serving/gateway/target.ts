@@ -1,5 +1,5 @@
 /** Finds the service that a request is for. */
-import type { Refusal } from '../api-errors.ts'
+import type { Refusal } from '../../base/api-errors.ts'
 import { withSingleSlashes } from '../../../core/text/single-slashes.ts'
 import type { Guest } from '../guest.ts'
 import type { Backend, Backends } from './forward.ts'

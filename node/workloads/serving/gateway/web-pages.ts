@@ -3,7 +3,7 @@
  * key only then. Pages of this machine may, and those of the origins that the owner names.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Refusal, refuse } from '../api-errors.ts'
+import { type Refusal, refuse } from '../../base/api-errors.ts'
 
 /** Means all pages, as an origin of `SWARM_WEB_ORIGINS`. */
 const ALL = '*'

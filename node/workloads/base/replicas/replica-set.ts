@@ -4,12 +4,12 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
-import type { WorkloadFolder } from '../../base/workload-folder.ts'
-import { isStopping } from '../../base/errors.ts'
+import type { WorkloadFolder } from '../workload-folder.ts'
+import { isStopping } from '../errors.ts'
 import { endDetail, jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, priceLimit, spent } from './budget.ts'
-import { Replica, type ReplicaEnd, type ReplicaOptions, type ServingNode } from './replica.ts'
-import { ReplicaState, type ServiceSetup } from '../setup.ts'
+import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
+import { ReplicaState, type ReplicaSetSetup } from './plan.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000
@@ -26,11 +26,11 @@ const HAS_LOG: readonly EndCause[] = [EndCause.failed, EndCause.outOfMemory, End
 const KEPT_RESULTS = 20
 
 export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
-  node: ServingNode
-  folder: Pick<WorkloadFolder<ServiceSetup>, 'env' | 'archive'>
+  node: ReplicaNode
+  folder: Pick<WorkloadFolder<ReplicaSetSetup>, 'env' | 'archive'>
   /** Folder with a folder for the log and the results of each replica: GENERATION-TIME, the time when it was submitted. */
   results: string
-  setup: () => ServiceSetup
+  setup: () => ReplicaSetSetup
   /** How many replicas there should be. */
   wanted: () => number
   /** Monotonic, ms. */

@@ -1,19 +1,18 @@
-/** One replica of a service: an ordinary job whose program answers HTTP at a port. */
+/** One replica of a service or worker of a map: an ordinary job whose program answers HTTP at a port. */
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type JobId, type Outcome, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { type JobFunnel, JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { type Cost, hourlyCost } from './budget.ts'
-import { type Asked, Connections, isAway, isCut, isFull, isShut } from '../connections.ts'
-import { modelsIn } from '../model-list.ts'
-import type { Backend } from '../gateway/forward.ts'
-import { Load } from '../load.ts'
+import { type Asked, Connections, isAway, isCut, isFull, isShut } from './connections.ts'
+import { modelsIn } from './model-list.ts'
+import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
-import { type ReplicaPlan, ReplicaState, type ReplicaView } from '../setup.ts'
+import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
 
-/** The part of a node that services use. */
-export type ServingNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
+/** The part of a node that replicas use. */
+export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
 
 /** Programs that answer but have no such path are ready too. */
 const DEFAULT_HEALTH = '/health'
@@ -33,7 +32,7 @@ const BUSY_MS = 3_000
 const MAX_DELAY_MS = 2_147_483_647
 
 export interface ReplicaOptions {
-  node: ServingNode
+  node: ReplicaNode
   job: JobId
   generation: number
   /** Whether it was submitted before this node last started. */
@@ -58,7 +57,7 @@ export interface ReplicaEnd {
   funnel?: JobFunnel
 }
 
-export class Replica implements Backend {
+export class Replica {
   readonly load: Load
   readonly generation: number
   /** Names of its models, if it speaks OpenAI's API. */

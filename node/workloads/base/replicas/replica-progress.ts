@@ -3,7 +3,7 @@ import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { preparingText } from '../../../core/preparing.ts'
-import { type ReplicaPlan, ReplicaState, type ReplicaView } from '../setup.ts'
+import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
 
 const MAX_NAMES = 3
 

@@ -2,7 +2,7 @@
  * How many replicas the requests of a service need. This file decides and does nothing else: `Scaler` has the clock and counts
  * the requests. `npm run bench:serve` compares the rules with others.
  */
-import type { ReplicaRange } from '../setup.ts'
+import type { ReplicaRange } from '../../base/replicas/plan.ts'
 
 /** Requests at one time for a replica, unless the user says how many. Most engines answer so many without getting much slower. */
 export const DEFAULT_TARGET_REQUESTS = 10

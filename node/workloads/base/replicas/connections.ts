@@ -1,12 +1,12 @@
 /** HTTP connections to the port of a replica. Each is a stream through its provider's node, and is used again. */
 import { Agent, type ClientRequest, type IncomingMessage, request, type RequestOptions } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { JobId } from '../../../protocol/messages/messages.ts'
-import { Semaphore } from '../../core/semaphore.ts'
-import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import type { SwarmNode } from '../../jobs/node.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import type { ServicePlan } from './setup.ts'
+import type { JobId } from '../../../../protocol/messages/messages.ts'
+import { Semaphore } from '../../../core/semaphore.ts'
+import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import type { SwarmNode } from '../../../jobs/node.ts'
+import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import type { ReplicaSetPlan } from './plan.ts'
 
 /** The longest wait for a connection to a replica that was ready before. Others may wait in line for as long as this works. */
 const CONNECT_MS = 5_000
@@ -20,7 +20,7 @@ const MAX_OPENING = 12
 /** Idle connections that are kept. A burst opens more, and they close after it. */
 const MAX_IDLE = 32
 
-type Plan = Pick<ServicePlan, 'port' | 'job'>
+type Plan = Pick<ReplicaSetPlan, 'port' | 'job'>
 
 /** What a request to a replica needs. */
 export interface Asked {

@@ -10,12 +10,10 @@ import { Invited } from '../../jobs/invitations/invited.ts'
 import type { JobSubmission, JobView, PortTarget } from '../../jobs/job.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
-import type { ServicesOptions } from './services.ts'
+import type { ReplicaNode } from './replicas/replica.ts'
 
 /** Answers like an engine, and tells in `x-replica` which replica it is. */
 export type Program = (job: string, submission: JobSubmission) => RequestListener
-
-type ServingParts = ServicesOptions['node']
 
 const nodes = new Map<PeerId, FakeNode>()
 
@@ -25,7 +23,7 @@ interface Running {
   ended: PromiseWithResolvers<void>
 }
 
-export class FakeNode implements ServingParts {
+export class FakeNode implements ReplicaNode {
   readonly views = new Map<string, JobView>()
   readonly submitted: JobSubmission[] = []
   readonly identity = createIdentity()

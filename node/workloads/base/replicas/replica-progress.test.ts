@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { JobView } from '../../../jobs/job.ts'
-import type { ProgramJob } from '../../base/program-job.ts'
+import type { ProgramJob } from '../program-job.ts'
 import { ReplicaProgress } from './replica-progress.ts'
 
 const plan = { port: 8000, job: { data: [{ name: 'model', path: 'hf:a/b' }] } as unknown as ProgramJob }
