@@ -47,7 +47,8 @@ export function parseMigIds(xml: string): MigIds {
   const ids: MigIds = new Map()
   for (const gpu of xml.split(/<gpu id=/).slice(1)) {
     const uuid = /<uuid>(GPU-[0-9a-f-]+)<\/uuid>/i.exec(gpu)?.[1]
-    for (const [, block = ''] of gpu.matchAll(/<mig_device>([\s\S]*?)<\/mig_device>/g)) {
+    for (const rest of gpu.split('<mig_device>').slice(1)) {
+      const [block = ''] = rest.split('</mig_device>', 1)
       const number = (tag: string): number => Number(new RegExp(`<${tag}>\\s*(\\d+)`).exec(block)?.[1] ?? Number.NaN)
       const found = {
         gpuInstance: number('gpu_instance_id'),
