@@ -35,6 +35,6 @@ for (const peer of ['r3', 'p0', 'p1', 'p2']) {
         )
     }
     t.log(String(totals))
-    t.pass()
+    t.true(totals.crashes > 0, 'no crash was simulated')
   })
 }

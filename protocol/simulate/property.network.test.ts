@@ -17,7 +17,7 @@ for (const [from, to] of ranges) {
     const totals = new Totals()
     for (let seed = from; seed < to; seed++) totals.add(runSeed(t, seed, true))
     t.log(String(totals))
-    t.pass()
+    t.notDeepEqual(totals.outcomes, {}, 'no job ran')
   })
 }
 
@@ -26,7 +26,7 @@ for (const [from, to] of ranges.filter((_, at) => at % 3 === 0)) {
     const totals = new Totals()
     for (let seed = from; seed < to; seed++) totals.add(runSeed(t, seed, false))
     t.log(String(totals))
-    t.pass()
+    t.notDeepEqual(totals.outcomes, {}, 'no job ran')
   })
 }
 

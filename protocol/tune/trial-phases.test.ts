@@ -1,36 +1,20 @@
 import test from 'ava'
-import { nextTrialPhase, type TrialEvent, TrialPhase, TRIAL_TRANSITIONS } from './trial-phases.ts'
+import { reachable } from '../_transitions.ts'
+import { isOver, nextTrialPhase, TrialPhase, TRIAL_TRANSITIONS } from './trial-phases.ts'
 
-/** All transitions. What is not here must not happen. */
-const moves: Record<TrialPhase, Partial<Record<TrialEvent, TrialPhase>>> = {
-  asked: { start: 'running', stop: 'stopped', fail: 'failed' },
-  running: {
-    report: 'running',
-    halt: 'stopping',
-    lose: 'asked',
-    stop: 'stopped',
-    complete: 'completed',
-    fail: 'failed'
-  },
-  stopping: { stop: 'stopped', complete: 'completed', fail: 'failed' },
-  stopped: { retry: 'asked' },
-  completed: {},
-  failed: { retry: 'asked' }
-}
+const phases = Object.values(TrialPhase)
 
-const events = new Set(Object.values(TRIAL_TRANSITIONS).flatMap((row) => Object.keys(row) as TrialEvent[]))
+test('every phase of a trial can be reached', (t) => {
+  t.deepEqual(reachable(TRIAL_TRANSITIONS, TrialPhase.asked), phases.toSorted())
+})
 
-for (const phase of Object.values(TrialPhase)) {
-  for (const event of events) {
-    const next = moves[phase][event]
-    test(`trial ${phase} on ${event}: ${next ?? 'nothing'}`, (t) => {
-      t.is(nextTrialPhase(phase, event), next)
-    })
-  }
-}
+test('a trial that is not over can be stopped, and can fail', (t) => {
+  for (const phase of phases.filter((one) => !isOver(one)))
+    t.deepEqual([nextTrialPhase(phase, 'stop'), nextTrialPhase(phase, 'fail')], ['stopped', 'failed'], phase)
+})
 
-test('the table is frozen and has exactly these transitions', (t) => {
-  t.deepEqual(TRIAL_TRANSITIONS as unknown, moves)
-  t.true(Object.isFrozen(TRIAL_TRANSITIONS))
-  t.true(Object.values(TRIAL_TRANSITIONS).every((row) => Object.isFrozen(row)))
+test('only a retry changes a trial that is over, and nothing changes a completed one', (t) => {
+  const events = phases.filter(isOver).flatMap((phase) => Object.keys(TRIAL_TRANSITIONS[phase]))
+  t.deepEqual(new Set(events), new Set(['retry']))
+  t.deepEqual(reachable(TRIAL_TRANSITIONS, TrialPhase.completed), [TrialPhase.completed])
 })

@@ -137,8 +137,10 @@ test('a connection without a complete request is closed after the idle time, wha
   const socket = connect(Number(port), hostname).on('error', () => {})
   const closed = new Promise<void>((resolve) => socket.resume().once('close', () => resolve()))
   socket.write('GET / HTTP/1.1\r\nhost: x\r\n')
-  const drip = setInterval(() => socket.write('a: b\r\n'), 50)
+  let sent = 0
+  const drip = setInterval(() => socket.write(`a: ${++sent}\r\n`), 50)
   t.teardown(() => clearInterval(drip))
   await closed
-  t.pass()
+  // Node's own limit for headers, 60 s, would have let over a thousand pass.
+  t.true(sent < 500, `${sent} headers were sent`)
 })

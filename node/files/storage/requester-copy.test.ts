@@ -117,13 +117,13 @@ for (const [when, begin] of [
 test('a program that stores nothing for a long time is still asked each minute', async (t) => {
   // Others keep the same process busy.
   t.timeout(90_000)
-  const { events, asked, put, copied } = await setUp(t)
+  const { events, asked, put, copied, kept } = await setUp(t)
   events.emit({ event: 'job:started', job: JOB, attempt: 1, driver: 'provider' })
   while (asked.length < 40) await delay(20)
   const first = copied()
   await put('swarm-trial/checkpoint', 'one')
   await first
-  t.pass()
+  t.like(await kept(), { text: 'one' })
 })
 
 test('other jobs are not copied, and a job that stores nothing is asked less and less often', async (t) => {

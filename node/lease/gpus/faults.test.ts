@@ -79,7 +79,9 @@ test('a broken card is told with its units, from the kernel only, and from now o
 
 test('without a kernel log nothing is told', async (t) => {
   const watch = new FaultWatch(new Map(), { log: '/does/not/exist' })
+  const told: GpuFault[] = []
+  watch.subscribe((fault) => told.push(fault))
   await watch.look()
   await watch.close()
-  t.pass()
+  t.deepEqual(told, [])
 })

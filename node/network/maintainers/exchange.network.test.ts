@@ -45,7 +45,7 @@ test('whoever was away gets all versions, also more than fit into one answer', a
   first.files.take(Array.from({ length: 20 }, (_, before) => version(before + 2)))
   const second = await makeMember(t, first.p2p)
   await until(() => second.files.newest.version === 21, 'all versions are there')
-  t.pass()
+  t.deepEqual(second.files.newest, first.files.newest)
 })
 
 test('a node notices that most of its peers have a version that nobody gives to it', async (t) => {

@@ -105,8 +105,8 @@ test.serial('a node without any address joins through what a source finds', asyn
   const node = await makeNode({ sources: [source] })
   t.teardown(() => stopAll([node, boot]))
   await node.p2p.start()
-  await until(() => connected(node.p2p) === 1, 'joined')
-  t.pass()
+  await until(() => node.p2p.joining().through !== undefined, 'joined')
+  t.is(node.p2p.joining().through?.source, 'a list')
 })
 
 test.serial('a network outlives the machines that its name once stood for', async (t) => {
