@@ -207,7 +207,10 @@ it(`${NEEDS} a data set that is too large for every provider’s cache is refuse
   const args = ['run', ...flags, '--data', `large=${root}`, '--output', stage.output(), '--', 'python', '-c', 'pass']
   const { code, stderr } = await stage.swarm(stage.requester, ...args)
   t.is(code, 121, stderr)
-  t.regex(stderr, /2 × disk: has too little free disk for the data sets.*asked 30 MiB of data, have 24 MiB for data/)
+  t.regex(
+    stderr,
+    /2 × disk: has too little free disk space for the datasets.*asked 30 MiB of data, have 24 MiB for data/
+  )
   await stage.expectNothingLeft(t)
 })
 
@@ -240,7 +243,7 @@ it(`${NEEDS} a data set that changes while it is read ends the job, with the nam
     )
     // The exit code depends on whether the program had started.
     t.true(code === 122 || code === 123, `${code} ${stderr}`)
-    t.regex(stderr, /a data set did not arrive on .*data set corpus: .*part-47\.bin changed while it was read/)
+    t.regex(stderr, /a dataset transfer failed on .*data set corpus: .*part-47\.bin changed while it was read/)
   } finally {
     await shape('del')
   }

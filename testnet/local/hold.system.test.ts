@@ -20,7 +20,7 @@ it(`${NEEDS} a program that failed is held and shown as held; a stop brings its 
   const output = args[args.indexOf('--output') + 1] ?? ''
   const run = stage.start(stage.requester, args)
   await run.waitFor('stderr', /swarm job stop j-\w+/)
-  t.regex(run.stderr, /the program ended with 7 on .*; its sandbox stays for (10|9) min( \d+ s)?, and is billed/)
+  t.regex(run.stderr, /the program exited with 7 on .*; its sandbox is kept for (10|9) min( \d+ s)? and billed/)
   const job = await run.job()
   t.regex((await stage.swarm(stage.requester, 'job', 'list')).stdout, /failed, sandbox kept/)
   t.regex(

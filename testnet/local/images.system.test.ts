@@ -111,7 +111,7 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
     const result = join(output, readdirSync(output).find((name) => name !== 'log.txt') ?? '')
     t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-left-behind.txt'])
     t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
-    t.regex(stderr, /left behind: .*\/elsewhere: written outside/)
+    t.regex(stderr, /not downloaded: .*\/elsewhere: written outside/)
     t.is(stdout.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stdout)
   }
 })
@@ -211,14 +211,14 @@ it(`${NEEDS} a private image is read with the login of its user, whose node pass
   t.regex(stderr, /the image is private, and the providers of this job can read all of it/)
 })
 
-it(`${NEEDS} a wrong name and what an image does not go with are refused before a provider is asked`, async (t) => {
+it(`${NEEDS} a wrong name and what an image cannot be combined with are refused before a provider is asked`, async (t) => {
   const asked = () => stage.history(stage.requester).filter(({ event }) => event === 'job:offered').length
   const before = asked()
   for (const [args, message] of [
     [['--image', `${REGISTRY}/test/tools:2`], /tools:2 does not exist.* use .*tools:1/],
     [['--image', `${REGISTRY}/test/Tools`], /small letters/],
     [['--image', './missing.tar'], /missing\.tar/],
-    [['--image', IMAGE, '--python', '3.12'], /--python does not go with --image/]
+    [['--image', IMAGE, '--python', '3.12'], /--python cannot be combined with --image/]
   ] as const) {
     const { code, stderr } = await run(...args)
     t.is(code, 2, stderr)

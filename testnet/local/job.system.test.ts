@@ -116,7 +116,7 @@ it(`${NEEDS} a failed program's exit code, last lines, provider and output come 
   )
   t.is(code, 3, stderr)
   const [folder = ''] = readdirSync(output).filter((name) => name !== 'log.txt')
-  t.true(stderr.includes(`the program ended with 3 on ${folder}`), stderr)
+  t.true(stderr.includes(`the program exited with 3 on ${folder}`), stderr)
   t.regex(stderr, /ValueError: the last line/)
   t.is(readFileSync(join(output, folder, 'partial.txt'), 'utf8'), 'as far as it came')
   await stage.expectNothingLeft(t)
@@ -183,7 +183,7 @@ it(`${NEEDS} what a program saves in its working directory comes back, and a dat
     'swarm-deleted.txt',
     'swarm-left-behind.txt'
   ])
-  t.regex(stderr, /left behind: .*: data: \d of 11 files, \d0 MiB/)
+  t.regex(stderr, /not downloaded: .*: data: \d of 11 files, \d0 MiB/)
   await stage.expectNothingLeft(t)
 })
 

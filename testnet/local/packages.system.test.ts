@@ -39,7 +39,7 @@ it(`${NEEDS} a job's programs find its packages beside the provider's own files,
   const first = await run('--apt', 'greet')
   t.is(first.code, 0, first.stderr)
   t.regex(first.stdout, /program: good morning, world\n[^]*worker: good morning, world\n[^]*env: own\n/)
-  t.regex(first.stderr, /greet 2\.1-3: 2 packages with what they need/)
+  t.regex(first.stderr, /greet 2\.1-3: 2 packages including dependencies/)
   t.regex(first.stderr, /packages: [\w-]+ fetches/)
 
   for (const mirror of mirrors.splice(0)) mirror.kill()
@@ -59,5 +59,5 @@ it(`${NEEDS} a package that does not exist ends the job before anybody is asked`
   t.is(code, 2)
   t.regex(stderr, /Debian 12 has no package 'gret': did you mean --apt greet\?/)
   const beside = await stage.swarm(stage.requester, ...stage.program('', ['--apt', 'greet', '--image', 'python:3.12']))
-  t.regex(beside.stderr, /--apt does not go with --image: an image has its own packages/)
+  t.regex(beside.stderr, /--apt cannot be combined with --image: an image has its own packages/)
 })

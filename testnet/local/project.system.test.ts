@@ -63,7 +63,7 @@ it(`${NEEDS} a job gets the packages of its folder as far as they can be had, an
   t.is(ended.code, 0, ended.stderr)
   const packageChanges = ['tiny-dep 1.2 instead of tiny_dep==1.1', 'no tiny-source']
   t.like(JSON.parse(ended.stdout), { result: { packageChanges } })
-  t.regex(ended.stderr, /takes 2 packages from requirements\.txt; --requirements none leaves them out/)
+  t.regex(ended.stderr, /using 2 packages from requirements\.txt; --requirements none skips them/)
   const log = ended.log()
   t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source$/m)
   t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny_dep==1\.1\n +no tiny-source$/m)

@@ -108,7 +108,7 @@ it(`${NEEDS} every provider runs a rank; ranks reach each other by name, and the
   for (const [, provider = '', rank = ''] of lines) t.is(readFileSync(join(output, provider, 'rank.txt'), 'utf8'), rank)
   t.deepEqual(lines.map(([, , rank]) => rank).sort(), ['0', '1'])
   t.regex(readFileSync(join(output, 'log.txt'), 'utf8'), /^\(rank 0, ip=100\.64\.0\.1\) met as 0/m)
-  t.regex(stderr, /ended with 0 on all 2 members/)
+  t.regex(stderr, /exited with 0 on all 2 members/)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
 })
@@ -117,7 +117,7 @@ it(`${NEEDS} the first rank that fails decides the exit code, and the others are
   const { run } = await perNode('fail')
   const { code, stderr } = await run.ended
   t.is(code, 5, stderr)
-  t.regex(stderr, /the program ended with 5 on \S+  after/)
+  t.regex(stderr, /the program exited with 5 on \S+  after/)
   t.regex(stderr, /last lines:\n +met as 1 of 2/)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
@@ -126,7 +126,7 @@ it(`${NEEDS} the first rank that fails decides the exit code, and the others are
 it(`${NEEDS} if ranks do not find each other, the one that gave up is named with its last lines, and the waiting one is stopped`, async (t) => {
   const { code, stderr } = await stage.swarm(stage.requester, ...stage.program(LONELY, ['--nodes', '2', '--per-node']))
   t.is(code, 1, stderr)
-  t.regex(stderr, /the program ended with 1 on \S+  after/)
+  t.regex(stderr, /the program exited with 1 on \S+  after/)
   t.regex(stderr, /last lines:[^]*TimeoutError: no rank 0 at 100\.64\.0\.\d+:\d+: Connection refused/)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)

@@ -124,7 +124,7 @@ it(`${NEEDS} if all providers are busy, the exit code is 121; with --wait the pr
   ]
   const refused = await stage.swarm(requester, ...flags, '--', 'python', 'main.py')
   t.is(refused.code, 121, refused.stderr)
-  t.regex(refused.stderr, /1 × busy: has nothing free; wait for it with --wait/)
+  t.regex(refused.stderr, /1 × busy: is busy; queue the job with --wait/)
 
   const waiting = stage.start(requester, [...flags, '--wait', '3m', '--', 'python', 'main.py'])
   const second = await waiting.job()

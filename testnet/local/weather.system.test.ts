@@ -88,5 +88,5 @@ it(`${NEEDS} a log goes on within seconds after new addresses, a lost relay and 
 it(`${NEEDS} a joint job of providers that cannot be joined names UDP and what helps`, async (t) => {
   const { code, stderr } = await stage.swarm(stage.requester, ...stage.program(COUNTING, ['--nodes', '2']))
   t.is(code, 121, stderr)
-  t.regex(stderr, /udp: cannot be joined with the others, because its router keeps UDP out/)
+  t.regex(stderr, /udp: cannot connect to the other providers because its router blocks UDP/)
 })

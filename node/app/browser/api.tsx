@@ -32,7 +32,10 @@ async function read<T>(method: string, path: string, body: unknown, signal?: Abo
   const json = body === undefined ? {} : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }
   const response = await fetch(`v1/${path}`, { method, ...json, ...(signal && { signal }) }).catch((error: unknown) => {
     if (signal?.aborted === true) throw error
-    throw new Failure(0, { message: 'the node does not answer', hint: 'is it running? `swarm start` starts it' })
+    throw new Failure(0, {
+      message: 'the node is not responding',
+      hint: 'check that it is running, or start it with `swarm start`'
+    })
   })
   if (!response.ok) throw await failureOf(response)
   return (await response.json()) as T
@@ -41,7 +44,10 @@ async function read<T>(method: string, path: string, body: unknown, signal?: Abo
 export async function failureOf(response: Response): Promise<Failure> {
   const text = await response.text()
   if (response.status === 401)
-    return new Failure(401, { message: 'this page has ended', hint: 'run `swarm dashboard` for a new one' })
+    return new Failure(401, {
+      message: 'this dashboard session has expired',
+      hint: 'run `swarm dashboard` to open a new one'
+    })
   try {
     return new Failure(response.status, JSON.parse(text) as ErrorBody)
   } catch {

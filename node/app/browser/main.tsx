@@ -67,7 +67,7 @@ function Page(): JSX.Element {
           href="#main"
           onClick={(event) => (event.preventDefault(), document.querySelector('main')?.focus())}
         >
-          To the content
+          Skip to content
         </a>
         <strong>
           <img src="icon.svg" alt="" width="24" height="24" /> Swarm

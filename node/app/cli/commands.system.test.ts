@@ -19,7 +19,7 @@ const COMMANDS: Array<[string[], RegExp, string[]]> = [
   [['job', 'list', '--state', 'ended', '--grep', 'TRAIN'], /j-00112233445566aa .* python train\.py/, ['jobs']],
   [
     ['job', 'show', JOB],
-    /state +succeeded +the program ended with 0 on bob/,
+    /state +succeeded +the program exited with 0 on bob/,
     ['view', 'events', 'spans', 'receipts', 'timing']
   ],
   [['job', 'show', 'j-0011', '--timing'], /driver +bob +0 ms +20\.0 s +█+/, ['timing']],

@@ -61,7 +61,7 @@ test("the program's own exit code is passed on, with the provider and the last l
     )
   const { code, stderr } = await swarm(['run', '--', 'python', 'train.py'], { cwd: place.workDir, env: place.env })
   t.is(code, 3)
-  t.regex(stderr, /the program ended with 3 on bob/)
+  t.regex(stderr, /the program exited with 3 on bob/)
   t.regex(stderr, /ValueError: bad/)
 })
 
@@ -164,7 +164,7 @@ test('if no provider takes the job, the exit code is 121, and each kind of refus
   t.is(code, 121)
   t.regex(stderr, /9 seen → 3 match → 3 asked → 3 answered → 0 bids/)
   t.regex(stderr, new RegExp(`2 × not-allowed: .*swarm provider set --allow ${SELF}`))
-  t.regex(stderr, /1 × price: costs more; raise --max-price/)
+  t.regex(stderr, /1 × price: is too expensive; raise or remove --max-price/)
 })
 
 test('with --json, stdout has one object and stderr has the log', async (t) => {
@@ -230,7 +230,7 @@ test('if a region has no provider, the exit code is 121, and the advice is about
   const args = ['run', '--region', 'us', '--', 'python', 'train.py']
   const { code, stderr } = await swarm(args, { cwd: place.workDir, env: place.env })
   t.is(code, 121, stderr)
-  t.regex(stderr, /region us has no provider for this job, and of 2 providers elsewhere none fits/)
+  t.regex(stderr, /region us has no provider for this job, and none of 2 providers elsewhere matches/)
   t.like(node.calls.findLast(([name]) => name === 'providers')?.[1] as object, { region: '', cpus: 1 })
 })
 

@@ -10,12 +10,12 @@ const WRONG: Array<[string[], RegExp]> = [
   [['--wait', '10', '--', 'python', 'train.py'], /--wait: '10' is not accepted.*10m/],
   [['--working-dir', 'nowhere', '--', 'python', 'train.py'], /nowhere does not exist/],
   [['--', 'python', 'missing.py'], /missing\.py is not in the working directory/],
-  [['--', 'python', '/etc/passwd'], /outside of the working directory/],
+  [['--', 'python', '/etc/passwd'], /outside the working directory/],
   [['--', 'train.py'], /run it with Python/],
-  [['--env', 'NOT_SET_ANYWHERE', '--', 'python', 'train.py'], /this variable is not set here/],
+  [['--env', 'NOT_SET_ANYWHERE', '--', 'python', 'train.py'], /this environment variable is not set/],
   [['--env-file', 'none.env', '--', 'python', 'train.py'], /none\.env: cannot be read \(ENOENT\)/],
   [['--output', 'train.py', '--', 'python', 'train.py'], /train\.py is a file/],
-  [[], /there is no program to run/]
+  [[], /no program specified/]
 ]
 for (const [args, message] of WRONG) {
   test(`refused with a reason: run ${args.join(' ')}`, async (t) => {

@@ -47,7 +47,7 @@ export async function certificateFor(host: string, folder: string): Promise<Cert
     ])
     return await read(folder)
   } catch (cause) {
-    const message = 'no certificate can be made without openssl: install it, as with `apt-get install openssl`'
+    const message = 'openssl is needed to create a certificate: install it, for example with `apt-get install openssl`'
     throw new SwarmError('PageError', 'ERR_PAGE', message, { cause })
   }
 }

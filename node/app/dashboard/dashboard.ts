@@ -50,7 +50,7 @@ export class NodeDashboard {
   async openNetwork(host: string, folder: string): Promise<NetworkDashboard> {
     const own = Object.values(networkInterfaces()).flatMap((rows) => (rows ?? []).map(({ address }) => address))
     if (!own.includes(host)) {
-      const message = `${host} is no address of this machine, which has ${own.join(', ')}`
+      const message = `${host} is not an address of this machine, which has ${own.join(', ')}`
       throw new SwarmError('PageError', 'ERR_PAGE_ADDRESS', message)
     }
     return await this.#turns.run(async () => {

@@ -34,7 +34,7 @@ export async function readDashboardFiles(): Promise<ReadonlyMap<string, Dashboar
     await promisify(execFile)(process.execPath, ['--disable-sigusr1', BUNDLER, CODE_FOLDER, folder])
     return await read(folder)
   } catch (cause) {
-    const message = `the page could not be made of ${CODE_FOLDER}: run \`npm install\` there, then start the node again`
+    const message = `the dashboard could not be built from ${CODE_FOLDER}: run \`npm install\` there, then restart the node`
     throw new SwarmError('PageError', 'ERR_PAGE', message, { cause })
   } finally {
     await rm(folder, { recursive: true, force: true })

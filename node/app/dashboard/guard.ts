@@ -12,7 +12,7 @@ export function checkSource(req: IncomingMessage, port: number, command: string)
   // No name server can send a browser to this machine under a name below localhost.
   if (at !== String(port) || !/^(?:127\.0\.0\.1|(?:[\w-]+\.)?localhost)$/.test(name))
     return `this address is not the one that \`${command}\` printed`
-  return origin === undefined || origin === `http://${host}` ? undefined : 'requests from other pages are refused'
+  return origin === undefined || origin === `http://${host}` ? undefined : 'cross-origin requests are refused'
 }
 
 /** How many unused addresses stay valid. The oldest ones expire first. */

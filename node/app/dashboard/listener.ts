@@ -110,12 +110,12 @@ export class NodeDashboardListener {
       return refuse(res, 401, `run \`${COMMAND}\` and open the address that it prints; each one works once`)
     const name = pathname.slice(this.#path.length)
     if (name.startsWith('v1/')) {
-      if (!mayUse(req.method ?? '', `/${name}`)) return refuse(res, 403, 'this page may not do that')
+      if (!mayUse(req.method ?? '', `/${name}`)) return refuse(res, 403, 'the dashboard is not allowed to do that')
       req.url = `/${name}${search}`
       return await this.#answer(req, res)
     }
     const file = files.get(name === '' ? 'index.html' : name)
-    if (file === undefined || req.method !== 'GET') return refuse(res, 404, 'there is no such file')
+    if (file === undefined || req.method !== 'GET') return refuse(res, 404, 'file not found')
     res.writeHead(200, { 'content-type': file.type, 'content-length': file.body.length }).end(file.body)
   }
 
@@ -124,7 +124,7 @@ export class NodeDashboardListener {
     const { host, origin = this.#origin } = req.headers
     return origin === this.#origin && `https://${host}` === this.#origin
       ? undefined
-      : 'requests from other pages are refused'
+      : 'cross-origin requests are refused'
   }
 }
 
@@ -139,7 +139,7 @@ function checkSite({ headers, url = '' }: IncomingMessage): string | undefined {
   const isFirst = url.startsWith('/?key=')
   return site === undefined || site === 'same-origin' || site === 'none' || isFirst
     ? undefined
-    : 'requests from other pages are refused'
+    : 'cross-origin requests are refused'
 }
 
 function refuse(res: ServerResponse, status: number, reason: string): void {

@@ -99,7 +99,7 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   const answered = page.waitForResponse((answer) => answer.request().postData()?.includes('h100') === true)
   await page.getByLabel('GPU').first().selectOption('h100')
   await answered
-  await page.getByText('Expected time: 2 h (90 min to 3 h), begins in 4 s. It costs about 0.30 credits').waitFor()
+  await page.getByText('Expected time: 2 h (90 min to 3 h), starts in 4 s. It costs about 0.30 credits').waitFor()
   t.deepEqual(node.calls.findLast(([name]) => name === 'forecast')?.[1], {
     ...{ command: ['python', 'train.py'], gpu: 'h100', gpus: 1, nodes: 1, bytes: 8 }
   })
@@ -139,12 +139,12 @@ test(`${NEEDS_BROWSER} everything works by keyboard`, async (t) => {
   await page.waitForFunction(() => Boolean(document.activeElement?.closest('dialog[open]')))
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
-  await page.getByRole('button', { name: 'Take jobs again' }).waitFor()
+  await page.getByRole('button', { name: 'Resume' }).waitFor()
   t.deepEqual(
     node.calls.find(([name]) => name === 'pauseProvider'),
     ['pauseProvider', { forMs: 3 * 3_600_000, now: false }]
   )
-  await tabTo(/^Take jobs again$/)
+  await tabTo(/^Resume$/)
   await page.keyboard.press('Enter')
   await page.getByRole('button', { name: 'Pause' }).waitFor()
   await page.evaluate(() => (document.activeElement as HTMLElement).blur())
@@ -153,6 +153,6 @@ test(`${NEEDS_BROWSER} everything works by keyboard`, async (t) => {
   await page.getByRole('heading', { name: 'Jobs', level: 1 }).waitFor()
   await tabTo(/^train-vit$/)
   await page.keyboard.press('Enter')
-  await page.getByRole('heading', { name: 'The road' }).waitFor()
+  await page.getByRole('heading', { name: 'Timeline' }).waitFor()
   t.pass()
 })

@@ -15,20 +15,20 @@ export function Exchange(): JSX.Element {
   const { data, failure } = useLive<GivenTaken>(`receipts/sum?sinceAt=${first.getTime()}`, EVERY_MS)
   const month = now.toLocaleDateString('en', { month: 'long' })
   return (
-    <Card title="Given and taken" about={`in ${month}`}>
+    <Card title="Usage" about={`in ${month}`}>
       <Failed failure={failure} />
       {data !== undefined && (
         <>
           <div class="levels">
-            <Sum name="Given" of={data.gave} />
-            <Sum name="Taken" of={data.took} />
+            <Sum name="Provided" of={data.gave} />
+            <Sum name="Used" of={data.took} />
           </div>
           {data.days.length > 0 && (
             <>
               <Days days={data.days} last={new Date(now.getFullYear(), now.getMonth() + 1, 0).getDate()} />
               <Numbers
-                of="given and taken"
-                heads={['Day', 'Given', 'Taken']}
+                of="usage"
+                heads={['Day', 'Provided', 'Used']}
                 rows={() => data.days.map(({ at, gaveMs, tookMs }) => [dayText(at), hours(gaveMs), hours(tookMs)])}
               />
             </>

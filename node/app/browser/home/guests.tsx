@@ -8,22 +8,22 @@ import { Confirm } from '../parts/controls.tsx'
 import { Card, Empty, Table, Theirs, ONLY_LOOKS } from '../parts/layout.tsx'
 
 const PHASES: Record<LeaseView['phase'], string> = {
-  held: 'is coming',
-  leased: 'is prepared',
-  started: 'runs',
-  ending: 'is ending'
+  held: 'reserved',
+  leased: 'preparing',
+  started: 'running',
+  ending: 'stopping'
 }
 
 export function Guests({ status }: { status: NodeStatus }): JSX.Element {
   const { leases } = status.provider
   return (
-    <Card title="Running here">
+    <Card title="Hosted jobs">
       {leases.length === 0 ? (
-        <Empty>No jobs run on this machine right now.</Empty>
+        <Empty>No jobs are running on this machine.</Empty>
       ) : (
         <Table
-          label="Jobs that run here"
-          heads={['Job', 'For', 'On', 'Busy', '']}
+          label="Hosted jobs"
+          heads={['Job', 'Requester', 'Resources', 'Utilization', '']}
           rows={leases.map((lease) => [
             <>
               <Theirs>{lease.name}</Theirs> <span class="muted">{PHASES[lease.phase]}</span>
@@ -33,13 +33,13 @@ export function Guests({ status }: { status: NodeStatus }): JSX.Element {
             busyText(lease),
             <div class="actions">
               <Confirm
-                button="End"
+                button="Stop"
                 of={lease.name}
-                title="End this job?"
-                confirm="End it"
+                title="Stop this job?"
+                confirm="Stop job"
                 request={['POST', 'provider/end', { job: lease.job }]}
               >
-                <Theirs>{lease.name}</Theirs> may save its work first, and then goes on elsewhere.
+                <Theirs>{lease.name}</Theirs> can save a checkpoint first, and then resumes on another provider.
               </Confirm>
               {lease.requester !== status.peer && !ONLY_LOOKS && <Ban lease={lease} />}
             </div>
@@ -60,8 +60,8 @@ function busyText({ usage = [] }: LeaseView): string {
 function Ban({ lease: { requester, friend, name } }: { lease: LeaseView }): JSX.Element {
   const request = ['POST', 'people/bans', { who: friend ?? requester, endJobs: true }] as const
   return (
-    <Confirm button="Ban" of={`the owner of ${name}`} title="Ban this person?" request={request}>
-      <Theirs>{friend ?? shortPeer(requester)}</Theirs> can run nothing here any more. Jobs that run now are ended.
+    <Confirm button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
+      <Theirs>{friend ?? shortPeer(requester)}</Theirs> can no longer run jobs here. Their running jobs will be stopped.
     </Confirm>
   )
 }

@@ -20,7 +20,7 @@ interface Shown {
 }
 
 const SHOWN: readonly Shown[] = [
-  { level: 'utilisationPct', name: 'Busy', unit: '%', by: 1, max: () => 100 },
+  { level: 'utilisationPct', name: 'Utilization', unit: '%', by: 1, max: () => 100 },
   { level: 'memoryMib', name: 'Memory', unit: 'GB', by: GIB, max: ({ memoryTotalMib = 0 }) => memoryTotalMib },
   { level: 'temperatureC', name: 'Temperature', unit: '°C', by: 1, max: () => 100 },
   { level: 'powerW', name: 'Power', unit: 'W', by: 1, max: () => 0 }
@@ -45,7 +45,7 @@ export function Machine(): JSX.Element {
 
 function Meter({ meter }: { meter: UsageMeter }): JSX.Element {
   const { series, now, memoryTotalMib, unit, model } = meter
-  const name = unit === CPU_METER ? 'Processor' : model.toUpperCase()
+  const name = unit === CPU_METER ? 'CPU' : model.toUpperCase()
   const shown = SHOWN.filter(({ level }) => series?.[level] !== undefined)
   const value = ({ level, by }: Shown, of: Levels = now): string => {
     const known = of[level]

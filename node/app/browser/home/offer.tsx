@@ -25,18 +25,13 @@ export function Offer({ status }: { status: NodeStatus }): JSX.Element {
       <div class="actions">
         {isResting ? (
           <Button look="main" onClick={async () => await ask('POST', 'provider/resume')}>
-            Take jobs again
+            Resume
           </Button>
         ) : provider.settings.offering || provider.closed !== undefined ? (
           <>
             <Pause />
-            <Confirm
-              button="Drain"
-              title="Let the jobs that run here end?"
-              confirmLook="main"
-              request={['POST', 'drain', {}]}
-            >
-              No new ones are taken until you say so. Then the machine is yours alone.
+            <Confirm button="Drain" title="Drain this machine?" confirmLook="main" request={['POST', 'drain', {}]}>
+              Running jobs finish, and no new jobs are accepted until you resume.
             </Confirm>
           </>
         ) : (
@@ -58,28 +53,32 @@ function stateOf({ settings, leases, draining, notOffered = '', closed }: Provid
 } {
   if (draining)
     return leases.length === 0
-      ? { title: 'Paused', text: 'No jobs of others run here, and none are taken.', look: 'rest' }
-      : { title: 'Finishing', text: `${count(leases.length, 'job')} may end, and no new ones are taken.`, look: 'rest' }
+      ? { title: 'Paused', text: 'No jobs are running, and new jobs are not accepted.', look: 'rest' }
+      : {
+          title: 'Draining',
+          text: `Waiting for ${count(leases.length, 'job')} to finish. New jobs are not accepted.`,
+          look: 'rest'
+        }
   if (closed !== undefined) {
-    const until = closed.untilAt === undefined ? 'you take jobs again' : momentText(closed.untilAt, Date.now())
+    const until = closed.untilAt === undefined ? 'you resume' : momentText(closed.untilAt, Date.now())
     return {
       title: 'Paused',
-      text: `${closed.by === 'hours' ? 'Outside its hours, ' : ''}until ${until}.`,
+      text: `${closed.by === 'hours' ? 'Outside scheduled hours, ' : ''}until ${until}.`,
       look: 'rest'
     }
   }
   if (!settings.offering) return { title: 'Not offered', text: notOffered || settings.runtimeMissing, look: 'bad' }
   const price = settings.priceMicroPerGpuHour
-  const cost = price === 0 ? 'free of charge' : `${credits(price)} credits an hour`
-  return { title: 'Taking jobs', text: `${units(settings.units)}, ${cost}.`, look: 'good' }
+  const cost = price === 0 ? 'free of charge' : `${credits(price)} credits per hour`
+  return { title: 'Accepting jobs', text: `${units(settings.units)}, ${cost}.`, look: 'good' }
 }
 
 function Pause(): JSX.Element {
   const choices: Array<[string, string, number | undefined]> = [
-    ['1', 'For an hour', HOUR_MS],
-    ['3', 'For three hours', 3 * HOUR_MS],
+    ['1', 'For 1 hour', HOUR_MS],
+    ['3', 'For 3 hours', 3 * HOUR_MS],
     ['morning', 'Until tomorrow at 8:00', undefined],
-    ['open', 'Until I say so', undefined]
+    ['open', 'Until I resume', undefined]
   ]
   const pause = async (form: FormData): Promise<unknown> => {
     const chosen = form.get('for')
@@ -88,9 +87,9 @@ function Pause(): JSX.Element {
     return await ask('POST', 'provider/pause', { ...(forMs === undefined ? {} : { forMs }), now: form.has('now') })
   }
   return (
-    <Ask button="Pause" title="Take no new jobs" confirm="Pause" onConfirm={pause}>
+    <Ask button="Pause" title="Pause new jobs" confirm="Pause" onConfirm={pause}>
       <fieldset>
-        <legend class="unseen">How long</legend>
+        <legend class="unseen">Duration</legend>
         {choices.map(([value, text], at) => (
           <label class="choice">
             <input type="radio" name="for" value={value} defaultChecked={at === 0} /> {text}
@@ -98,7 +97,7 @@ function Pause(): JSX.Element {
         ))}
       </fieldset>
       <label class="choice">
-        <input type="checkbox" name="now" /> Also end the jobs that run here. They may save their work first.
+        <input type="checkbox" name="now" /> Also stop running jobs. They can save a checkpoint first.
       </label>
     </Ask>
   )

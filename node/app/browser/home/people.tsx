@@ -16,7 +16,7 @@ export function People(): JSX.Element {
   return (
     <Card
       title="Friends"
-      about="Their jobs may run here, and yours on their machines."
+      about="Friends can run jobs on this machine, and you can run jobs on theirs."
       action={
         <OnlyHere>
           <Join />
@@ -25,7 +25,9 @@ export function People(): JSX.Element {
       }
     >
       <Failed failure={failure} />
-      {friends.length + bans.length + invitations.length === 0 && <Empty>Nobody yet. Invite somebody you know.</Empty>}
+      {friends.length + bans.length + invitations.length === 0 && (
+        <Empty>No friends yet. Invite someone you know.</Empty>
+      )}
       <ul class="rows">
         {friends.map(({ name, machines }) => (
           <li>
@@ -38,7 +40,7 @@ export function People(): JSX.Element {
                   title="Remove this friend?"
                   request={['DELETE', `people/friends/${encodeURIComponent(name)}`]}
                 >
-                  Jobs of <Theirs>{name}</Theirs> run here only if everybody's do.
+                  After this, <Theirs>{name}</Theirs> can run jobs here only if this machine accepts jobs from everyone.
                 </Confirm>
               </div>
             </OnlyHere>
@@ -56,7 +58,7 @@ export function People(): JSX.Element {
             <OnlyHere>
               <div class="actions">
                 <Button of={name} onClick={async () => await ask('DELETE', `people/bans/${encodeURIComponent(name)}`)}>
-                  Allow again
+                  Unban
                 </Button>
               </div>
             </OnlyHere>
@@ -84,15 +86,10 @@ function Invite(): JSX.Element {
       onClose={() => setText('')}
     >
       {text === '' ? (
-        <Field
-          name="name"
-          label="Name of your friend"
-          hint="Letters and digits, as you want to see it here."
-          required
-        />
+        <Field name="name" label="Friend's name" hint="Letters and digits. This is the name shown here." required />
       ) : (
         <>
-          <p>Send this to your friend, for one machine and within seven days:</p>
+          <p>Send this command to your friend. It is valid for one machine for seven days:</p>
           <p class="copy">swarm join {text}</p>
         </>
       )}
@@ -109,7 +106,7 @@ function Join(): JSX.Element {
     })
   return (
     <Ask button="Accept an invitation" title="Accept an invitation" confirm="Accept" onConfirm={join}>
-      <Field name="invitation" label="What your friend sent you" hint="It begins with swarm-friend-." required />
+      <Field name="invitation" label="Invitation" hint="Starts with swarm-friend-." required />
     </Ask>
   )
 }

@@ -14,19 +14,19 @@ export function Terms({ provider }: { provider: ProviderView }): JSX.Element {
   const save = async (patch: object): Promise<unknown> => await ask('PATCH', 'provider', { ...patch, save: true })
   const savePrice = async (text: string): Promise<unknown> => {
     const price = Number(text)
-    if (!(price >= 0)) throw new Failure(400, { message: 'a price is a number like 0.5', hint: '' })
+    if (!(price >= 0)) throw new Failure(400, { message: 'the price must be a number, such as 0.5', hint: '' })
     return await save({ priceMicroPerGpuHour: Math.round(price * MICRO) })
   }
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   return (
-    <Card title="Your terms">
+    <Card title="Provider settings">
       <dl class="terms">
         <Term
           title="Price"
           of="the price"
-          now={priceMicroPerGpuHour === 0 ? 'free' : `${credits(priceMicroPerGpuHour)} credits an hour`}
+          now={priceMicroPerGpuHour === 0 ? 'free' : `${credits(priceMicroPerGpuHour)} credits per hour`}
           onSave={savePrice}
-          label="Credits an hour for each GPU"
+          label="Credits per GPU hour"
           value={credits(priceMicroPerGpuHour)}
           required
         />
@@ -35,20 +35,20 @@ export function Terms({ provider }: { provider: ProviderView }): JSX.Element {
           of="the hours"
           now={hours === '' ? 'always' : hours}
           onSave={async (text) => await save({ hours: text })}
-          label="When jobs are taken"
+          label="Hours when jobs are accepted"
           value={hours}
-          hint="Like 22-8, or mon-fri 18-8, sat-sun. Empty: always."
+          hint="For example 22-8, or mon-fri 18-8, sat-sun. Leave empty for always."
         />
         {hasGpus && (
           <Term
             title="Power"
             of="the power limit"
             heading="Power limit"
-            now={powerLimit === '' ? 'as much as the GPU takes' : `at most ${powerLimit}`}
+            now={powerLimit === '' ? 'GPU default' : `at most ${powerLimit}`}
             onSave={async (text) => await save({ powerLimit: text })}
-            label="Most power of a GPU during jobs"
+            label="Maximum power per GPU during jobs"
             value={powerLimit}
-            hint="Like 250W. Empty: its own limit."
+            hint="For example 250W. Leave empty for the GPU's default."
           />
         )}
       </dl>

@@ -41,7 +41,7 @@ export function Files({ job }: { job: string }): JSX.Element {
       {data !== undefined && files.length === 0 && <Empty>The program wrote no files.</Empty>}
       <Table
         label="Files"
-        heads={['File', 'From', 'Size', '']}
+        heads={['File', 'Provider', 'Size', '']}
         rows={files.slice(0, most).map(({ path, sizeBytes, folder: { peer, name } }) => {
           const address = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
           return [
@@ -49,18 +49,18 @@ export function Files({ job }: { job: string }): JSX.Element {
             <Theirs>{name}</Theirs>,
             bytes(sizeBytes),
             <div class="actions">
-              <Ask button="Look" of={path} title={path} isWide>
+              <Ask button="View" of={path} title={path} isWide>
                 <Look path={path} address={address} />
               </Ask>
               <a class="button" href={address} download={path.split('/').at(-1)}>
-                Fetch<span class="unseen"> {path}</span>
+                Download<span class="unseen"> {path}</span>
               </a>
             </div>
           ]
         })}
       />
       {files.length > most && <Button onClick={() => setMost(most * 5)}>More files</Button>}
-      {folders.some(({ isCut }) => isCut) && <Empty>There are more files in the folder of the results.</Empty>}
+      {folders.some(({ isCut }) => isCut) && <Empty>The result directory contains more files.</Empty>}
     </Card>
   )
 }
@@ -76,7 +76,7 @@ function Text({ path, address }: { path: string; address: string }): JSX.Element
     void fetch(`${address}&limit=${LOOK_BYTES}`).then(async (response) => setText(await response.text()))
     return <p>…</p>
   }
-  if (text.includes('\0')) return <Empty>This file is no text. Fetch it to open it with a program of yours.</Empty>
+  if (text.includes('\0')) return <Empty>This is not a text file. Download it to open it.</Empty>
   const [head = '', ...rows] = text.split(/\r?\n/).filter((line) => line !== '')
   if (!TABLE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>
   const cells = (line: string): string[] => line.split(/\.tsv$/i.test(path) ? '\t' : ',')

@@ -59,7 +59,7 @@ function Head({ view }: { view: JobView }): JSX.Element {
           <JobState job={view} />{' '}
           {outcome === undefined ? `submitted ${ago(submittedAt, Date.now())}` : outcomeText(view, outcome)}
           {startedAt !== undefined &&
-            `, ${endedAt === undefined ? 'runs for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
+            `, ${endedAt === undefined ? 'running for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
         </p>
       </div>
       <div class="actions">
@@ -75,25 +75,25 @@ function Head({ view }: { view: JobView }): JSX.Element {
             </Button>
           </OnlyHere>
         ) : (
-          <Confirm button="Stop" title="Stop this job?" confirm="Stop it" request={['POST', `jobs/${job}/stop`]}>
-            The program may save its work, and what it wrote comes back.
+          <Confirm button="Stop" title="Stop this job?" confirm="Stop job" request={['POST', `jobs/${job}/stop`]}>
+            The program can save a checkpoint, and its output files are downloaded.
           </Confirm>
         )}
         <OnlyHere>
           <Ask
-            button="Again with changes"
+            button="Edit and run again"
             title="Run again with changes"
             confirm="Run"
             onConfirm={async (form) =>
               await runAgain(job, flagsIn(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
             }
           >
-            <p class="muted">What you leave empty stays as it was.</p>
-            <Field name="gpus" label="GPUs" hint="Like 24GB.. or A100:2" />
+            <p class="muted">Empty fields keep their previous values.</p>
+            <Field name="gpus" label="GPUs" hint="For example 24GB.. or A100:2" />
             <Field name="nodes" label="Providers" />
-            <Field name="memory" label="Memory" hint="Like 4GB" />
-            <Field name="maxPrice" label="Most credits for a GPU hour" />
-            <Field name="note" label="Note" hint="What is special about this run" />
+            <Field name="memory" label="Memory" hint="For example 4GB" />
+            <Field name="maxPrice" label="Maximum credits per GPU hour" />
+            <Field name="note" label="Note" hint="What is different about this run" />
           </Ask>
         </OnlyHere>
       </div>
@@ -112,7 +112,7 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   if (address === '')
     return (
       <Button look="main" onClick={find}>
-        Find JupyterLab
+        Connect to JupyterLab
       </Button>
     )
   return (
@@ -130,7 +130,7 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
 
 function About({ view: { job, command, output, submittedAt, attempt } }: { view: JobView }): JSX.Element {
   return (
-    <Card title="About">
+    <Card title="Details">
       <Facts
         of={{
           Command: <code>{command.join(' ')}</code>,

@@ -61,13 +61,11 @@ function List(): JSX.Element {
       >
         <Failed failure={failure} />
         {data !== undefined && jobs.length === 0 && (
-          <Empty>
-            {isFiltered ? 'None of your jobs is like that.' : 'No jobs yet. `swarm run -- python train.py` starts one.'}
-          </Empty>
+          <Empty>{isFiltered ? 'No jobs match.' : 'No jobs yet. Start one with `swarm run -- python train.py`.'}</Empty>
         )}
         <Table
           label="Jobs"
-          heads={['Job', 'State', 'Providers', 'Took', 'Started']}
+          heads={['Job', 'State', 'Providers', 'Duration', 'Started']}
           rows={jobs.map((job) => [
             <a href={`#/jobs/${job.job}`}>
               <Theirs>{job.name}</Theirs>

@@ -30,18 +30,18 @@ export function Log({ view }: { view: JobView }): JSX.Element | null {
       action={
         <>
           <label>
-            <span class="unseen">Search in the log</span>
+            <span class="unseen">Search the log</span>
             <input type="search" placeholder="Search" onInput={({ currentTarget }) => setText(currentTarget.value)} />
           </label>
           <a class="button" href={`v1/jobs/${view.job}/logs`} download={`${view.name}.log`}>
-            Fetch<span class="unseen"> the log</span>
+            Download<span class="unseen"> the log</span>
           </a>
         </>
       }
     >
       {error !== '' && <Empty>{error}</Empty>}
       {rows === 0 && error === '' ? (
-        <Empty>{text === '' ? 'Nothing yet.' : 'No line has that.'}</Empty>
+        <Empty>{text === '' ? 'No output yet.' : 'No matching lines.'}</Empty>
       ) : (
         <Lines
           rows={rows}
@@ -145,7 +145,7 @@ function Lines({ rows, textOf }: { rows: number; textOf: (row: number) => string
   const first = Math.max(0, Math.floor(top / LINE_PX) - MARGIN)
   const last = Math.min(shown, Math.ceil((top + height) / LINE_PX) + MARGIN)
   return (
-    <div class="log" ref={box} onScroll={onScroll} role="region" aria-label="Lines of the log" tabIndex={0}>
+    <div class="log" ref={box} onScroll={onScroll} role="region" aria-label="Log lines" tabIndex={0}>
       <div style={{ height: `${shown * LINE_PX}px` }}>
         <pre style={{ transform: `translateY(${first * LINE_PX}px)` }}>
           {Array.from({ length: Math.max(0, last - first) }, (_, at) => `${plain(textOf(hidden + first + at))}\n`).join(

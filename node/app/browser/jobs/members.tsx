@@ -15,7 +15,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
     <Card title="Providers">
       <Table
         label="Providers"
-        heads={['Provider', 'Role', 'On', 'Busy', 'Reached', '']}
+        heads={['Provider', 'Role', 'Resources', 'Utilization', 'Connection', '']}
         rows={view.members.map(({ peer, name, roles, units: leased, region, lost }) => {
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const shown = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
@@ -39,11 +39,11 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
                 <Confirm
                   button="Replace"
                   of={name}
-                  title="Let another provider take its place?"
+                  title="Replace this provider?"
                   confirmLook="main"
                   request={['POST', `jobs/${view.job}/replace`, { provider: peer }]}
                 >
-                  The program starts again without <Theirs>{name}</Theirs>, from what it has stored.
+                  The program restarts without <Theirs>{name}</Theirs>, from its last checkpoint.
                 </Confirm>
               </div>
             ) : (
@@ -63,6 +63,6 @@ function pathText(network: JobNetwork | undefined, peer: string): string {
   const used = pairs.flatMap(({ candidates, used = 0 }) => candidates[used] ?? [])
   const relay = used.find(({ kind }) => kind === 'relay')
   const slowest = Math.max(...used.map(({ rttMs = 0 }) => rttMs))
-  const how = relay === undefined ? 'directly' : `through ${relay.relayName ?? 'a relay'}`
-  return pairs.some(({ state }) => state === 'failed') ? 'not at all' : `${how}, ${Math.ceil(slowest)} ms`
+  const how = relay === undefined ? 'direct' : `via ${relay.relayName ?? 'a relay'}`
+  return pairs.some(({ state }) => state === 'failed') ? 'unreachable' : `${how}, ${Math.ceil(slowest)} ms`
 }

@@ -8,10 +8,10 @@ import { runAgain } from './job-api.ts'
 
 /** For some refusals, one changed flag is enough. Null leaves it out. */
 const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, string | boolean | null>]>> = {
-  busy: ['Wait for it', { wait: '12h' }],
+  busy: ['Queue the job', { wait: '12h' }],
   price: ['Run at any price', { maxPrice: null }],
   region: ['Run in any region', { region: null }],
-  term: ['Run with a shorter limit', { maxTime: '1h' }],
+  term: ['Run with a 1-hour limit', { maxTime: '1h' }],
   claimed: ['Accept claimed GPUs', { acceptClaimed: true }]
 }
 
@@ -23,14 +23,17 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
     ['match', funnel.matched],
     ['asked', funnel.asked],
     ['answered', funnel.answered],
-    ['would take it', funnel.bids]
+    ['bid', funnel.bids]
   ]
   const most = Math.max(1, ...steps.map(([, count]) => count))
   const refusals = funnel.refusals.toSorted((a, b) => b.count - a.count)
   const lines = refusalLines(funnel, 'YOUR-PEER-ID')
   const advice = funnelAdvice(funnel, nodes)
   return (
-    <Card title={phase === 'ended' ? 'Nobody took it' : 'Nobody takes it yet'} about={waiting?.why ?? ''}>
+    <Card
+      title={phase === 'ended' ? 'No provider accepted the job' : 'Waiting for a provider'}
+      about={waiting?.why ?? ''}
+    >
       <ol class="funnel">
         {steps.map(([name, count]) => (
           <li>

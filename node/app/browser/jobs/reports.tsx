@@ -25,7 +25,7 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
   const runs = [{ name: 'this run', reports }, ...others.values()]
   const metrics = [...new Set(runs.flatMap((run) => run.reports.flatMap((report) => Object.keys(report.metrics))))]
   return (
-    <Card title="Reported" action={<Compare job={job} name={name} chosen={others} onChange={setOthers} />}>
+    <Card title="Metrics" action={<Compare job={job} name={name} chosen={others} onChange={setOthers} />}>
       <div class="charts">
         {metrics.map((metric) => (
           <Chart title={metric} curves={runs.flatMap((run) => curveOf(run, metric))} />

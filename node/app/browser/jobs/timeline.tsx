@@ -19,7 +19,7 @@ export function Timeline({ road: { events, spans }, view }: { road: TimelineView
   const steps = view.startedAt === undefined ? [] : stepsOf(view, events)
   const totalMs = steps.reduce((sum, { ms }) => sum + ms, 0)
   return (
-    <Card title="The road">
+    <Card title="Timeline">
       {totalMs > 0 && (
         <div class="road" role="img" aria-label={steps.map(({ name, ms }) => `${name}: ${duration(ms)}`).join(', ')}>
           {steps.map(({ name, ms }, at) => (
@@ -41,7 +41,7 @@ export function Timeline({ road: { events, spans }, view }: { road: TimelineView
       {spans.length > 0 && (
         <Numbers
           of="all steps"
-          heads={['Step', 'Where', 'Begins', 'Takes']}
+          heads={['Step', 'Node', 'Start', 'Duration']}
           rows={() =>
             spans.map(({ step, node, startMs, ms }) => [step, node, duration(Math.max(0, startMs)), duration(ms)])
           }
@@ -58,10 +58,10 @@ function stepsOf(view: JobView, events: readonly LogEvent[]): Array<{ name: stri
   const leasedAt = Math.min(at('job:leased') ?? startedAt, startedAt)
   const finishedAt = Math.max(at('job:finishing') ?? endedAt, startedAt)
   return [
-    { name: 'Found', ms: leasedAt - submittedAt },
-    { name: 'Prepared', ms: startedAt - leasedAt },
-    { name: 'Ran', ms: finishedAt - startedAt },
-    { name: 'Brought back', ms: Math.max(0, endedAt - finishedAt) }
+    { name: 'Scheduling', ms: leasedAt - submittedAt },
+    { name: 'Setup', ms: startedAt - leasedAt },
+    { name: 'Run', ms: finishedAt - startedAt },
+    { name: 'Download', ms: Math.max(0, endedAt - finishedAt) }
   ].filter(({ ms }) => ms > 0)
 }
 
@@ -74,26 +74,26 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
         `Asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`
       )
     case 'job:waiting':
-      return stop(`Waits: ${String(event['why'])}`)
+      return stop(`Queued: ${String(event['why'])}`)
     case 'job:planned':
-      return stop(`Got ${count(((event['plan'] ?? []) as unknown[]).length, 'bid')}`)
+      return stop(`Received ${count(((event['plan'] ?? []) as unknown[]).length, 'bid')}`)
     case 'job:leased':
       return stop(`Leased ${peers()}`)
     case 'job:started':
-      return stop(`The program runs on ${peers()}`, 'good')
+      return stop(`Program started on ${peers()}`, 'good')
     case 'job:attempt-failed':
       return stop(`Attempt ${event.attempt} failed: ${reason(event)}${again(event)}`, 'bad')
     case 'job:member-lost':
       return stop(capitalised(memberLost(event)), 'bad')
     case 'job:replacing':
-      return stop(`Another provider takes the place of ${nameOf(view, event.peer)}`)
+      return stop(`Replacing ${nameOf(view, event.peer)} with another provider`)
     case 'job:held':
-      return stop('The program failed, and its sandbox is kept', 'bad')
+      return stop('Program failed; its sandbox is kept', 'bad')
     case 'job:finishing':
-      return stop('The program has ended')
+      return stop('Program finished')
     case 'job:ended':
       return event['cause'] === 'succeeded'
-        ? stop('All is here', 'good')
+        ? stop('Results downloaded', 'good')
         : stop(`Ended: ${String(event['cause']).replaceAll('-', ' ')}`, 'bad')
     default:
       return []

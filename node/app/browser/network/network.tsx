@@ -39,11 +39,11 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
       <Free providers={providers} />
       <Card title="Providers">
         {data !== undefined && providers.length === 0 && (
-          <Empty>Nobody offers a machine here yet. `swarm invite` lets a friend in.</Empty>
+          <Empty>No providers yet. Invite a friend with `swarm invite`.</Empty>
         )}
         <Table
           label="Providers"
-          heads={['Provider', 'Has', 'Free', 'Price', 'Reached', 'Your jobs']}
+          heads={['Provider', 'Resources', 'Free', 'Price', 'Connection', 'Your jobs']}
           rows={providers.slice(0, most).map((listing) => rowOf(listing, peers.get(listing.peer)))}
         />
         {providers.length > most && <Button onClick={() => setMost(most * 2)}>More providers</Button>}
@@ -62,7 +62,7 @@ function rowOf(
   connection: PeerView | undefined
 ): Array<string | JSX.Element> {
   const { name, region, units: offered, freeUnits, priceMicroPerGpuHour: price } = advert
-  const whose = self ? 'this machine' : friend === undefined ? region : `of ${friend}`
+  const whose = self ? 'this machine' : friend === undefined ? region : `owned by ${friend}`
   return [
     <span title={peer}>
       <Theirs>{name}</Theirs> <span class="muted">{whose}</span>
@@ -80,7 +80,7 @@ function rowOf(
 function reached(peer: PeerView | undefined): JSX.Element | string {
   if (peer?.connected !== true) return <span class="muted">not connected</span>
   const isRelayed = peer.addrs.length > 0 && !peer.addrs.some(isDirect)
-  const how = isRelayed ? 'through a relay' : 'directly'
+  const how = isRelayed ? 'via a relay' : 'direct'
   return peer.rttMs === undefined ? how : `${how}, ${Math.ceil(peer.rttMs)} ms`
 }
 
@@ -89,7 +89,7 @@ function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Ele
   const kinds = kindsOf(providers)
   if (kinds.length === 0) return null
   return (
-    <Card title="Free right now">
+    <Card title="Available now">
       <div class="levels">
         {kinds.slice(0, MOST_KINDS).map(({ name, free, all, leastMicro }) => (
           <Figure

@@ -8,7 +8,7 @@ export function JobState({ job: { phase, outcome, waiting, startedAt } }: { job:
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>
   }
   // `swarm run --dry-run` has made a plan and started nothing.
-  if (outcome.cause === 'succeeded' && startedAt === undefined) return <span class="state rest">only a plan</span>
+  if (outcome.cause === 'succeeded' && startedAt === undefined) return <span class="state rest">dry run</span>
   const look = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
   return <span class={`state ${look}`}>{outcome.cause.replaceAll('-', ' ')}</span>
 }

@@ -84,7 +84,7 @@ export function Numbers(props: {
   return (
     <details class="numbers">
       <summary>
-        Numbers<span class="unseen"> of {props.of}</span>
+        Data<span class="unseen"> for {props.of}</span>
       </summary>
       <Table heads={props.heads} rows={props.rows()} label={props.of} />
     </details>

@@ -27,10 +27,10 @@ export function Gpus(props: { id: string; kinds: readonly Kind[]; onChange?: (mo
     <p class="field">
       <label for={props.id}>GPU</label>
       <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
-        <option value="">None, only processors</option>
+        <option value="">None (CPU only)</option>
         {props.kinds.map(({ model, name, free, leastMicro }) => (
           <option value={model}>
-            {name}: {free} free, {leastMicro === 0 ? 'free of charge' : `from ${credits(leastMicro)} credits an hour`}
+            {name}: {free} free, {leastMicro === 0 ? 'free of charge' : `from ${credits(leastMicro)} credits per hour`}
           </option>
         ))}
       </select>
@@ -55,7 +55,7 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
       <Gpus id="gpus" kinds={kinds} onChange={setModel} />
       <Field name="nodes" label="Machines" type="number" min="1" max="256" value="1" onInput={setMachines} />
       <Field
-        label="Hours that it will take, if you know"
+        label="Estimated duration in hours (optional)"
         type="number"
         min="0.1"
         max="720"
@@ -84,8 +84,8 @@ function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number
           about <strong>{roundedSum(sum)} credits</strong>
         </>
       )}
-      {sum > 0 && hours === undefined && ' an hour'}
-      {kind.free < nodes ? ', and waits for machines: not enough are free now.' : '.'}
+      {sum > 0 && hours === undefined && ' per hour'}
+      {kind.free < nodes ? '. The job will be queued because not enough machines are free.' : '.'}
     </>
   )
 }

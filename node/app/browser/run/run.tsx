@@ -33,7 +33,7 @@ export function Run(): JSX.Element {
   const usual = commandFor(chosen?.files ?? [])
   return (
     <>
-      <h1>Run something</h1>
+      <h1>Run a job</h1>
       <Card title="Your program">
         <div
           class="drop"
@@ -43,28 +43,28 @@ export function Run(): JSX.Element {
             if (event.dataTransfer !== null) take(droppedFiles(event.dataTransfer.items))
           }}
         >
-          <p>Drop a folder or a file here, or choose one:</p>
+          <p>Drop a directory or file here, or choose one:</p>
           <div class="actions">
-            <Choose name="Folder" isFolder onChoose={take} />
+            <Choose name="Directory" isFolder onChoose={take} />
             <Choose name="File" onChoose={take} />
           </div>
           {chosen !== undefined && (
             <p>
               <strong>{count(chosen.files.length, 'file')}</strong>
-              {chosen.leftOut > 0 && <span class="muted">, without {chosen.leftOut} that stay here</span>}
+              {chosen.leftOut > 0 && <span class="muted">, excluding {chosen.leftOut} that will not be uploaded</span>}
             </p>
           )}
           {chosen !== undefined && chosen.credentials.length > 0 && (
-            <p class="muted">Left out, because they may contain secrets: {chosen.credentials.join(', ')}</p>
+            <p class="muted">Excluded because they may contain secrets: {chosen.credentials.join(', ')}</p>
           )}
         </div>
-        {chosen?.files.length === 0 && <Empty>There is nothing in it that could be sent.</Empty>}
+        {chosen?.files.length === 0 && <Empty>There are no files to upload.</Empty>}
         {chosen !== undefined && chosen.files.length > 0 && (
           <form class="run" onSubmit={onSubmit}>
             <Field name="command" label="Command" value={usual} onInput={setCommand} required />
             <Machines command={command ?? usual} bytes={chosen.files.reduce((sum, { file }) => sum + file.size, 0)} />
             <button type="submit" class="main" disabled={busy}>
-              {busy ? `Sending ${sent} of ${chosen.files.length} …` : 'Run'}
+              {busy ? `Uploading ${sent} of ${chosen.files.length} …` : 'Run'}
             </button>
           </form>
         )}
@@ -86,10 +86,7 @@ function Notebook(): JSX.Element {
     })
   }
   return (
-    <Card
-      title="A notebook"
-      about="JupyterLab on a machine of somebody else. It ends when nobody has used it for half an hour."
-    >
+    <Card title="Notebook" about="JupyterLab on a provider's machine. It stops after 30 minutes of inactivity.">
       <Failed failure={failure} />
       <form class="run" onSubmit={onSubmit}>
         <Gpus id="notebook-gpus" kinds={useKinds()} />

@@ -19,14 +19,14 @@ export function Services(): JSX.Element {
       <Failed failure={failure} />
       {data !== undefined && services.length + joined.length === 0 && (
         <Card title="Your services">
-          <Empty>None yet. `swarm serve hf:OWNER/MODEL` serves a model on GPUs of others.</Empty>
+          <Empty>No services yet. Serve a model on the network's GPUs with `swarm serve hf:OWNER/MODEL`.</Empty>
         </Card>
       )}
       {services.map((service) => (
         <Service listed={service} key={service.name} />
       ))}
       {joined.length > 0 && (
-        <Card title="Of other nodes">
+        <Card title="Shared by other nodes">
           <ul class="rows">
             {joined.map(({ name, models }) => (
               <li>
@@ -37,13 +37,13 @@ export function Services(): JSX.Element {
         </Card>
       )}
       {address !== '' && (
-        <Card title="For other programs" about="They speak to it as to OpenAI's API.">
+        <Card title="API endpoint" about="Works with any OpenAI-compatible client.">
           <Facts
             of={{
               Address: <code>{address}</code>,
               Key: (
                 <details>
-                  <summary>Show it</summary>
+                  <summary>Show</summary>
                   <p class="copy">{key}</p>
                 </details>
               )
@@ -74,14 +74,14 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
           <Ask button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
             <Field
               name="replicas"
-              label="How many replicas"
-              hint="With 0 it rests, and keeps its address."
+              label="Number of replicas"
+              hint="At 0 the service is scaled to zero and keeps its address."
               value={String(wanted)}
               required
             />
           </Ask>
           <Confirm button="Stop" of={name} title="Stop this service?" request={['DELETE', `services/${name}`]}>
-            Its replicas end, and programs that use it get no answer any more.
+            Its replicas stop, and it no longer answers requests.
           </Confirm>
         </>
       }
@@ -92,10 +92,14 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         <Figure
           name="Requests"
           value={String(sum('requests'))}
-          more={`${sum('running')} now, ${sum('waiting')} wait`}
+          more={`${sum('running')} running, ${sum('waiting')} queued`}
         />
         <Figure name="Tokens" value={sum('completionTokens').toLocaleString('en')} more="answered" />
-        <Figure name="First token" value={firstMs.length === 0 ? '–' : duration(Math.max(...firstMs))} more="" />
+        <Figure
+          name="Time to first token"
+          value={firstMs.length === 0 ? '–' : duration(Math.max(...firstMs))}
+          more=""
+        />
         <Figure
           name="Replicas"
           value={String(replicas.filter((each) => each.state === 'ready').length)}
@@ -104,7 +108,7 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
       </div>
       <Table
         label={`Replicas of ${name}`}
-        heads={['Replica', 'State', 'Provider', 'Answered']}
+        heads={['Replica', 'State', 'Provider', 'Requests served']}
         rows={replicas.map((replica) => [
           <a href={`#/jobs/${replica.job}`}>{replica.job}</a>,
           <>

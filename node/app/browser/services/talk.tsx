@@ -31,7 +31,7 @@ export function Talk({ service, models }: { service: string; models: readonly st
   }
   return (
     <details class="talk">
-      <summary>Talk to {models[0]}</summary>
+      <summary>Chat with {models[0]}</summary>
       <div aria-live="polite">
         {messages.map(({ role, content }) => (
           <p class={role}>{content}</p>

@@ -26,7 +26,7 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
       action={
         state === 'running' && (
           <Confirm button="Stop" of={name} title="Stop this map?" request={['POST', `maps/${name}/stop`]}>
-            What is done stays, and the map can go on later.
+            Finished pieces are kept, and you can resume the map later.
           </Confirm>
         )
       }
@@ -46,7 +46,7 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
       />
       <Table
         label={`Failed pieces of ${name}`}
-        heads={['Piece', 'Why it failed']}
+        heads={['Piece', 'Error']}
         rows={failures
           .slice(0, SHOWN)
           .map((failure) => [<Theirs>{failure.input}</Theirs>, <Theirs>{failure.reason}</Theirs>])}

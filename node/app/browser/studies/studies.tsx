@@ -22,9 +22,9 @@ export function Studies(): JSX.Element {
       <h1>Studies and maps</h1>
       <Failed failure={failure} />
       {data !== undefined && studies.length + maps.length === 0 && (
-        <Card title="Yours">
+        <Card title="Your studies and maps">
           <Empty>
-            None yet. `swarm tune study.yaml` tries many parameters at once, and `swarm map` runs a program for many
+            None yet. `swarm tune study.yaml` runs a hyperparameter search, and `swarm map` runs a program over many
             inputs.
           </Empty>
         </Card>
@@ -54,11 +54,11 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       action={
         state === 'running' ? (
           <Confirm button="Stop" of={name} title="Stop this study?" request={['POST', `studies/${name}/stop`]}>
-            Trials that run are stopped. The study can go on later.
+            Running trials are stopped. You can resume the study later.
           </Confirm>
         ) : state === 'completed' || ONLY_LOOKS ? undefined : (
           <Button of={name} onClick={async () => await ask('POST', `studies/${name}/resume`)}>
-            Go on
+            Resume
           </Button>
         )
       }

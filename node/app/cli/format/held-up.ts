@@ -7,10 +7,10 @@ import { roughly } from './units.ts'
 export function heldUpText({ job = '', ...event }: LogEvent): string {
   const { name, gainMs, replaces, restarts } = event as { [field: string]: unknown }
   const slow = plain(String(name))
-  const sooner = `${slow} holds up the others: without it the job would be done ${roughly(Number(gainMs))} sooner`
-  if (replaces === true) return `${sooner}; a quicker provider takes its place as soon as one is free`
+  const sooner = `${slow} is a straggler: without it the job would finish ${roughly(Number(gainMs))} sooner`
+  if (replaces === true) return `${sooner}; a faster provider will replace it as soon as one is free`
   // Providers choose their names, and people copy this command.
   if (restarts === true)
-    return `${sooner}; \`swarm job replace ${job} ${shellWord(slow)}\` lets another provider take its place`
-  return `${sooner}; with --min-nodes and --replace-slow, another provider could take its place`
+    return `${sooner}; \`swarm job replace ${job} ${shellWord(slow)}\` replaces it with another provider`
+  return `${sooner}; with --min-nodes and --replace-slow, another provider could replace it`
 }

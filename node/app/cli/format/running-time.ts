@@ -16,9 +16,9 @@ const LONG_MS = 5000
 
 /** `expected time: 42 min (30 min to 60 min), begins in 4 s` */
 export function expectedTime({ run, startMs, dataMs = 0 }: ExpectedTimes): string {
-  const start = startMs === undefined ? '' : `, begins ${startMs < 100 ? 'at once' : `in ${roughly(startMs)}`}`
-  const data = dataMs < LONG_MS ? '' : `, has its data after ${roughly(dataMs)} if they are new there`
-  return `expected time: ${run === undefined ? 'not known before a first run' : runTimeText(run)}${start}${data}`
+  const start = startMs === undefined ? '' : `, starts ${startMs < 100 ? 'immediately' : `in ${roughly(startMs)}`}`
+  const data = dataMs < LONG_MS ? '' : `, data transfer takes ${roughly(dataMs)} unless cached`
+  return `expected time: ${run === undefined ? 'unknown until the first run' : runTimeText(run)}${start}${data}`
 }
 
 /** `42 min (30 min to 60 min)` */

@@ -30,7 +30,7 @@ test.serial('each GPU has what it does now, the mean and the peak', (t) => {
       { name: 'old', meters: [] }
     ]),
     `
-PROVIDER    UNIT            BUSY             MEMORY  TEMPERATURE          POWER  BUSY SO FAR
+PROVIDER    UNIT            BUSY             MEMORY  TEMPERATURE          POWER  AVG BUSY
 amber-newt  RTX4090  97/81/100 %  20/19/20 of 24 GB  71/68/74 °C  413/390/450 W  ▁█
             CPU       12/10/30 %                  –            –              –
 each value: now/mean/peak`.slice(1)
@@ -69,11 +69,11 @@ test('the reason why GPUs idle names the providers', (t) => {
   const idle = { peers: ['a'], busy: [], idleMs: 185_000 }
   t.is(
     idleText({ ...idle, reason: 'data', dataPct: 34 }, nameOf),
-    'GPUs idle for 3 min on amber-newt: data that has not come yet (34 % is there)'
+    'GPUs idle for 3 min on amber-newt: waiting for data (34 % transferred)'
   )
   t.is(
     idleText({ ...idle, reason: 'behind', busy: ['b'] }, nameOf),
-    'GPUs idle for 3 min on amber-newt: one rank behind: navy-finch computes, the others wait'
+    'GPUs idle for 3 min on amber-newt: one rank is behind: navy-finch is computing while the others wait'
   )
   t.is(
     idleText({ ...idle, reason: 'unused', peers: ['a', 'b', 'c', 'd'] }, nameOf),

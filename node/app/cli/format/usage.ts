@@ -53,7 +53,7 @@ export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): 
       cell: ({ meter }: { meter: UsageMeter }) => values('powerW', meter, 'W')
     }),
     {
-      head: 'BUSY SO FAR',
+      head: 'AVG BUSY',
       leaveOut: 4,
       cell: ({ meter }) => sparkLine(meter.series?.utilisationPct ?? [], 100, LINE_WIDTH)
     }
@@ -108,11 +108,13 @@ export function idleText({ reason, peers, busy, idleMs, dataPct }: Idle, nameOf:
 }
 
 const WHY: Readonly<Record<IdleReason, (busy: string, busyCount: number, dataPct: number | undefined) => string>> = {
-  [IdleReason.data]: (_busy, _count, dataPct) => `data that has not come yet (${dataPct ?? 0} % is there)`,
+  [IdleReason.data]: (_busy, _count, dataPct) => `waiting for data (${dataPct ?? 0} % transferred)`,
   [IdleReason.behind]: (busy, busyCount) =>
-    busyCount === 1 ? `one rank behind: ${busy} computes, the others wait` : `${busy} compute, and these wait`,
+    busyCount === 1
+      ? `one rank is behind: ${busy} is computing while the others wait`
+      : `waiting for ${busy} to finish computing`,
   [IdleReason.unused]: () => 'the program uses no GPU',
   [IdleReason.cpu]: (_busy, busyCount) =>
-    `the program computes on the CPU there${busyCount === 0 ? '' : ', and the others wait'}`,
-  [IdleReason.unknown]: () => 'the program waits for something else, which its log may say'
+    `the program is CPU-bound there${busyCount === 0 ? '' : ', and the others wait'}`,
+  [IdleReason.unknown]: () => 'the program is waiting for something else; check its log'
 }

@@ -15,10 +15,10 @@ export function commandWords(command: JobFile['command'], at: string): string[] 
   if (command === undefined) return []
   if (typeof command !== 'string') return command.map(String)
   const text = command.trim()
-  if (text === '') throw new UsageError(`${at}: it is empty; name the program: python train.py`)
+  if (text === '') throw new UsageError(`${at}: the command is empty; specify a program, such as python train.py`)
   const bare = text.replaceAll(QUOTED, '')
   if (/['"]/.test(bare))
-    throw new UsageError(`${at}: a quote is not closed; close it, or write the command as a list of words`)
+    throw new UsageError(`${at}: unclosed quote; close it, or write the command as a list of arguments`)
   refuseShell(bare, at)
   const found = text.match(/(?:[^\s'"]+|'[^']*'|"[^"]*")+/g) ?? []
   return found.map((word) => word.replaceAll(QUOTED, (_, one?: string, two?: string) => one ?? two ?? ''))
@@ -29,7 +29,7 @@ function refuseShell(bare: string, at: string): void {
   if (sign === undefined) return
   const what = sign === '\n' ? 'a line break' : sign
   throw new UsageError(
-    `${at}: ${what} needs a shell, and none runs this; write bash -c "…", or put it into a script`,
-    'in quotes it reaches the program as it is'
+    `${at}: ${what} needs a shell, but the command does not run in one; use bash -c "…" or a script`,
+    'quote it to pass it to the program unchanged'
   )
 }

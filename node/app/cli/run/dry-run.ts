@@ -59,7 +59,7 @@ async function printDryRunEnd(
   const { err } = output
   if (view.outcome === undefined) return
   if (view.outcome.cause === EndCause.succeeded) {
-    err.line(err.colors.dim(`${funnelLine(view.funnel)}; nothing runs; leave out --dry-run to run it`))
+    err.line(err.colors.dim(`${funnelLine(view.funnel)}; nothing was started; remove --dry-run to run the job`))
     return
   }
   err.line(err.colors.red(outcomeText(view, view.outcome)))

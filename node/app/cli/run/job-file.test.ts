@@ -170,12 +170,12 @@ const MISTAKES: Array<[text: string, message: RegExp]> = [
   ['cpus: 1\nrequirements: gone.txt', /job\.yaml:2: requirements: \/.*\/gone\.txt does not exist$/],
   ['data:\n  a b: corpus', /:2: data\.a b: .* use a map of names/],
   ['env:\n  KEY: [canary]', /:2: env\.KEY: this value is not accepted; use text or a number/],
-  ['env:\n  NOT_SET_HERE:', /job\.yaml:2: env\.NOT_SET_HERE: this variable is not set here$/],
+  ['env:\n  NOT_SET_HERE:', /job\.yaml:2: env\.NOT_SET_HERE: this environment variable is not set$/],
   ['envFile: gone.env', /job\.yaml:1: envFile \/.*gone\.env: cannot be read \(ENOENT\)$/],
-  ['command: python "train.py', /job\.yaml:1: command: a quote is not closed/],
+  ['command: python "train.py', /job\.yaml:1: command: unclosed quote/],
   ['command: ""', /:1: command: "" is not accepted; use the program and its arguments: python train\.py/],
   ['command: []', /:1: command: \[\] is not accepted; use the program and its arguments: python train\.py/],
-  ['command: " "', /:1: command: it is empty; name the program/],
+  ['command: " "', /:1: command: the command is empty; specify a program/],
   ['nodes: 2\nnodes: 3', /job\.yaml:2: invalid YAML: Map keys must be unique/],
   ['nodes: 2\ncommand: *.py', /job\.yaml:2: .*put a value that begins with \* in quotes$/],
   ['env:\n  KEY: *canary', /job\.yaml:2: .*put a value that begins with \* in quotes$/],
@@ -212,7 +212,7 @@ for (const [line, sign] of SHELL) {
     const file = fileOf(t, `nodes: 2\ncommand: ${JSON.stringify(line)}`)
     const { message = '' } = t.throws(() => readJobFile(file, {}), { instanceOf: UsageError }) ?? {}
     t.true(message.includes(`job.yaml:2: command: ${sign} needs a shell`), message)
-    t.true(message.includes('write bash -c "…"'), message)
+    t.true(message.includes('use bash -c "…"'), message)
   })
 }
 

@@ -69,7 +69,7 @@ export function jobParts(
   const missing = Object.keys(env).find((name) => env[name] === null && own[name] === undefined)
   if (missing !== undefined)
     throw new UsageError(
-      `${at(['env', missing])}: this variable is not set here`,
+      `${at(['env', missing])}: this environment variable is not set`,
       'set it, or give its value in the file'
     )
   const pairs = Object.entries(env).map(([name, set]) => (set === null ? name : `${name}=${String(set)}`))

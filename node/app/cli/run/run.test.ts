@@ -139,12 +139,12 @@ test('every end has a sentence and an exit code', (t) => {
 test('the sentence about an end has no repetition, and that of a dry run names no program', (t) => {
   const view = jobOf({ startedAt: 1, phase: 'ended' })
   const failed = { cause: EndCause.failed, exitCode: 3, signal: '', peer: '', detail: 'exit code 3', lastLines: [] }
-  t.is(outcomeText(view, failed), 'the program ended with 3')
+  t.is(outcomeText(view, failed), 'the program exited with 3')
   t.is(
     outcomeText(view, { ...failed, signal: 'SIGKILL', detail: 'ended by SIGKILL' }),
-    'the program ended with SIGKILL'
+    'the program exited with SIGKILL'
   )
-  t.is(outcomeText(view, { ...failed, detail: 'its log grew' }), 'the program ended with 3: its log grew')
+  t.is(outcomeText(view, { ...failed, detail: 'its log grew' }), 'the program exited with 3: its log grew')
   const planned = { ...failed, cause: EndCause.succeeded, exitCode: 0, detail: 'dry run: nothing was committed' }
   const dry = { ...view, startedAt: undefined, outcome: planned }
   t.is(outcomeText(dry, planned), planned.detail)
@@ -156,7 +156,7 @@ test('a job that got no packages says which ones', (t) => {
   const outcome = { cause: EndCause.environmentFailed, exitCode: 0, signal: '', peer: 'alice', detail, lastLines: [] }
   t.is(
     outcomeText(jobOf({ members: MEMBERS }), outcome),
-    `the packages of --apt could not be added on alice: ${detail}`
+    `the --apt packages could not be installed on alice: ${detail}`
   )
 })
 
@@ -174,7 +174,7 @@ test('providers that could not be joined are named, with what helps and where th
   const view = jobOf({ members: MEMBERS, outcome })
   t.is(
     outcomeText(view, outcome),
-    'two providers could not be joined: udp between alice and bob: UDP is blocked at alice'
+    'two providers could not connect to each other: udp between alice and bob: UDP is blocked at alice'
   )
   t.regex(failureLines(sinkOf().sink, view, 'me').join('\n'), /UPnP.*swarm job show j-\w+ --network/)
 })
@@ -196,7 +196,10 @@ test('a failed program that needs a package, or starts Ray by itself, is told wh
     advice('ValueError: When connecting to an existing cluster, num_cpus and num_gpus must not be provided.'),
     /`ray\.init\(\)` without resources/
   )
-  t.regex(advice('ConnectionError: Failed to connect to Ray cluster at 127.0.0.1:6379'), /`ray\.init\(\)` without one/)
+  t.regex(
+    advice('ConnectionError: Failed to connect to Ray cluster at 127.0.0.1:6379'),
+    /`ray\.init\(\)` without an address/
+  )
   t.is(advice('ValueError: no'), '  ValueError: no')
 })
 
@@ -219,14 +222,14 @@ test('the funnel shows how many providers were left at each step, or the answers
     funnelLine({ ...none, seen: 5, matched: 3, asked: 3, answered: 2, bids: 1 }),
     '5 seen → 3 match → 3 asked → 2 answered → 1 bid'
   )
-  t.is(funnelLine({ ...none, answered: 3, bids: 3 }), '3 answered the gossip → 3 bids')
+  t.is(funnelLine({ ...none, answered: 3, bids: 3 }), '3 answered the broadcast → 3 bids')
   t.is(funnelLine(none), '0 seen → 0 match → 0 asked → 0 answered → 0 bids')
 })
 
 test('the advice says where to look if nobody bid, and how many providers there are if too few did', (t) => {
   const none = { seen: 0, matched: 0, asked: 0, answered: 0, bids: 0, refusals: [] }
   t.regex(funnelAdvice(none, 1), /no provider was found. `swarm providers`.*`swarm peers`/)
-  t.regex(funnelAdvice({ ...none, asked: 2, answered: 2 }, 1), /2 connected nodes that answered offered nothing/)
+  t.regex(funnelAdvice({ ...none, asked: 2, answered: 2 }, 1), /2 connected nodes that answered had nothing/)
   t.regex(funnelAdvice({ ...none, asked: 2 }, 1), /^none of the nodes that were asked answered in time/)
   t.regex(funnelAdvice({ ...none, seen: 3 }, 1), /swarm providers/)
   t.regex(funnelAdvice({ ...none, seen: 3, matched: 3, asked: 3 }, 1), /answered in time/)
@@ -241,11 +244,11 @@ test('if a region has no provider, the advice names the regions that do', (t) =>
   const advice = otherRegions('us', { providers, seen: 4 })
   t.regex(
     advice,
-    /region us has no provider for this job; there are some in eu, us-east; name one of these with --region/
+    /region us has no provider for this job; there are some in eu, us-east; pass one of these to --region/
   )
   t.is(funnelAdvice(none, 1, advice), advice)
-  t.regex(otherRegions('us', { providers: [], seen: 2 }), /of 2 providers elsewhere none fits/)
-  t.regex(otherRegions('us', { providers: [listing('')], seen: 1 }), /leave out --region/)
+  t.regex(otherRegions('us', { providers: [], seen: 2 }), /none of 2 providers elsewhere matches/)
+  t.regex(otherRegions('us', { providers: [listing('')], seen: 1 }), /remove --region/)
   t.is(otherRegions('us', { providers: [], seen: 0 }), '')
   t.regex(funnelAdvice(none, 1), /region/)
 })
@@ -258,9 +261,9 @@ test('a result beside an earlier one is shown with the names of its files', (t) 
       providers: [{ name: 'alice', folder: `/out/${folder}`, missing: false }]
     }) as JobResult
   t.is(resultPlace(resultOf('alice', 'log.txt')), '/out')
-  t.is(resultPlace(resultOf('alice-2', 'log-2.txt')), '/out, beside earlier results: alice-2, log-2.txt')
-  t.is(resultPlace(resultOf('alice', 'log-2.txt')), '/out, beside earlier results: alice, log-2.txt')
-  t.is(resultPlace(resultOf('alice-2', 'log.txt')), '/out, beside earlier results: alice-2, log.txt')
+  t.is(resultPlace(resultOf('alice-2', 'log-2.txt')), '/out, next to earlier results: alice-2, log-2.txt')
+  t.is(resultPlace(resultOf('alice', 'log-2.txt')), '/out, next to earlier results: alice, log-2.txt')
+  t.is(resultPlace(resultOf('alice-2', 'log.txt')), '/out, next to earlier results: alice-2, log.txt')
 })
 
 test('flags accept times, sizes and prices with their units, and errors say what is accepted', (t) => {

@@ -95,7 +95,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const send = async (): ReturnType<typeof submit> => await submit(client, submission, interrupt.signal)
   const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
-    err.line('interrupted before the job was submitted; nothing runs')
+    err.line('interrupted before the job was submitted; nothing was started')
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
@@ -112,7 +112,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
   const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
-  steps.done('pack', dir === '' ? 'no folder goes along' : packed, submittedAt)
+  steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
   printLeftOut(err, archive.leftOut)
   const npm = dir === '' ? undefined : await npmNote(dir)
   if (npm !== undefined) printDetail(err, npm)

@@ -47,7 +47,7 @@ test('Ctrl+C during the submission ends with 130 and aborts the submission at th
   child.kill('SIGINT')
   const { code, signal, stderr } = await child.ended
   t.deepEqual([code, signal], [130, null])
-  t.regex(stderr, /interrupted before the job was submitted; nothing runs/)
+  t.regex(stderr, /interrupted before the job was submitted; nothing was started/)
   await gone.promise
 })
 

@@ -6,10 +6,10 @@ import type { Sink } from '../../terminal/output.ts'
 import { askWord, YES_NO } from '../../terminal/question.ts'
 import type { PlanRow } from './plan.ts'
 
-const EXPIRED = 'the bids have expired in the meantime; the providers are asked again'
+const EXPIRED = 'the bids have expired; requesting new bids'
 
 /** Asked before the wait: a provider keeps its units for 2 s for who has waited, which is too short for a question. */
-const MAY_START = 'Start the job then, without asking again?'
+const MAY_START = 'Start the job when providers are available, without asking again?'
 
 /** Handles one `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
 export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>

@@ -45,7 +45,7 @@ export function otherGpus(
   )
   const slip = meant.length === 0 ? '' : `did you mean ${listed(meant.map(shown))}? `
   const names = [...there].sort().map(shown)
-  return `${slip}No provider has ${listed(models.map(shown))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}, and --gpus 24GB.. takes any with that memory`
+  return `${slip}No provider has ${listed(models.map(shown))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}. Use --gpus 24GB.. to accept any model with that much memory`
 }
 
 function nearest(name: string, all: Iterable<string>): string | undefined {
@@ -75,10 +75,10 @@ export function otherRegions(
   const none = `region ${region} has no provider for this job`
   if (seen === 0) return ''
   if (providers.length === 0)
-    return `${none}, and of ${count(seen, 'provider')} elsewhere none fits; \`swarm providers\` lists them`
+    return `${none}, and none of ${count(seen, 'provider')} elsewhere matches; \`swarm providers\` lists them`
   const regions = [...new Set(providers.map(({ advert }) => plain(advert.region)))].filter((name) => name !== '').sort()
-  if (regions.length === 0) return `${none}; the available ones have no region, so leave out --region`
-  return `${none}; there are some in ${regions.join(', ')}; name one of these with --region, or leave it out`
+  if (regions.length === 0) return `${none}; the available ones have no region, so remove --region`
+  return `${none}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
 }
 
 /** Whether nobody fits, and all for this reason. A provider that is paused or too dear may well have what was asked for. */

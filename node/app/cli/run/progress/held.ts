@@ -9,8 +9,8 @@ export function heldLines(view: Pick<JobView, 'job' | 'members' | 'startedAt' | 
   if (held === undefined) return []
   const left = duration(Math.max(0, Math.round((held.untilAt - now) / 1000) * 1000))
   return [
-    `${outcomeText(view, held.outcome)}; its sandbox stays for ${left}, and is billed`,
-    `look into it: swarm job exec ${job}`,
-    `end it now:   swarm job stop ${job}`
+    `${outcomeText(view, held.outcome)}; its sandbox is kept for ${left} and billed`,
+    `debug it: swarm job exec ${job}`,
+    `stop it:  swarm job stop ${job}`
   ]
 }

@@ -57,7 +57,7 @@ export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outc
 
 /** What of a job could not be made, by what its provider says. */
 function unmade(detail: string): string {
-  if (detail.startsWith('packages ')) return 'the packages of --apt could not be added'
+  if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
   return detail.includes('image')
     ? 'the program cannot start in its image'
     : 'the Python environment could not be built'
@@ -72,29 +72,29 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcom
   const on = where === '' ? '' : ` on ${where}`
   const why = detail === '' ? '' : `: ${plain(detail)}`
   // The detail names both providers.
-  if (isApart(outcome)) return `two providers could not be joined${placed(why, where)}`
+  if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:
       view.startedAt === undefined
         ? plain(detail)
-        : `the program ended with 0${detail === '' ? on : ` ${plain(detail)}`}`,
-    [EndCause.failed]: `the program ended with ${signal === '' ? exitCode : signal}${on}${why}`,
-    [EndCause.outOfMemory]: `the program failed${on}${why}; ask for more with --memory, or use more --nodes`,
+        : `the program exited with 0${detail === '' ? on : ` ${plain(detail)}`}`,
+    [EndCause.failed]: `the program exited with ${signal === '' ? exitCode : signal}${on}${why}`,
+    [EndCause.outOfMemory]: `the program failed${on}${why}; request more with --memory, or use more --nodes`,
     [EndCause.stopped]: `stopped by its requester${why}`,
-    [EndCause.termOver]: 'the time is over (--max-time)',
+    [EndCause.termOver]: 'the time limit was reached (--max-time)',
     [EndCause.providerLost]: `lost the provider ${where}${why}`,
     [EndCause.driverLost]: `lost the provider that ran the program${where === '' ? '' : `, ${where}`}${why}`,
     [EndCause.runtimeFailed]: `the runtime of the job failed${on}${why}`,
     [EndCause.lapsed]: `the lease expired${on}${why}`,
     [EndCause.restarted]: `the node of a provider restarted${where === '' ? '' : `: ${where}`}${why}`,
-    [EndCause.released]: `the lease was given back${on}${why}`,
+    [EndCause.released]: `the lease was released${on}${why}`,
     // If providers were asked, the next line shows how many, so the detail is left out.
-    [EndCause.noProvider]: `no provider took it${detail.includes('asked') ? '' : why}`,
+    [EndCause.noProvider]: `no provider accepted the job${detail.includes('asked') ? '' : why}`,
     [EndCause.notStarted]: `the program never started${on}${why}`,
     [EndCause.withdrawn]: `a provider withdrew before the start${on}${why}`,
-    [EndCause.preparing]: `the preparation failed${on}${why}`,
+    [EndCause.preparing]: `setup failed${on}${why}`,
     [EndCause.environmentFailed]: `${unmade(detail)}${on}${why}`,
-    [EndCause.dataFailed]: `a data set did not arrive${on}${why}`
+    [EndCause.dataFailed]: `a dataset transfer failed${on}${why}`
   }
   return texts[cause]
 }

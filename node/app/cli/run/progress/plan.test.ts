@@ -22,8 +22,8 @@ test('a plan shows whether the environment of each provider is ready, or how lon
   const lines = planTable(sink, rows, [], 'packages').split('\n')
   t.regex(lines[0] ?? '', /ENVIRONMENT\s+READY IN\s+CHOSEN/)
   t.regex(lines[1] ?? '', /birch-otter .* ready\s+now/)
-  t.regex(lines[2] ?? '', /amber-crane .* builds first, usually 30 s\s+29\.5 s/)
-  t.regex(lines[3] ?? '', /dune-lynx .* builds first, usually 5 min\s+5 min\s+spare/)
+  t.regex(lines[2] ?? '', /amber-crane .* needs a build, usually 30 s\s+29\.5 s/)
+  t.regex(lines[3] ?? '', /dune-lynx .* needs a build, usually 5 min\s+5 min\s+spare/)
   t.notRegex(planTable(sink, rows, []), /ENVIRONMENT/, 'not shown for a job without requirements')
 })
 
@@ -32,30 +32,30 @@ test('a plan shows what each provider still has to fetch of the image, and how l
   const lines = planTable(sink, rows, [], 'image').split('\n')
   t.regex(lines[0] ?? '', /IMAGE\s+READY IN\s+CHOSEN/)
   t.regex(lines[1] ?? '', /birch-otter .* ready\s+now/)
-  t.regex(lines[2] ?? '', /amber-crane .* fetches 3\.5 GB, about 5 min/)
-  t.is(readinessLine(rows, 'image'), 'image: ready at birch-otter; amber-crane fetches 3.5 GB, about 5 min')
+  t.regex(lines[2] ?? '', /amber-crane .* downloads 3\.5 GB, about 5 min/)
+  t.is(readinessLine(rows, 'image'), 'image: ready on birch-otter; amber-crane downloads 3.5 GB, about 5 min')
 })
 
 test('a plan shows how long the program will probably run, if that is known', (t) => {
   const expected = { ms: 3_600_000, leastMs: 2_400_000, mostMs: 10_800_000 }
   const [known, unknown] = rows as [PlanRow, PlanRow]
   const lines = planTable(sink, [{ ...known, expected }, unknown], []).split('\n')
-  t.regex(lines[0] ?? '', /RUNS FOR\s+READY IN/)
+  t.regex(lines[0] ?? '', /EST\. TIME\s+READY IN/)
   t.regex(lines[1] ?? '', /60 min \(40 min to 3 h\)\s+now/)
-  t.notRegex(planTable(sink, rows, []), /RUNS FOR/)
+  t.notRegex(planTable(sink, rows, []), /EST\. TIME/)
 })
 
 test('a plan says so if a provider was chosen to learn how fast it is', (t) => {
   const [chosen, other] = rows as [PlanRow, PlanRow]
   const lines = planTable(sink, [{ ...chosen, isTrial: true }, other], []).split('\n')
-  t.regex(lines[1] ?? '', /✓ to learn how fast it is$/)
+  t.regex(lines[1] ?? '', /✓ to measure its speed$/)
   t.notRegex(lines[2] ?? '', /learn/)
 })
 
 test('the line about environments covers only the chosen providers', (t) => {
-  t.is(readinessLine(rows, 'packages'), 'environment: ready at birch-otter; amber-crane builds first, usually 30 s')
+  t.is(readinessLine(rows, 'packages'), 'environment: ready on birch-otter; amber-crane needs a build, usually 30 s')
   t.is(readinessLine([row('a', 0), row('b', 0)], 'packages'), 'environment: ready')
-  t.is(readinessLine([row('a', 7_000)], 'packages'), 'environment: a builds first, usually 7 s')
+  t.is(readinessLine([row('a', 7_000)], 'packages'), 'environment: a needs a build, usually 7 s')
 })
 
 test('the lines about data sets name the chosen providers where a program does not see all files at once', (t) => {
@@ -65,9 +65,9 @@ test('the lines about data sets name the chosen providers where a program does n
   })
   t.deepEqual(dataLines([rowWith('a', 'waits'), rowWith('b', 'whole', 'spare')]), [])
   t.deepEqual(dataLines([rowWith('a', 'waits'), rowWith('b', 'whole'), rowWith('c', 'whole')]), [
-    'the program starts once all its data has arrived at b and c'
+    'the program starts once all its data has been transferred to b and c'
   ])
-  t.regex(dataLines([rowWith('old', '')]).join(), /older version .* at old: .*swarm\.data\.wait_all/)
+  t.regex(dataLines([rowWith('old', '')]).join(), /older version .* on old: .*swarm\.data\.wait_all/)
 })
 
 test('a plan says where saved files are copied to, and which providers save none', (t) => {
@@ -75,20 +75,20 @@ test('a plan says where saved files are copied to, and which providers save none
     ...row(name, 0),
     versions: { ...row(name, 0).versions, dataFiles: 'waits' }
   }))
-  t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine, .* up to 50 GiB/)
+  t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine .* up to 50 GiB/)
   t.regex(savedLine([a!, b!]), /copied to a second provider/)
-  t.regex(savedLine([a!, row('old', 0)]), /older version of Swarm runs at old: .* swarm\.storage/)
+  t.regex(savedLine([a!, row('old', 0)]), /older version of Swarm runs on old: .* swarm\.storage/)
 })
 
 test('a plan says when the program begins and how long the slowest provider will take, or that nobody knows', (t) => {
-  t.is(timeLine(rows), 'expected time: not known before a first run, begins in 30 s')
+  t.is(timeLine(rows), 'expected time: unknown until the first run, starts in 30 s')
   const expected = { ms: 3_600_000, leastMs: 2_400_000, mostMs: 10_800_000 }
   const [first, second] = rows as [PlanRow, PlanRow]
   const known = [
     { ...first, expected: { ...expected, ms: 60_000 } },
     { ...second, startWaitMs: 0, expected }
   ]
-  t.is(timeLine(known), 'expected time: 60 min (40 min to 3 h), begins at once')
+  t.is(timeLine(known), 'expected time: 60 min (40 min to 3 h), starts immediately')
   const [slow] = known as [PlanRow]
-  t.regex(timeLine([{ ...slow, dataMs: 600_000 }]), /, has its data after 10 min if they are new there$/)
+  t.regex(timeLine([{ ...slow, dataMs: 600_000 }]), /, data transfer takes 10 min unless cached$/)
 })

@@ -16,7 +16,7 @@ export type { PlanRow }
 /** Printed with the plan of a job whose requirements or image need a driver or certain GPUs. */
 function driverLine(reason: string, brings?: Brought): string {
   const flags = brings === 'image' ? '--min-cuda 0' : '--min-driver 0 --min-compute 0'
-  return `${plain(reason)}; others are left out (${flags} takes any)`
+  return `${plain(reason)}; other providers are excluded (${flags} accepts any)`
 }
 
 /**
@@ -38,9 +38,9 @@ export function savedLine(rows: readonly PlanRow[]): string {
   // Versions that do not say this save nothing either.
   const older = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
   if (older.length > 0)
-    return `an older version of Swarm runs at ${listed(older.map(({ name }) => plain(name)))}: what the program saves there in its folders is lost with the provider, unless it uses swarm.storage`
+    return `an older version of Swarm runs on ${listed(older.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
-  return `what the program saves is copied to ${where}, and is there again if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless --saved-mib allows less there`
+  return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --saved-mib is lower`
 }
 
 /** What the program will see of its data sets at the chosen providers, unless it sees all files and waits for them. */
@@ -50,11 +50,11 @@ export function dataLines(rows: readonly PlanRow[]): string[] {
     listed(chosen.filter(({ versions }) => (versions.dataFiles ?? '') === files).map(({ name }) => plain(name)))
   const [whole, older] = [those(DataFiles.whole), those('')]
   return [
-    ...(whole === '' ? [] : [`the program starts once all its data has arrived at ${whole}`]),
+    ...(whole === '' ? [] : [`the program starts once all its data has been transferred to ${whole}`]),
     ...(older === ''
       ? []
       : [
-          `an older version of Swarm runs at ${older}: there the program sees only files that have arrived, so let it wait with swarm.data.wait_all`
+          `an older version of Swarm runs on ${older}: there the program sees only files that are already transferred, so call swarm.data.wait_all first`
         ])
   ]
 }
@@ -63,7 +63,7 @@ export function dataLines(rows: readonly PlanRow[]): string[] {
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver } = planned as Record<string, unknown>
   return [
-    ...(egress === 'internet' ? ['the program may reach the internet through these providers'] : []),
+    ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...(data === true ? dataLines(rows) : []),
     ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
     ...(isElastic ? [savedLine(rows)] : [])
@@ -90,7 +90,7 @@ export function planTable(
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
     { head: 'PRICE/h', right: true, cell: ({ priceMicroPerGpuHour }) => credits(priceMicroPerGpuHour) },
     ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
-    ...(isTimeKnown ? [{ head: 'RUNS FOR', leaveOut: 2, right: true, cell: runsFor }] : []),
+    ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),
     { head: 'READY IN', leaveOut: 3, right: true, cell: readyIn },
     { head: 'CHOSEN', cell: (row) => mark(sink, row, members) }
   ])
@@ -111,11 +111,11 @@ export function timeLine(rows: readonly PlanRow[]): string {
 
 /** The time is that of the provider's earlier builds: nobody knows yet how large this one is. */
 function environmentOf({ startWaitMs }: PlanRow): string {
-  return startWaitMs === 0 ? 'ready' : `builds first, usually ${roughly(startWaitMs)}`
+  return startWaitMs === 0 ? 'ready' : `needs a build, usually ${roughly(startWaitMs)}`
 }
 
 function imageOf({ imageBytes = 0, startWaitMs }: PlanRow): string {
-  return imageBytes === 0 ? 'ready' : `fetches ${bytes(imageBytes)}, about ${roughly(startWaitMs)}`
+  return imageBytes === 0 ? 'ready' : `downloads ${bytes(imageBytes)}, about ${roughly(startWaitMs)}`
 }
 
 /** A job can have packages of Python too. */
@@ -144,7 +144,7 @@ export function readinessLine(rows: readonly PlanRow[], brings: Brought): string
       ? ['ready']
       : ready.length === 0
         ? building
-        : [`ready at ${ready.join(', ')}`, ...building]
+        : [`ready on ${ready.join(', ')}`, ...building]
   return `${title}: ${parts.join('; ')}`
 }
 
@@ -163,8 +163,8 @@ function readyIn({ startWaitMs, transferMs }: PlanRow): string {
 function mark({ colors }: Pick<Sink, 'colors'>, row: PlanRow, members: readonly JobMember[]): string {
   const { role, failedAgoMs, isTrial } = row
   const member = members.find(({ peer }) => peer === row.peer)
-  const last = failedAgoMs === undefined ? '' : `asked last: it failed your job ${roughly(failedAgoMs)} ago`
-  const trial = isTrial === true ? 'to learn how fast it is' : ''
+  const last = failedAgoMs === undefined ? '' : `ranked last: failed your job ${roughly(failedAgoMs)} ago`
+  const trial = isTrial === true ? 'to measure its speed' : ''
   if (role === 'member')
     return [colors.green(['✓', ...(member === undefined ? [] : roleNames(member))].join(' ')), last || trial]
       .join(' ')

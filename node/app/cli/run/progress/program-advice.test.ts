@@ -3,7 +3,7 @@ import { programAdvice } from './program-advice.ts'
 
 test('the error that a program ended with decides, and not what it printed before', (t) => {
   const lines = ["ModuleNotFoundError: No module named 'yaml'", 'going on without it', 'ValueError: 3']
-  t.regex(programAdvice(lines.slice(0, 2)) ?? '', /`yaml` is not on the providers: .* the line `pyyaml`/)
+  t.regex(programAdvice(lines.slice(0, 2)) ?? '', /`yaml` is not installed on the providers: .* the line `pyyaml`/)
   t.is(programAdvice(['ValueError: 3']), undefined)
   const storage =
     'Check that all nodes in the cluster have read/write access to the configured storage path. `RunConfig(storage_path)` should be set'
@@ -18,7 +18,7 @@ test('programs that providers do not have, and questions that nobody answers, ar
       "FileNotFoundError: [Errno 2] No such file or directory: 'ffmpeg'",
       /^providers have no `ffmpeg`: add `--apt ffmpeg`$/
     ],
-    ["FileNotFoundError: [Errno 2] No such file or directory: 'corpus.txt'", /it was not packed/],
+    ["FileNotFoundError: [Errno 2] No such file or directory: 'corpus.txt'", /it was not uploaded/],
     ['sh: 1: exec: nvtop: not found', /^providers have no `nvtop`/],
     ['run.sh: line 3: tesseract: command not found', /^providers have no `tesseract`: add `--apt tesseract-ocr`/],
     [
@@ -34,5 +34,5 @@ test('programs that providers do not have, and questions that nobody answers, ar
 test('what an image lacks has to be installed in it', (t) => {
   for (const line of ["ModuleNotFoundError: No module named 'yaml'", 'sh: 1: exec: yaml: not found'])
     t.regex(programAdvice([line], true) ?? '', /^the image has no `yaml`: .*Dockerfile/)
-  t.regex(programAdvice(['EOFError: EOF when reading a line'], true) ?? '', /no keyboard/)
+  t.regex(programAdvice(['EOFError: EOF when reading a line'], true) ?? '', /not interactive/)
 })

@@ -4,13 +4,13 @@ import { packageOf } from '../../../../lease/environment/project/python-modules.
 import { reasonIn } from '../../../../core/text/last-words.ts'
 
 /** How an image gets what it lacks. */
-const IN_DOCKERFILE = 'install it in its Dockerfile, and let `--image .` build that'
+const IN_DOCKERFILE = 'install it in the Dockerfile and build with `--image .`'
 
 /** How a job gets a program or a library that is no package of Python. */
 function fromDebian(file: string): string {
   const name = packageWith(file)
   return name === undefined
-    ? 'add the package of Debian 12 that has it with `--apt NAME`, or run in a container image that has it, with `--image`'
+    ? 'add the Debian 12 package that provides it with `--apt NAME`, or use a container image that has it with `--image`'
     : `add \`--apt ${name}\``
 }
 
@@ -20,17 +20,17 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     /^ModuleNotFoundError: No module named '(\w+)/,
     (module) =>
-      `\`${module}\` is not on the providers: add \`--requirements FILE\` with the line \`${packageOf(module)}\`. If it is a file of yours, it was not packed: see \`.gitignore\` and \`--working-dir\``,
+      `\`${module}\` is not installed on the providers: add \`--requirements FILE\` with the line \`${packageOf(module)}\`. If it is one of your files, it was not uploaded: check \`.gitignore\` and \`--working-dir\``,
     (module) => `the image has no \`${module}\`: ${IN_DOCKERFILE}`
   ],
   [
     /^FileNotFoundError: \[Errno 2\] No such file or directory: '([\w.+-]+)'$/,
     (name) =>
       packageWith(name) === undefined
-        ? `if \`${name}\` is a program, providers do not have it: ${fromDebian(name)}. If it is a file, it was not packed: see \`.gitignore\` and \`--working-dir\``
+        ? `if \`${name}\` is a program, providers do not have it: ${fromDebian(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
         : `providers have no \`${name}\`: ${fromDebian(name)}`,
     (name) =>
-      `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not packed: see \`.gitignore\` and \`--working-dir\``
+      `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
   [
     /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,
@@ -44,16 +44,16 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /^EOFError: EOF when reading a line/,
-    'the program asked a question, and a job has no keyboard: give it the answer as an argument or with `--env`. To type in a job, start a shell with `swarm job exec JOB`'
+    'the program prompted for input, but jobs are not interactive: pass the value as an argument or with `--env`. For an interactive shell, use `swarm job exec JOB`'
   ],
   [
     /No module named swarm\._notebook$/,
-    'the provider has an older version of Swarm, which knows no notebooks: try again, or its owner has to update it'
+    'the provider runs an older version of Swarm that does not support notebooks: try again, or ask its owner to update'
   ],
-  [/^the image has no program \S+$/, `name one that it has, or ${IN_DOCKERFILE}`],
+  [/^the image has no program \S+$/, `use one that the image has, or ${IN_DOCKERFILE}`],
   [
     /No module named jupyterlab$/,
-    `a notebook runs the JupyterLab of its image, and this one has none: name another, like \`quay.io/jupyter/pytorch-notebook\`, or ${IN_DOCKERFILE}`
+    `a notebook runs the JupyterLab of its image, and this one has none: use another image, such as \`quay.io/jupyter/pytorch-notebook\`, or ${IN_DOCKERFILE}`
   ],
   [
     /^ImportError: Can't import ray\.(\w+) as some dependencies are missing/,
@@ -61,15 +61,15 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /^ValueError: When connecting to an existing cluster, .*must not be provided/,
-    'Ray already runs with all that was leased: write `ray.init()` without resources, and ask for machines with `--cpus`, `--gpus` and `--memory`'
+    'Ray is already running with all leased resources: call `ray.init()` without resources, and request them with `--cpus`, `--gpus` and `--memory`'
   ],
   [
     /^Check that all nodes in the cluster have read\/write access to the configured storage path/,
-    'the machines of a job have no folder in common: keep checkpoints in the storage of the run, with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`'
+    "the nodes of a job have no shared file system: keep checkpoints in the run's storage with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`"
   ],
   [
     /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,
-    'Ray has another address in a job: write `ray.init()` without one, and it is found'
+    'Ray has a different address inside a job: call `ray.init()` without an address to connect automatically'
   ]
 ]
 

@@ -87,7 +87,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
 /** `all 7 providers are busy; you are called when one is free (waits 10 min at most)` */
 export function waitingText(waiting: WaitingForBusy & { untilAt?: number }, nowAt: number): string {
   const { untilAt } = waiting
-  return `${busyText(waiting)}${untilAt === undefined ? '' : ` (waits ${duration(Math.max(0, untilAt - nowAt))} at most)`}`
+  return `${busyText(waiting)}${untilAt === undefined ? '' : ` (waiting up to ${duration(Math.max(0, untilAt - nowAt))})`}`
 }
 
 /** Shows what the program reports: on a terminal as the current activity, elsewhere as a line now and then. */
@@ -121,10 +121,10 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     case 'job:planned':
       return showPlan(context, event, view)
     case 'job:awarded':
-      return steps.now(`asking ${names(view)} for their units`)
+      return steps.now(`reserving units on ${names(view)}`)
     case 'job:granted':
     case 'job:committed':
-      return steps.now(`committing with ${names(view)}`)
+      return steps.now(`confirming leases with ${names(view)}`)
     case 'job:leased':
       steps.done(
         'lease',
@@ -145,10 +145,10 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       )
     case 'job:refused':
       if (event['of'] === 'award')
-        steps.note(`${nameOf(view, event.peer)} refused after all: ${plain(event['code'] as string)}`)
+        steps.note(`${nameOf(view, event.peer)} refused the lease: ${plain(event['code'] as string)}`)
       return
     case 'job:withdrawing':
-      return steps.now('giving up this attempt')
+      return steps.now('aborting this attempt')
     case 'job:attempt-failed':
       steps.now('')
       return warn(`attempt ${event.attempt} failed: ${reason(event)}${again(event)}`)
@@ -157,15 +157,15 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     case 'job:held-up':
       return warn(heldUpText(event))
     case 'job:replacing':
-      return steps.note(`another provider takes the place of ${nameOf(view, event.peer)}`)
+      return steps.note(`replacing ${nameOf(view, event.peer)} with another provider`)
     case 'job:not-replaced':
       return warn(
-        `${nameOf(view, event.peer)} stays: the last restarts got no further, so the job would end instead of starting again`
+        `not replacing ${nameOf(view, event.peer)}: the last restarts made no progress, so the job would fail instead of restarting`
       )
     case 'job:attempt-lost':
-      return steps.now('waiting for the other providers to end, then starting again')
+      return steps.now('waiting for the other providers to stop, then restarting')
     case 'job:driver-lost':
-      if (event['again'] === true) return steps.now('waiting for the other providers to end, then starting again')
+      if (event['again'] === true) return steps.now('waiting for the other providers to stop, then restarting')
       return showOutcome({ steps, sink }, event, view)
     case 'job:held': {
       const [failure = '', ...commands] = heldLines(view, event.t)
@@ -175,7 +175,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     }
     case 'job:not-held':
       return warn(
-        `${nameOf(view, event.peer)} does not keep the sandboxes of programs that fail: it lets nobody into its jobs, or has an older version of Swarm`
+        `${nameOf(view, event.peer)} does not keep the sandboxes of failed programs: it does not allow shell access to jobs, or runs an older version of Swarm`
       )
     case 'job:finishing':
       return showOutcome({ steps, sink }, event, view)
@@ -184,11 +184,11 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       return warn(idleText(event as unknown as Idle, (peer) => nameOf(view, peer)))
     case 'job:fetching':
       return steps.now(
-        `fetching the result: ${bytes(Number(event['haveBytes']))} of ${bytes(Number(event['sizeBytes']))} from ${plain(String(event['name']))}`
+        `downloading the result: ${bytes(Number(event['haveBytes']))} of ${bytes(Number(event['sizeBytes']))} from ${plain(String(event['name']))}`
       )
     case 'job:result-awaited':
       return steps.now(
-        `waiting for the files of ${listed((event['names'] as string[]).map(plain))}, which cannot be reached now`
+        `waiting for the files of ${listed((event['names'] as string[]).map(plain))}, currently unreachable`
       )
     default:
       return
@@ -198,7 +198,9 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
 function showOutcome({ steps, sink }: Pick<ProgressContext, 'steps' | 'sink'>, event: LogEvent, view: JobView): void {
   if (view.outcome !== undefined) steps.done('end', paintOutcome(sink, view, event.t), event.t)
   const mayBeSaving = view.outcome?.cause === EndCause.stopped || view.outcome?.cause === EndCause.termOver
-  steps.now(mayBeSaving ? 'waiting for the program to save its work, then fetching the result' : 'fetching the result')
+  steps.now(
+    mayBeSaving ? 'waiting for the program to save its work, then downloading the result' : 'downloading the result'
+  )
 }
 
 function showPlan(

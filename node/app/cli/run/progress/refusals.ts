@@ -9,42 +9,42 @@ import { count } from '../../format/units.ts'
 const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
   [RefusalCode.notAllowed]: (who) =>
     `does not accept your jobs; its owner can allow them with: swarm provider set --allow ${who}`,
-  [RefusalCode.busy]: () => 'has nothing free; wait for it with --wait 10m',
+  [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
-    'has other GPUs or none; name more models in --gpus, as in A100,H100, or only the memory, as in 24GB..',
-  [RefusalCode.gpuMemory]: () => 'has GPUs with other memory; widen the range in --gpus, as in 24GB..',
-  [RefusalCode.gpuCount]: () => 'has fewer GPUs; lower the count in --gpus and raise --nodes',
+    'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
+  [RefusalCode.gpuMemory]: () => 'has GPUs with a different memory size; widen the range in --gpus, for example 24GB..',
+  [RefusalCode.gpuCount]: () => 'has too few GPUs; lower the count in --gpus and raise --nodes',
   [RefusalCode.gpuCompute]: () =>
     'has GPUs that are too old or too new; lower --min-compute, or use packages that are built for them',
   [RefusalCode.driver]: () =>
     'has an older NVIDIA driver, which its owner can update; lower --min-driver or --min-cuda, or use packages for an older CUDA',
-  [RefusalCode.claimed]: () => 'only claims to have GPUs, for tests; accept them with --accept-claimed',
-  [RefusalCode.cpus]: () => 'has fewer CPU cores; lower --cpus',
-  [RefusalCode.memory]: () => 'has less memory; lower --memory',
-  [RefusalCode.region]: () => 'is in another region; leave out --region or name another one',
-  [RefusalCode.price]: () => 'costs more; raise --max-price or leave it out',
-  [RefusalCode.term]: () => 'does not lease for that long; lower --max-time',
-  [RefusalCode.archive]: () => 'accepts only smaller archives; leave out files with .swarmignore',
+  [RefusalCode.claimed]: () => 'has only claimed GPUs, which are for testing; accept them with --accept-claimed',
+  [RefusalCode.cpus]: () => 'has too few CPU cores; lower --cpus',
+  [RefusalCode.memory]: () => 'has too little memory; lower --memory',
+  [RefusalCode.region]: () => 'is in another region; change or remove --region',
+  [RefusalCode.price]: () => 'is too expensive; raise or remove --max-price',
+  [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
+  [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
-    'has too little free disk for the data sets or the image; use fewer --data, or a smaller image',
+    'has too little free disk space for the datasets or the image; use fewer --data datasets or a smaller image',
   [RefusalCode.environment]: () =>
-    'does not install requirements, or not from the index that they name; leave out --requirements, or that line',
+    'does not install requirements, or not from the index they specify; remove --requirements or the index line',
   [RefusalCode.hub]: () =>
-    'fetches nothing from a model hub, or has an older version of Swarm; download the model and name its folder in --data',
+    'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
   [RefusalCode.image]: () =>
-    'does not run this container image: its owner allows other registries, its processor is another one, or it has an older version of Swarm',
+    'cannot run this container image: its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm',
   [RefusalCode.packages]: () =>
-    'adds no packages of Debian 12: its system is older or another one, its owner wants none, or it has an older version of Swarm; leave out --apt, or run in a container image that has the programs, with --image',
-  [RefusalCode.egress]: () => 'lets no job reach the internet; leave out --egress',
+    'does not install Debian 12 packages: its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
+  [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
-    'has another version of Ray or Python or, with --requirements, another architecture; leave out --ray, --python and the version of ray in the requirements, or ask for fewer --nodes',
-  [RefusalCode.udp]: () => `cannot be joined with the others, because its router keeps UDP out; ${UDP_ADVICE}`,
-  [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner finds the reason with: swarm doctor',
+    'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',
+  [RefusalCode.udp]: () => `cannot connect to the other providers because its router blocks UDP; ${UDP_ADVICE}`,
+  [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner can find out why with: swarm doctor',
   [RefusalCode.draining]: () =>
-    'accepts no new jobs now: it is paused, outside its hours, or switched off; its owner sees which with: swarm provider',
-  [RefusalCode.preempted]: () => 'gave its units to another job at the same moment; try again',
+    'is not accepting new jobs: it is paused, outside its hours, or disabled; its owner can check with: swarm provider',
+  [RefusalCode.preempted]: () => 'leased its units to another job at the same moment; try again',
   [RefusalCode.unknown]: () => 'does not know this job',
-  [RefusalCode.holdExpired]: () => 'was answered too late and no longer held its units; try again',
+  [RefusalCode.holdExpired]: () => 'released its reservation because the reply came too late; try again',
   [RefusalCode.superseded]: () => 'has seen a newer attempt of this job',
   [RefusalCode.notMember]: () => 'is not a member of this job',
   [RefusalCode.badRequest]: () => 'did not understand the offer; it may run another version of Swarm'
@@ -55,14 +55,14 @@ const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
  * before the search found any, the line is `3 answered the gossip → 3 bids`.
  */
 export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel): string {
-  if (seen === 0 && asked === 0 && answered > 0) return `${answered} answered the gossip → ${count(bids, 'bid')}`
+  if (seen === 0 && asked === 0 && answered > 0) return `${answered} answered the broadcast → ${count(bids, 'bid')}`
   return `${seen} seen → ${matched} match → ${asked} asked → ${answered} answered → ${count(bids, 'bid')}`
 }
 
 /** What a search for providers saw. It finds only adverts, and a provider that takes no jobs has none. */
 export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'>, connected: number): string {
   if (seen > 0 || connected === 0) return `${count(seen, 'provider')} seen, ${matched} match`
-  return `connected to ${count(connected, 'node')}, but no machine is offered now; a provider that is paused or outside its hours is not listed`
+  return `connected to ${count(connected, 'node')}, but no provider is available; providers that are paused or outside their hours are not listed`
 }
 
 /** One line for each kind of refusal, the most frequent first. */
@@ -84,16 +84,15 @@ export function funnelAdvice(
   nodes: number,
   elsewhere = ''
 ): string {
-  if (bids > 0)
-    return bids < nodes ? `${count(bids, 'provider')} would take the job, and it needs ${nodes}; lower --nodes` : ''
+  if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
   if (elsewhere !== '') return elsewhere
   if (seen === 0 && answered > 0)
-    return `no provider was found: the ${count(answered, 'connected node')} that answered offered nothing. Offer a machine with \`swarm start\`; \`swarm peers\` shows the connections of this node`
+    return `no provider was found: the ${count(answered, 'connected node')} that answered had nothing to offer. Offer a machine with \`swarm start\`; \`swarm peers\` shows this node's connections`
   if (seen === 0 && asked === 0)
-    return 'no provider was found. `swarm providers` lists those of all regions (with --region only one is searched), `swarm peers` shows the connections of this node. Join a network with SWARM_BOOTSTRAP, or offer a machine with `swarm start`'
+    return "no provider was found. `swarm providers` lists providers in all regions (--region searches only one), and `swarm peers` shows this node's connections. Join a network with SWARM_BOOTSTRAP, or offer a machine with `swarm start`"
   if (asked > 0 && answered === 0)
-    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm peers\` shows the connections of this node`
+    return `none of the ${matched > 0 ? 'providers' : 'nodes that were asked'} answered in time; \`swarm peers\` shows this node's connections`
   if (matched === 0 && answered === 0)
-    return 'ask for less (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what there is'
+    return 'relax the requirements (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what is available'
   return ''
 }

@@ -22,7 +22,7 @@ import type { Submission } from '../submission/submission.ts'
 
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
 export function missingOutputs(result: JobResult | undefined): string[] {
-  if (result === undefined) return ['the node has no result of this job']
+  if (result === undefined) return ['the node has no result for this job']
   return result.providers
     .filter(({ missing, reason }) => missing || reason !== '')
     .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
@@ -36,10 +36,10 @@ export function printMissingOutputs({ colors, line }: Sink, missing: readonly st
 export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
   const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
   for (const { name, leftBehind = '' } of rows)
-    line(`${colors.yellow('left behind:')} ${plain(name)}: ${plain(leftBehind)}`)
+    line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(leftBehind)}`)
   if (rows.length > 0)
     line(
-      `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/FOLDER .\` fetches anything; what the program writes to $SWARM_OUTPUT goes first`
+      `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/DIR .\` downloads any file; files in $SWARM_OUTPUT have priority`
     )
 }
 
@@ -49,7 +49,7 @@ export function printDifferences(err: Sink, { job, logParts }: JobView, result: 
   const changes = result?.packageChanges ?? []
   if (changes.length > 0) warn(`packages differ from those of the project: ${changes.map(plain).join('; ')}`)
   if (logParts?.some(({ offset }) => offset > 0) === true)
-    warn(`the program was started again, and its output has that of every attempt; see \`swarm job show ${job}\``)
+    warn(`the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)
 }
 
@@ -59,7 +59,7 @@ export function resultLines({ job, providers, log }: JobResult): string {
     if (missing) return `${plain(name)}: nothing (${plain(reason)})`
     const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
     if (folder === '')
-      return `stays with ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; swarm job result ${job} --output DIR fetches it`
+      return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
     return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`
   })
   return [...rows, shortPath(log)].join('\n')
@@ -72,7 +72,7 @@ export function resultPlace({ output, providers, log }: JobResult): string {
     basename(log) !== 'log.txt' || present.some(({ name, folder }) => /^-\d+$/.test(basename(folder).replace(name, '')))
   if (!isRenamed) return output
   const names = [...present.map(({ folder }) => folder), log].map((path) => basename(path))
-  return `${output}, beside earlier results: ${names.join(', ')}`
+  return `${output}, next to earlier results: ${names.join(', ')}`
 }
 
 /** A path relative to the current folder, if it lies in it. */
@@ -104,7 +104,7 @@ export function endLines(
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
     receipts: receiptLines(receipts, view),
-    later: isLost ? `if the provider comes back, so do its files: swarm job result ${view.job}` : '',
+    later: isLost ? `if the provider comes back, download its files with: swarm job result ${view.job}` : '',
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
   })
 }
@@ -131,7 +131,7 @@ export async function printJobFailure(
   const isUnheard = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
   if (isUnheard && reach !== undefined && LONELY.includes(reach.kind))
     err.line(
-      `${err.colors.dim('→')} others may not reach this node: ${plain(reach.text)}. \`swarm doctor\` says what helps`
+      `${err.colors.dim('→')} other nodes may be unable to reach this one: ${plain(reach.text)}. Run \`swarm doctor\` for advice`
     )
 }
 
@@ -184,7 +184,7 @@ export function failureLines({ colors }: Pick<Sink, 'colors'>, view: JobView, wh
 /** Prints the commands for a job that continues in the background. */
 export function printJobGoesOn(err: Sink, job: string): void {
   printHowToReturn(err, 'the job continues in the background', job, {
-    'job wait': 'follow it to its end',
+    'job wait': 'follow it until it finishes',
     'job logs -f': 'follow only its log',
     'job stop': 'stop it'
   })

@@ -68,9 +68,9 @@ export function reason(event: LogEvent): string {
 
 /** What follows a failed attempt. A wait of less than a second is not mentioned. */
 export function again(event: LogEvent): string {
-  if (event['restart'] === true) return '; starting again on the other providers'
+  if (event['restart'] === true) return '; restarting on the remaining providers'
   const waitMs = Number(event['waitMs'] ?? 0)
-  return waitMs < 1000 ? '; trying again' : `; trying again in ${duration(waitMs)}`
+  return waitMs < 1000 ? '; retrying' : `; retrying in ${duration(waitMs)}`
 }
 
 /** The roles of a member in words: `driver` is the protocol's name for the lead. */

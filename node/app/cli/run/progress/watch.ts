@@ -143,10 +143,10 @@ function showReturned(
   steps.done(
     'result',
     result === undefined
-      ? 'no result came back'
+      ? 'no result was downloaded'
       : result.providers.some(({ folder, missing }) => folder === '' && !missing)
-        ? `the result stays with its provider; the log is in ${result.output}`
-        : `results of ${present} of ${all} providers are in ${resultPlace(result)}`,
+        ? `the result is stored on its provider; the log is in ${result.output}`
+        : `results from ${present} of ${all} providers are in ${resultPlace(result)}`,
     endedAt
   )
   const signed = receipts.filter(({ signed }) => signed === 'both').length

@@ -17,7 +17,7 @@ export function timesWarning(command: readonly string[]): string | undefined {
     const tool = basename(program)
     const all = BUILD_ALL.get(tool)
     if (all !== undefined && !words.some((word) => all.given.test(word)))
-      return `modification times are not uploaded, so ${tool} may take an old target for up to date; use ${tool} ${all.option}, or list the targets in .swarmignore`
+      return `modification times are not uploaded, so ${tool} may treat a stale target as up to date; use ${tool} ${all.option}, or list the targets in .swarmignore`
   }
   return undefined
 }
@@ -26,5 +26,5 @@ export function timesWarning(command: readonly string[]): string | undefined {
 export function inputWarning(descriptor = 0): string | undefined {
   const input = fstatSync(descriptor)
   if (!input.isFIFO() && !(input.isFile() && input.size > 0)) return undefined
-  return "standard input is not passed to the program; to give it a file of the working directory, use a shell line: -- 'python main.py < input.txt'"
+  return "standard input is not passed to the program; to redirect a file from the working directory, use a shell command: -- 'python main.py < input.txt'"
 }

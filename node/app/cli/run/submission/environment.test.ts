@@ -44,9 +44,9 @@ test('a name without a value in a file takes its value from this environment', (
 
 test('a mistake in a file is refused with its line, and its text is never shown', (t) => {
   const mistakes: Array<[string, RegExp]> = [
-    ['A=1\ncanary\n', /a\.env, line 2: neither K=V nor the name of a variable that is set here$/],
-    ['A="two\nlines"\nB: canary\n', /a\.env, line 3: neither K=V nor /],
-    ['KEY=-----BEGIN\nMII/canary==\n', /a\.env, line 2: what stands before = is not the name of a variable/],
+    ['A=1\ncanary\n', /a\.env, line 2: expected K=V or the name of an environment variable that is set$/],
+    ['A="two\nlines"\nB: canary\n', /a\.env, line 3: expected K=V or /],
+    ['KEY=-----BEGIN\nMII/canary==\n', /a\.env, line 2: invalid variable name before =/],
     ['A=1\nB="canary" canary\n', /a\.env, line 2: there is more text after the closing quote$/],
     ['A="canary\nB="canary"\n', /a\.env, line 1: there is more text after the closing quote$/]
   ]

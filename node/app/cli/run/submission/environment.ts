@@ -3,7 +3,7 @@ import { parseEnvFile } from '../../../../core/disk/env-file.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 
-const ACCEPTED = 'use letters, digits and _, not beginning with a digit'
+const ACCEPTED = 'use letters, digits and _, and do not start with a digit'
 
 /**
  * Reads the files in their order, then the single variables. Later values replace earlier ones.
@@ -24,7 +24,10 @@ export function readEnvironment(
     const name = checkName('--env', at < 0 ? pair : pair.slice(0, at))
     const value = at < 0 ? own[name] : pair.slice(at + 1)
     if (value === undefined)
-      throw new UsageError(`--env ${name}: this variable is not set here`, `set it, or give its value: --env ${name}=…`)
+      throw new UsageError(
+        `--env ${name}: this environment variable is not set`,
+        `set it, or give its value: --env ${name}=…`
+      )
     env[name] = value
   }
   return env
@@ -36,14 +39,14 @@ function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record
   for (const { line, name, value = own[name] } of parseEnvFile(readGivenText(file, label), label)) {
     if (value === undefined)
       throw new UsageError(
-        `${label}, line ${line}: neither K=V nor the name of a variable that is set here`,
+        `${label}, line ${line}: expected K=V or the name of an environment variable that is set`,
         'write K=V, or set it'
       )
     // Without quotes, the second line of a key or certificate looks like a name.
     if (!isName(name))
       throw new UsageError(
-        `${label}, line ${line}: what stands before = is not the name of a variable; ${ACCEPTED}`,
-        'if this line belongs to the value above, put the whole value into quotes'
+        `${label}, line ${line}: invalid variable name before =; ${ACCEPTED}`,
+        'if this line belongs to the value above, quote the whole value'
       )
     env[name] = value
   }
@@ -52,7 +55,7 @@ function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record
 
 function checkName(flag: string, name: string): string {
   if (isName(name)) return name
-  throw new UsageError(`${flag}: '${name}' is not the name of a variable; ${ACCEPTED}`)
+  throw new UsageError(`${flag}: '${name}' is not a valid variable name; ${ACCEPTED}`)
 }
 
 function isName(name: string): boolean {

@@ -53,12 +53,12 @@ function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
   if (extras.length + groups.length === 0) return undefined
   if (flags.requirements === undefined || !isNone(flags.requirements)) return { extras, groups }
   const flag = label(extras.length > 0 ? 'extra' : 'group')
-  throw new UsageError(`${flag} does not go with ${label('requirements')} none`, 'leave out one of them')
+  throw new UsageError(`${flag} cannot be combined with ${label('requirements')} none`, 'remove one of them')
 }
 
 /** A path of this machine, or the address of a model on a hub as it is written. */
 function placeOf(flag: string, text: string): string {
-  if (isPlace(text)) return existing(flag, text, 'file or folder')
+  if (isPlace(text)) return existing(flag, text, 'file or directory')
   // The node knows its jobs.
   if (!isHubAddress(text)) return text
   try {
@@ -74,14 +74,14 @@ function readData(pairs: readonly string[], flag: string): Array<{ name: string;
   const sets = new Map<string, string | undefined>()
   for (const pair of pairs) {
     const [name, path] = pair.includes('=')
-      ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of one from \`swarm data list\``)
+      ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of a dataset from \`swarm data list\``)
       : [pair, undefined]
     readAs(plainName, flag, name)
-    if (sets.has(name)) throw new UsageError(`${flag}: two data sets are called ${name}; use different names`)
+    if (sets.has(name)) throw new UsageError(`${flag}: two datasets are named ${name}; use different names`)
     sets.set(name, path === undefined ? undefined : placeOf(`${flag} ${name}`, path))
   }
   if (sets.size > MAX_DATASETS)
-    throw new UsageError(`${flag}: at most ${MAX_DATASETS} data sets can go with a job; put several into one folder`)
+    throw new UsageError(`${flag}: a job can have at most ${MAX_DATASETS} datasets; combine several in one directory`)
   return [...sets].map(([name, path]) => ({ name, ...(path === undefined ? {} : { path }) }))
 }
 
@@ -100,7 +100,7 @@ function split(flag: string, pair: string, accepted: string): [string, string] {
   throw new UsageError(`${flag}: '${pair}' is not accepted; use ${accepted}`)
 }
 
-function existing(flag: string, given: string, kind: 'file' | 'file or folder'): string {
+function existing(flag: string, given: string, kind: 'file' | 'file or directory'): string {
   const path = resolve(given)
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new UsageError(`${flag}: ${path} does not exist`)

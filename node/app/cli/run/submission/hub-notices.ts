@@ -100,7 +100,7 @@ export function printImage(err: Sink, image: SubmittedImage | undefined, ray: st
 /** Says which packages of Debian the job got. */
 export function printApt(err: Sink, apt: SubmittedPackages | undefined): void {
   if (apt === undefined) return
-  const more = apt.count === 1 ? '' : `${count(apt.count, 'package')} with what they need, `
+  const more = apt.count === 1 ? '' : `${count(apt.count, 'package')} including dependencies, `
   printDetail(err, `${plain(apt.name)}: ${more}${bytes(apt.sizeBytes)}`)
 }
 
@@ -108,5 +108,8 @@ export function printApt(err: Sink, apt: SubmittedPackages | undefined): void {
 export function printHubs(err: Sink, data: Fetched['data'] = [], { modelHub }: Pick<Config, 'modelHub'>): void {
   for (const { name, hub = '' } of data)
     if (hub !== '' && modelHub === undefined)
-      printDetail(err, `${name} is listed at ${plain(hub)}; providers whose hub lacks it get it through this machine`)
+      printDetail(
+        err,
+        `${name} is listed at ${plain(hub)}; providers whose hub does not have it download it through this machine`
+      )
 }

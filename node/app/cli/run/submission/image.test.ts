@@ -19,7 +19,7 @@ test('an image is named as for Docker, or by the path of its file or of the fold
 test('without a command, the image runs its own program, and no folder travels that nobody has named', (t) => {
   t.like(read({ image: 'ghcr.io/owner/Hello:1' }, []), { command: [], source: { dir: '' }, name: 'Hello' })
   t.like(read({ workingDir: here }, []), { command: [], source: { dir: here }, name: 'python' })
-  t.throws(() => readSubmission({}, [], {}, false), { instanceOf: UsageError, message: /there is no program to run/ })
+  t.throws(() => readSubmission({}, [], {}, false), { instanceOf: UsageError, message: /no program specified/ })
 })
 
 test('programs and files of the image may be named, and a file that should be in the folder is', (t) => {
@@ -31,7 +31,7 @@ test('programs and files of the image may be named, and a file that should be in
   t.throws(() => commandOf('python3', 'missing.py'), { message: /missing\.py is not in the working directory/ })
   t.like(
     t.throws(() => commandOf('python3', 'main.py')),
-    { hint: 'name a file of the image by its absolute path, as in /app/main.py' }
+    { hint: 'for a file in the image, use its absolute path, such as /app/main.py' }
   )
 })
 
@@ -40,10 +40,10 @@ test('what providers have besides is refused beside an image, with what to do in
     t.throws(() => read({ workingDir: here, ...flags }), { instanceOf: UsageError, message })
   refused(
     { requirements: `${here}/image.ts` },
-    /^--requirements does not go with --image: an image has its own packages/
+    /^--requirements cannot be combined with --image: an image has its own packages/
   )
-  refused({ apt: 'git' }, /^--apt does not go with --image: an image has its own packages/)
-  refused({ python: '3.12' }, /^--python does not go with --image/)
+  refused({ apt: 'git' }, /^--apt cannot be combined with --image: an image has its own packages/)
+  refused({ python: '3.12' }, /^--python cannot be combined with --image/)
   refused({ nodes: '2' }, /^--nodes: without Ray, a program in an image uses one provider/)
   t.is(read({ workingDir: here, ray: 'none', requirements: 'none', nodes: '2', perNode: true }).needs.nodes, 2)
 })

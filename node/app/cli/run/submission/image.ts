@@ -12,26 +12,26 @@ export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
   const { image, apt, requirements, ray, python, nodes, perNode } = flags
   if (image === undefined) return
   const refused = (flag: string, why: string, fix: string): never => {
-    throw new UsageError(`${label(flag)} does not go with ${label('image')}: ${why}`, fix)
+    throw new UsageError(`${label(flag)} cannot be combined with ${label('image')}: ${why}`, fix)
   }
   if (requirements !== undefined && !isNone(requirements))
     refused(
       'requirements',
       'an image has its own packages',
-      'install them in its Dockerfile, with `RUN pip install …`, and let --image . build it'
+      'install them in the Dockerfile with `RUN pip install …` and build with --image .'
     )
   if (apt !== undefined)
     refused(
       'apt',
       'an image has its own packages',
-      'install them in its Dockerfile, with `RUN apt-get install …`, and let --image . build it'
+      'install them in the Dockerfile with `RUN apt-get install …` and build with --image .'
     )
   if (python !== undefined)
-    refused('python', 'an image has its own Python', 'name an image that has this version, like python:3.12')
+    refused('python', 'an image has its own Python', 'use an image with this version, such as python:3.12')
   if (Number(nodes ?? 1) > 1 && perNode !== true && (ray === undefined || ray === NO_RAY))
     throw new UsageError(
       `${label('nodes')}: without Ray, a program in an image uses one provider`,
-      'add --per-node to run it once on each, as torchrun needs it; or say which Ray the image has, like --ray 2.60.0'
+      "add --per-node to run it once on each node, as torchrun expects, or specify the image's Ray version, such as --ray 2.60.0"
     )
 }
 

@@ -12,7 +12,7 @@ test('--min-driver, --min-cuda and --min-compute belong to the GPUs that a job a
 })
 
 test('a job without GPUs cannot ask for a driver, but may say that any will do', (t) => {
-  t.throws(() => needsOf({ minCuda: '13.0' }), { instanceOf: UsageError, message: /^--min-cuda is about GPUs/ })
+  t.throws(() => needsOf({ minCuda: '13.0' }), { instanceOf: UsageError, message: /^--min-cuda applies to GPUs/ })
   t.is(needsOf({ minDriver: '0' }).gpus, undefined)
   t.throws(() => needsOf({ gpus: '1', minDriver: 'R580' }), {
     instanceOf: UsageError,
@@ -24,5 +24,5 @@ test('--replace-slow needs a job that may start again', (t) => {
   const submit = (flags: object) =>
     readSubmission({ workingDir: import.meta.dirname, replaceSlow: true, nodes: '2', ...flags }, ['ls'], {}, false)
   t.true(submit({ minNodes: '2' }).replaceSlow)
-  t.throws(() => submit({}), { instanceOf: UsageError, message: /^--replace-slow starts the program again/ })
+  t.throws(() => submit({}), { instanceOf: UsageError, message: /^--replace-slow restarts the program/ })
 })

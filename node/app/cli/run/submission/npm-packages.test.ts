@@ -9,7 +9,7 @@ test('packages of npm that go along are mentioned, unless an ignore file does so
   t.teardown(() => rmSync(dir, { recursive: true }))
   t.is(await npmNote(dir), undefined)
   mkdirSync(join(dir, 'node_modules'))
-  t.regex((await npmNote(dir)) ?? '', /node_modules goes along/)
+  t.regex((await npmNote(dir)) ?? '', /node_modules will be uploaded/)
   for (const text of ['node_modules\n', '!node_modules/\n']) {
     writeFileSync(join(dir, '.swarmignore'), text)
     t.is(await npmNote(dir), undefined, text)

@@ -10,5 +10,5 @@ export async function npmNote(dir: string): Promise<string | undefined> {
   // Most commands do without the package that reads patterns.
   const { readRules } = await import('../../../../files/archive/select.ts')
   if ((await readRules(dir)).mentions(FOLDER, true)) return undefined
-  return `${FOLDER} goes along; if the program does not need it, write ${FOLDER}/ into .swarmignore`
+  return `${FOLDER} will be uploaded; if the program does not need it, add ${FOLDER}/ to .swarmignore`
 }

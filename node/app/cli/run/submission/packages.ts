@@ -13,7 +13,7 @@ import type { Submission } from './submission.ts'
 const MAX_NAMES = 5
 
 const OTHER_WAYS =
-  'name the packages to install with --requirements FILE, install none with --requirements none, or bring them in an image with --image .'
+  'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
 type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
@@ -36,8 +36,8 @@ export async function withProject<T extends ProjectFields>(
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
   if (isReplaced && sets !== undefined)
     throw new UsageError(
-      '--extra and --group choose among the packages of the project, which a requirements file or an image replaces',
-      'leave out one of them'
+      "--extra and --group select from the project's packages, so they cannot be combined with a requirements file or an image",
+      'remove one of them'
     )
   const wantsPackages = !isReplaced && (job.packages === undefined || sets !== undefined)
   const options = { wantsPackages, isOpen, pythonPath: job.env?.['PYTHONPATH'], ...sets }
@@ -63,10 +63,8 @@ export function packageLines({ packages, leftOut, unused }: FoundProject): strin
   return [
     ...(packages === undefined
       ? []
-      : [
-          `takes ${count(packages.count, 'package')} from ${packages.from}${sets}; --requirements none leaves them out`
-        ]),
-    ...(leftOut.length === 0 ? [] : [`left out, because providers install only wheels of their index: ${names}`]),
+      : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}; --requirements none skips them`]),
+    ...(leftOut.length === 0 ? [] : [`skipped, because providers install only wheels from their index: ${names}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`])
   ]
 }
@@ -74,8 +72,8 @@ export function packageLines({ packages, leftOut, unused }: FoundProject): strin
 /** Says that a job could not have what its folder asks for, and goes on. */
 export function relaxedText({ why, packages }: Record<string, unknown>): string {
   return packages === true
-    ? 'no provider has the version of Python that the project is made for, so others are asked too'
-    : `the packages of the folder cannot be had, so the job goes on without them: ${plain(String(why))}`
+    ? "no provider has the project's Python version, so providers with other versions are considered too"
+    : `the project's packages cannot be installed, so the job continues without them: ${plain(String(why))}`
 }
 
 export function printPackages(err: Sink, project: FoundProject): void {

@@ -22,7 +22,7 @@ export function outputFolder(
   const folder = resolve(from, given ?? join(RESULTS_FOLDER, `${name}-${stamp}`))
   const stats = statSync(folder, { throwIfNoEntry: false })
   if (stats === undefined || stats.isDirectory()) return folder
-  throw new UsageError(`${flag}: ${folder} is a file`, 'name a folder; it is made if it does not exist')
+  throw new UsageError(`${flag}: ${folder} is a file`, 'specify a directory; it is created if it does not exist')
 }
 
 /**

@@ -19,10 +19,10 @@ const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcf
 export function workingFolder(given: string | undefined, flag = '--working-dir'): string {
   const folder = resolve(withShipped(given ?? '.'))
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder
-  const why = existsSync(folder) ? 'is not a folder' : 'does not exist'
+  const why = existsSync(folder) ? 'is not a directory' : 'does not exist'
   throw new UsageError(
     `${flag}: ${folder} ${why}`,
-    'name the folder that holds the program, as in --working-dir ./train'
+    'specify the directory that contains the program, such as --working-dir ./train'
   )
 }
 
@@ -41,15 +41,17 @@ export function entryPoint(command: readonly string[], folder: string, hasImage 
   const inside = relative(folder, resolve(folder, file))
   if (isAbsolute(file) || inside.startsWith('..')) {
     throw new UsageError(
-      `${file} is outside of the working directory ${folder}, and only that is sent to the providers`,
-      `name it relative to that folder, or choose another with --working-dir`
+      `${file} is outside the working directory ${folder}, so it is not uploaded to the providers`,
+      `use a path relative to that directory, or choose another with --working-dir`
     )
   }
   if (!existsSync(join(folder, inside))) {
     const found = existsSync(resolve(file))
-      ? `; it is in ${resolve('.')}: leave --working-dir out, or name that folder`
+      ? `; it is in ${resolve('.')}: remove --working-dir, or set it to that directory`
       : ''
-    const next = hasImage ? `name a file of the image by its absolute path, as in ${join('/app', inside)}` : undefined
+    const next = hasImage
+      ? `for a file in the image, use its absolute path, such as ${join('/app', inside)}`
+      : undefined
     throw new UsageError(`${file} is not in the working directory ${folder}${found}`, next)
   }
   if (isFile && extname(program) === '.py')

@@ -52,19 +52,19 @@ export function readSubmission(
   const { image } = flags
   if (typed.length === 0 && image === undefined)
     throw new UsageError(
-      'there is no program to run',
-      'put it after two dashes: swarm run --nodes 2 -- python train.py; or name a job file: swarm run job.yaml'
+      'no program specified',
+      'put it after two dashes: swarm run --nodes 2 -- python train.py; or pass a job file: swarm run job.yaml'
     )
   refuseBesideImage(flags, label)
   const needs = readNeeds(flags, label)
   const idle =
     needs.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
   if (idle !== undefined)
-    throw new UsageError(`${label(idle)} is about GPUs, and the job asks for none`, 'add --gpus, like --gpus 1')
+    throw new UsageError(`${label(idle)} applies to GPUs, but the job requests none`, 'add --gpus, such as --gpus 1')
   if (flags.replaceSlow === true && flags.minNodes === undefined)
     throw new UsageError(
-      `${label('replaceSlow')} starts the program again, and this job may not start again`,
-      'add --min-nodes N, and let the program go on from what it stored'
+      `${label('replaceSlow')} restarts the program, but this job does not allow restarts`,
+      'add --min-nodes N, and make the program resume from a checkpoint'
     )
   // The own program of an image gets files only if somebody names their folder.
   const isAlone = typed.length === 0 && flags.workingDir === undefined
@@ -117,7 +117,8 @@ function notifyTarget(flag: string, how: string): string {
     accessSync(program, constants.X_OK)
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
-    const fix = code === 'EACCES' ? `make it a program: chmod +x ${shellWord(program)}` : 'name a program that is there'
+    const fix =
+      code === 'EACCES' ? `make it executable: chmod +x ${shellWord(program)}` : 'specify a program that exists'
     throw new UsageError(`${flag}: ${program} cannot be run (${code})`, fix, { cause })
   }
   return text

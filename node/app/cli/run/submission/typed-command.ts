@@ -60,13 +60,13 @@ function withoutRunner(
     return [...command]
   if (program === undefined || program.startsWith('-'))
     throw new UsageError(
-      `\`${tool} run\` is left out at providers, and ${program === undefined ? 'no program follows it' : `its option ${program} has no meaning there`}`,
-      `name the program alone: swarm run … -- python train.py; its packages come from the project's own files, or from --requirements${tool === 'uv' ? '. With --egress internet, uv can install them itself' : ''}`
+      `\`${tool} run\` is removed from the command on providers, and ${program === undefined ? 'no program follows it' : `its option ${program} has no meaning there`}`,
+      `specify only the program: swarm run … -- python train.py; its packages come from the project's own files, or from --requirements${tool === 'uv' ? '. With --egress internet, uv can install them itself' : ''}`
     )
   // These tools ignore the project's packages for such a script, so the job would run with other ones.
   if (/^(uv|pdm|hatch)$/.test(tool) && !namesPackages && hasOwnPackages(resolve(folder, program), SOME_PACKAGES))
     throw new UsageError(
-      `${program} lists its own packages in \`# /// script\`, and the job would not have them`,
+      `${program} lists its own packages in \`# /// script\`, which would not be installed for the job`,
       `write them to a file with \`uv export --script ${program} -o FILE\` and add --requirements FILE, or let \`uv run\` install them with --egress internet`
     )
   return program.endsWith('.py') ? ['python', ...rest] : rest
