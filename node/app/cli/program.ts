@@ -4,7 +4,7 @@ import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
-import { addJobCommands } from './job/commands.ts'
+import { addJobCommands, addJobShortcuts } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
@@ -14,109 +14,141 @@ import { addSettings, addStartCommand, swarm } from './start/command.ts'
 import { addStepsCommands } from './step-runs/commands.ts'
 import { addTuneCommands } from './tune/commands.ts'
 
-const DEADLINE = ['--deadline <TIME>', 'end the jobs that still run after this time, like 10m'] as const
+const DEADLINE = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
+
+const FIRST_STEPS = `
+First steps:
+  swarm start                              join the network, offer this machine
+  swarm run --nodes 2 -- python train.py   run a program on two providers
+  swarm providers --gpus A100:40GB         list providers with this GPU
+  swarm doctor                             check this machine for problems`
 
 /** @param argv the arguments that will be parsed: `start` has a flag for each setting, whose table other commands do not load */
 export async function createProgram(argv: readonly string[]): Promise<Command> {
-  const program = swarm(argv)
-    .helpCommand(...HELP_COMMAND)
+  const program = swarm(argv).addHelpText('after', FIRST_STEPS)
+  addJobGroup(program.commandsGroup('Run jobs:'))
+  addWorkloadGroup(program.commandsGroup('Serve models and run workloads:'))
+  await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
+  addNetworkGroup(program.commandsGroup('Friends and networks:'))
+  addSetupGroup(program.commandsGroup('Set up and troubleshoot:'))
+  return program.helpCommand(...HELP_COMMAND)
+}
+
+function addJobGroup(program: Command): void {
+  const add = below(program)
+  addRunFlags(add('run', 'run a program, job file or pipeline on providers'))
+    .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
+    .usage('[flags] -- PROGRAM [ARGS…]\n       swarm run [flags] job.yaml [flags] [-- PROGRAM [ARGS…]]')
+    .argument('[program...]', 'command to run on the providers, or a job or pipeline file')
+    .passThroughOptions()
     .addHelpText(
       'after',
-      '\nFirst steps:\n  swarm start                                      start a node, which joins the network and offers this machine\n  swarm run --nodes 2 -- python train.py           run a program on two providers\n  swarm providers --gpus A100:40GB                 list providers with such a GPU\n  swarm doctor                                     find out what this machine lacks'
+      () =>
+        `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running`
     )
+  addJobShortcuts(program)
+  addNotebookCommand(program)
+  addJobCommands(program)
+  addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)
+    .runs(() => import('./providers.ts'), 'showProviders')
+    .optionsGroup('Output:')
+    .option('--limit <N>', 'maximum number of providers to list (default: 32)')
+    .option('-w, --wide', 'show full peer ids, disk, driver, compute capability and utilization')
+    .option('--measure', 'benchmark providers whose speed this node does not know yet (takes a few seconds)')
+  addDataCommands(program)
+  add('ssh-config', 'print ~/.ssh/config entries for scp, rsync and editors')
+    .runs(() => import('./job/ssh-config.ts'), 'printSshConfig')
+    .argument('[job]', 'print entries for this job (default: one entry for all jobs)')
+}
+
+function addWorkloadGroup(program: Command): void {
+  addServeCommands(program)
+  addMapCommands(program)
+  addTuneCommands(program)
+  addStepsCommands(program)
+  below(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
+    .runs(() => import('./mcp/mcp.ts'), 'serveAgents')
+    .option('--max-cost <CREDITS>', 'spending limit for agents per 24 hours (default: 5)')
+}
+
+async function addNodeGroup(program: Command, argv: readonly string[]): Promise<void> {
   const add = below(program)
   await addStartCommand(program, argv)
   add('stop', 'stop the node on this machine')
     .runs(() => import('./own-node/stop.ts'), 'stopNode')
     .addOption(
-      new Option('--force', 'even if jobs of others run here, which are then ended').conflicts(['whenIdle', 'deadline'])
+      new Option('--force', "stop even if other people's jobs are running here; they are stopped too").conflicts([
+        'whenIdle',
+        'deadline'
+      ])
     )
-    .option('--when-idle', 'take no new jobs of others, and stop when those that run here have ended')
+    .option('--when-idle', "drain first: accept no new jobs, and stop once other people's jobs have finished")
     .option(DEADLINE[0], `with --when-idle: ${DEADLINE[1]}`)
-  add('drain', 'take no new jobs of others, and wait until those that run here have ended')
+  add('status', "show this node's identity, offer and activity").runs(
+    () => import('./own-node/status.ts'),
+    'showStatus'
+  )
+  add('dashboard', 'open the web dashboard')
+    .runs(() => import('./own-node/dashboard.ts'), 'openDashboard')
+    .option('--no-browser', 'print the URL without opening a browser')
+    .option(
+      '--listen [ADDRESS]',
+      'allow access from phones and other machines, limited to viewing, pausing and stopping'
+    )
+    .option('--no-listen', 'restrict access to this machine again')
+  addProviderCommands(program)
+  add('drain', "stop accepting other people's jobs, and wait for the running ones to finish")
     .runs(() => import('./own-node/drain.ts'), 'drainNode')
     .option(...DEADLINE)
-  addRunFlags(add('run', 'run a program on other machines'))
-    .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
-    .usage('[flags] -- PROGRAM [ARGS…]\n       swarm run [flags] job.yaml [flags] [-- PROGRAM [ARGS…]]')
-    .argument('[program...]', 'the program and its arguments, as typed on a provider, or a job file')
-    .passThroughOptions()
-    .addHelpText(
-      'after',
-      () =>
-        `\nExit codes: the program's own, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job continues`
-    )
-  addNotebookCommand(program)
-  add('dashboard', 'open a page in your browser that shows this machine, its jobs and the network')
-    .runs(() => import('./own-node/dashboard.ts'), 'openDashboard')
-    .option('--no-browser', 'only print the address')
-    .option('--listen [ADDRESS]', 'let phones and other machines open it, which may look, pause and stop')
-    .option('--no-listen', 'let only this machine open it again')
-  add('status', 'show what this node is, offers and does').runs(() => import('./own-node/status.ts'), 'showStatus')
-  add('peers', 'list the peers of this node')
-    .runs(() => import('./own-node/peers.ts'), 'showPeers')
-    .option('-a, --all', 'also list remembered peers that are not connected')
-  addNetworkCommands(program)
-  addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)
-    .runs(() => import('./providers.ts'), 'showProviders')
-    .option('--limit <N>', 'how many to list at most (default: 32)')
-    .option(
-      '-w, --wide',
-      'show full peer ids, and the disk, driver, compute capability and utilisation of each machine'
-    )
-    .option('--measure', 'measure how fast the units of providers are that this node does not know yet (some seconds)')
-  addProviderCommands(program)
-  addJobCommands(program)
-  add('ssh-config', 'print what ~/.ssh/config needs for ssh, scp, rsync and editors to reach running jobs')
-    .runs(() => import('./job/ssh-config.ts'), 'printSshConfig')
-    .argument('[job]', 'only for this job')
-  addTuneCommands(program)
-  addMapCommands(program)
-  addStepsCommands(program)
-  addServeCommands(program)
-  addDataCommands(program)
-  add('mcp', 'let coding agents run programs and serve models, over standard input and output')
-    .runs(() => import('./mcp/mcp.ts'), 'serveAgents')
-    .option('--max-cost <CREDITS>', 'most that agents may spend in 24 hours (default: 5)')
-  addReceiptsCommands(program)
   await addServiceCommands(program, argv)
+  addReceiptsCommands(program)
+}
+
+function addNetworkGroup(program: Command): void {
+  addPeopleCommands(program)
+  addNetworkCommands(program)
+  below(program)('peers', 'list connected peers')
+    .runs(() => import('./own-node/peers.ts'), 'showPeers')
+    .option('-a, --all', 'include known peers that are not connected')
+  addMaintainerCommands(program)
+}
+
+function addSetupGroup(program: Command): void {
+  const add = below(program)
   add('setup', 'install what this machine needs to run jobs')
     .runs(() => import('./own-node/setup.ts'), 'setup')
-    .option('--remove', 'remove what was installed; identity, settings and results stay')
-    .option('--data', 'with --remove: remove those too')
-  add('update', 'bring Swarm to another version, and say what changed')
-    .runs(() => import('./update/update.ts'), 'update')
-    .argument('[file]', 'the new package file, if Swarm was installed from one')
-    .option('-y, --yes', 'start the running node again at once; jobs of others that run there are ended')
-    .option('--drain', 'start the running node again when the jobs of others there have ended')
-  add('doctor', 'check this machine, with the command that fixes each fault')
+    .option('--remove', 'uninstall; the identity, settings and results are kept')
+    .option('--data', 'with --remove: also delete the identity, settings and results')
+  add('doctor', 'check this machine for problems and suggest fixes')
     .runs(() => import('./own-node/doctor.ts'), 'showDoctor')
-    .option('--gpu', 'test each GPU in a sandbox, and print a report that can be shown to others')
-  add('config', 'list all settings, their values, and where these come from').runs(
+    .option('--gpu', 'test each GPU in a sandbox and print a report that you can share')
+  add('config', 'list all settings with their values and sources').runs(
     () => import('./own-node/config.ts'),
     'showConfig'
   )
-  const key = add('key', 'show whose key this node has').runs(() => import('./own-node/key.ts'), 'showKey')
-  below(key)('new', 'give this node another key, as a copied data folder needs it; everything else stays').runs(
-    () => import('./own-node/key.ts'),
-    'newKey'
-  )
-  add('completion', 'print a script that completes commands, flags and jobs in your shell')
+  add('update', 'update Swarm and show what changed')
+    .runs(() => import('./update/update.ts'), 'update')
+    .argument('[file]', 'new package file, if Swarm was installed from one')
+    .option('-y, --yes', "restart the running node immediately, which stops other people's jobs on it")
+    .option('--drain', "restart the running node once other people's jobs on it have finished")
+  const key = add('key', "show or replace this node's identity key").runs(() => import('./own-node/key.ts'), 'showKey')
+  below(key)(
+    'new',
+    'generate a new identity key, as needed after copying a data directory; all other data is kept'
+  ).runs(() => import('./own-node/key.ts'), 'newKey')
+  add('completion', 'print a shell completion script')
     .runs(() => import('./completion/completion.ts'), 'printCompletion')
     .argument('<shell>', 'bash, zsh or fish')
     .addOption(new Option('--state <STATE>').hideHelp())
-  addPeopleCommands(program)
-  addMaintainerCommands(program)
-  return program
 }
 
 function addNotebookCommand(program: Command): void {
-  const notebook = below(program)('notebook', 'open JupyterLab on a leased machine in your browser, or return to it')
+  const notebook = below(program)('notebook', 'start JupyterLab on a provider, or reconnect to it')
     .runs(() => import('./notebook/notebook.ts'), 'openNotebook')
     .usage('[flags]\n       swarm notebook JOB')
-    .argument('[job]', 'a notebook that runs already: its id, the first characters of it, or its name')
-    .option('--idle <TIME>', 'end after this time without a busy kernel and an open page (default: 30m)')
-    .option('--no-browser', 'only print the address')
+    .argument('[job]', 'id, id prefix or name of a running notebook')
+    .option('--idle <TIME>', 'stop after this long with no busy kernel and no open browser tab (default: 30m)')
+    .option('--no-browser', 'print the URL without opening a browser')
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
     if (NOT_FOR_NOTEBOOKS.has(name)) continue
@@ -135,25 +167,25 @@ const NOT_FOR_NOTEBOOKS: ReadonlySet<string> = new Set([
 /** What some flags mean here. */
 const IN_NOTEBOOKS: Readonly<Record<string, string>> = {
   memory: 'memory per node, like 16GB (default: 2GB)',
-  requirements: 'requirements file for pip, for what the notebook needs beyond JupyterLab, Ray and numpy',
-  env: 'variable for the notebook; K alone takes the value from this shell; can be repeated',
+  requirements: 'pip requirements file with packages to install in addition to JupyterLab, Ray and numpy',
+  env: 'environment variable for the notebook; K alone copies the value from this shell; can be repeated',
   name: 'name of the job (default: notebook)',
-  detach: 'print the address and leave the notebook running'
+  detach: 'print the URL and leave the notebook running'
 }
 
 function addNetworkCommands(program: Command): void {
   const load = () => import('./network/network.ts')
-  const about = 'show in which network this node is, and the invitation to a closed one'
+  const about = 'show the current network, or manage a private network'
   const add = below(below(program)('network', about).runs(load, 'showNetwork'))
-  add('show', 'the same').runs(load, 'showNetwork')
-  add('new', 'make a closed network, enter it, and print the invitation for others')
+  add('show', 'show the current network and, if it is private, its invitation').runs(load, 'showNetwork')
+  add('new', 'create and join a private network, and print its invitation')
     .runs(load, 'newNetwork')
-    .argument('<name>', '1 to 32 lower-case letters, digits or dashes')
-  add('renew', 'give this closed network a new secret; who does not get the new invitation is out').runs(
+    .argument('<name>', '1 to 32 lowercase letters, digits or dashes')
+  add('renew', 'rotate the secret of this private network; nodes need the new invitation to stay in it').runs(
     load,
     'renewNetwork'
   )
-  add('leave', 'go back to the usual network').runs(load, 'leaveNetwork')
+  add('leave', 'leave this network and return to the default one').runs(load, 'leaveNetwork')
 }
 
 function addProviderCommands(program: Command): void {
@@ -163,47 +195,47 @@ function addProviderCommands(program: Command): void {
   const add = below(provider.runs(load, 'showProvider'))
   add('set', 'change what this machine offers')
     .runs(load, 'setProvider')
-    .option('--allow <PEERS>', 'also run jobs of these: me (of nobody else), friends, everyone, or peer ids', several)
-    .option('--disallow <PEERS>', 'no longer run jobs of these: friends, everyone, or peer ids', several)
-    .option('--price <CREDITS>', 'price of a GPU hour')
+    .option('--allow <PEERS>', 'also accept jobs from: me (nobody else), friends, everyone, or peer ids', several)
+    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer ids', several)
+    .option('--price <CREDITS>', 'price per GPU hour')
     .option('--region <REGION>', 'region of this machine')
-    .option('--name <NAME>', 'name that others see beside the peer id')
-    .option('--max-term <TIME>', 'longest lease, like 24h')
-    .option('--hours <HOURS>', 'when jobs are taken, like 22-8 or mon-fri 18-8, sat-sun; always removes the limit')
-    .option('--power-limit <WATTS>', 'most power of a GPU during jobs, like 250W; none: its own limit')
-    .option('--images <WHICH>', 'container images that may run here: on, off, or registries like docker.io,ghcr.io')
-    .option('--max-archive <MIB>', 'largest working directory that is accepted, packed, in MiB')
-    .option('--attach', 'let requesters into their own running jobs here (default)')
-    .option('--no-attach', 'let nobody into running jobs')
-    .option('--offer', 'offer this machine')
-    .option('--no-offer', 'offer nothing; running jobs continue')
-  add('pause', 'take no new jobs of others for a while, also after a restart of the node')
+    .option('--name <NAME>', 'display name, shown next to the peer id')
+    .option('--max-term <TIME>', 'maximum lease duration, like 24h')
+    .option('--hours <HOURS>', 'when to accept jobs, like 22-8 or mon-fri 18-8, sat-sun; `always` removes the schedule')
+    .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` keeps the limit that the GPU has')
+    .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
+    .option('--max-archive <MIB>', 'maximum size of a packed working directory, in MiB')
+    .option('--attach', 'allow requesters to connect to their running jobs (default)')
+    .option('--no-attach', 'do not allow connections to running jobs')
+    .option('--offer', 'offer this machine to the network')
+    .option('--no-offer', 'stop offering this machine; running jobs continue')
+  add('pause', "stop accepting other people's jobs; the pause persists across restarts")
     .runs(pause, 'pauseProvider')
-    .option('--for <TIME>', 'how long, like 2h (default: until `swarm provider resume`)')
-    .option('--now', 'also end the jobs that run here; they may save their work first')
-  add('resume', 'take jobs again, after a pause or `swarm drain`').runs(pause, 'resumeProvider')
-  add('history', 'list what has run here: whose it was, when, and how much it took')
+    .option('--for <TIME>', 'duration, like 2h (default: until `swarm provider resume`)')
+    .option('--now', 'also stop running jobs, after a grace period')
+  add('resume', 'accept jobs again after a pause or `swarm drain`').runs(pause, 'resumeProvider')
+  add('history', 'list the jobs that ran on this machine, with requester, time and usage')
     .runs(() => import('./provider/hosted.ts'), 'showHosted')
-    .option('--month <MONTH>', 'like 2026-12 (default: this month)')
-    .option('--csv', 'print it as CSV')
-  add('price', 'show what others ask for such a machine, and how many jobs passed this one by for its price').runs(
+    .option('--month <MONTH>', 'month to list, like 2026-12 (default: this month)')
+    .option('--csv', 'print as CSV')
+  add('price', 'show the prices of similar machines, and how many jobs skipped this one because of its price').runs(
     () => import('./provider/price.ts'),
     'showPrice'
   )
-  add('end', 'end one job of somebody else that runs here; it may save its work first')
+  add('end', "stop someone else's job on this machine, after a grace period")
     .runs(pause, 'endJob')
-    .argument('<job>', 'its id, or the first characters of it')
+    .argument('<job>', 'job id or id prefix')
 }
 
 function addDataCommands(program: Command): void {
   const load = () => import('./data.ts')
-  const add = below(below(program)('data', 'name data sets on this machine, which jobs then read by name'))
-  add('add', 'give a file or folder a name; it stays where it is')
+  const add = below(below(program)('data', 'manage named datasets on this machine'))
+  add('add', 'register a file or directory as a dataset, without moving it')
     .runs(load, 'addData')
     .argument('<name>', '1 to 32 letters, digits, dots, dashes or underscores')
-    .argument('<path>', 'a file or a folder')
-  add('list', 'list the named data sets').runs(load, 'listData').alias('ls')
-  add('remove', 'forget a name; the files stay')
+    .argument('<path>', 'file or directory')
+  add('list', 'list named datasets').runs(load, 'listData').alias('ls')
+  add('remove', 'unregister a dataset; its files are kept')
     .runs(load, 'removeData')
     .alias('rm')
     .argument('<name>', 'a name from `swarm data list`')
@@ -213,24 +245,24 @@ function addReceiptsCommands(program: Command): void {
   const addList = (parent: Command, name: string, summary: string): Command =>
     below(parent)(name, summary)
       .runs(() => import('./receipts.ts'), 'listReceipts')
-      .option('--since <TIME>', 'only those of the last 7d, 24h, …')
-      .option('--job <JOB>', 'only those of one job')
-      .option('--csv', 'print them as CSV')
-  const receipts = addList(program, 'receipts', 'list receipts: signed records of use, not payments')
+      .option('--since <TIME>', 'only receipts from this period, like 24h or 7d')
+      .option('--job <JOB>', 'only receipts for this job')
+      .option('--csv', 'print as CSV')
+  const receipts = addList(program, 'receipts', 'list receipts (signed usage records, not payments)')
   addList(receipts, 'list', 'list receipts')
-  below(receipts)('verify', 'check the receipts in a file')
+  below(receipts)('verify', 'verify the receipts in a file')
     .runs(() => import('./receipts.ts'), 'verifyReceipts')
-    .argument('<file>', 'output of `swarm receipts --json`, or the bytes of a receipt')
+    .argument('<file>', 'output of `swarm receipts --json`, or a binary receipt')
 }
 
 async function addServiceCommands(program: Command, argv: readonly string[]): Promise<void> {
   const load = () => import('./own-node/service.ts')
-  const add = below(below(program)('service', 'start the node at boot and after a crash'))
-  const install = add('install', 'start the node at boot and after a crash, with the settings that it has now')
+  const add = below(below(program)('service', 'run the node as a system service'))
+  const install = add('install', 'start the node at boot and restart it after a crash, with its current settings')
     .runs(load, 'installService')
-    .option('--print', 'only show the file that would be written')
+    .option('--print', 'print the service file without installing it')
     .option(DEADLINE[0], `when the service is stopped, ${DEADLINE[1]} (default: 2m)`)
   if (argv.includes('service')) await addSettings(install)
-  add('remove', 'stop the service and remove it').runs(load, 'removeService')
-  add('status', 'show whether the service is there and runs').runs(load, 'showService')
+  add('remove', 'stop and uninstall the service').runs(load, 'removeService')
+  add('status', 'show whether the service is installed and running').runs(load, 'showService')
 }

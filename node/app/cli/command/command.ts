@@ -1,8 +1,9 @@
 /** Makes commands with what all of them share: common flags, printed errors, and modules that load only when they run. */
-import { Command, CommanderError } from 'commander'
+import { Command, CommanderError, Option, type ParseOptionsResult } from 'commander'
 import { takeDotEnv } from '../../../core/config/dot-env.ts'
 import { printFailure, UsageError } from './errors.ts'
 import { ExitCode } from './exit-codes.ts'
+import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
 import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
 
@@ -31,6 +32,22 @@ export const HELP_COMMAND = ['help [command]', 'show help for a command'] as con
 
 /** A command whose action is imported when it runs, since most of Swarm is not needed for any one of them. */
 class LazyCommand extends Command {
+  #takesCommand = false
+
+  /** Treats everything from the second argument on as a command to run, even without `--`: `swarm exec JOB ls -l`. */
+  takesCommand(): this {
+    this.#takesCommand = true
+    return this
+  }
+
+  override parseOptions(argv: string[]): ParseOptionsResult {
+    if (!this.#takesCommand) return super.parseOptions(argv)
+    const takesValue = (word = ''): boolean => this.options.some(({ long, required }) => required && long === word)
+    const [, start] = [...argv.keys()].filter((at) => !argv[at]?.startsWith('-') && !takesValue(argv[at - 1]))
+    const isMarked = start === undefined || argv.slice(0, start).includes('--')
+    return super.parseOptions(isMarked ? argv : argv.toSpliced(start, 0, '--'))
+  }
+
   /** @param load imports the module with the action @param name of the action in it */
   runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
     return this.helpCommand(false).action(async () => {
@@ -54,14 +71,17 @@ export function below(parent: Command): (name: string, summary: string) => LazyC
 
 /** Adds the common flags, and makes the command throw instead of ending the process. */
 export function withCommonFlags<C extends Command>(command: C): C {
+  const global = (flags: string, description: string): Option => new Option(flags, description).helpGroup(GLOBAL_GROUP)
   return command
-    .option('--json', 'print the result as JSON on stdout')
-    .option('--data-dir <PATH>', 'folder of the node to talk to (SWARM_DATA_DIR)')
-    .option('--api-socket <PATH>', "that node's socket, if it is not in its folder (SWARM_API_SOCKET)")
+    .addOption(global('--json', 'print the result as JSON on stdout'))
+    .addOption(global('--data-dir <PATH>', 'data directory of the node (SWARM_DATA_DIR)'))
+    .addOption(
+      global('--api-socket <PATH>', 'API socket of the node, if it is not in the data directory (SWARM_API_SOCKET)')
+    )
     .exitOverride()
     .configureOutput({ writeErr: () => {}, outputError: () => {} })
-    .helpOption('-h, --help', 'show this help')
-    .configureHelp({ sortSubcommands: false, showGlobalOptions: false })
+    .addHelpOption(global('-h, --help', 'show this help'))
+    .configureHelp(HELP_LAYOUT)
 }
 
 /** Runs a program to its end, prints any error, and returns the exit code. */

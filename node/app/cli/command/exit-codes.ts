@@ -17,14 +17,14 @@ export const ExitCode = {
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]
 
 const MEANINGS: Readonly<Record<keyof typeof ExitCode, string>> = {
-  ok: 'success; for `run` and `job wait`: the program ended with 0',
-  usage: 'unknown flag, wrong value or unknown name; nothing was started',
-  internal: 'the node could not be started or reached, or Swarm itself failed',
-  noProvider: 'no provider fits or is free; nothing ran',
-  notStarted: 'providers were found, but the program never started; this costs nothing',
-  lost: 'a provider or its Ray was lost while the program ran',
-  stopped: 'stopped by the user, or because --max-time was over',
-  badResult: 'the program ended, but its result could not be fetched or verified'
+  ok: 'success; for `run` and `job wait`: the program exited with 0',
+  usage: 'unknown flag, invalid value or unknown name; nothing was started',
+  internal: 'the node could not be started or reached, or an internal error',
+  noProvider: 'no matching provider is available; nothing ran',
+  notStarted: 'providers were found, but the program never started; not billed',
+  lost: 'a provider, or Ray on it, was lost while the program was running',
+  stopped: 'stopped by the user, or --max-time was reached',
+  badResult: 'the program exited, but its result could not be downloaded or verified'
 }
 
 /** Every exit code of Swarm's own, in order, with its name in `--json`. */

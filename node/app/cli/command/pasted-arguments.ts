@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { pastedValue } from '../../../core/text/pasted.ts'
 
 /** Arguments that name something of Swarm. Programs, paths and inputs are the user's own text, and stay as they are. */
-const NAMES = /^(?:job|name|who|provider|network|service|study|map|steps|replicas|port|address)$/
+const NAMES = /^(?:job|name|who|provider|network|service|study|map|pipeline|replicas|port|address)$/
 /** The same for flags, by their placeholders. */
 const OWN_TEXT = /PATH|FILE|DIR|FOLDER|TEXT|HOW|=/
 

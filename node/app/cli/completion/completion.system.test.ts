@@ -33,7 +33,13 @@ test('bash completes commands, flags and jobs, and leaves files to the shell', a
       if (jobs.length > 0) return jobs
     }
   }
-  t.deepEqual(await completed('st'), ['start', 'stop', 'status', 'steps'])
+  t.deepEqual(await completed('st'), ['start', 'stop', 'status'])
+  t.deepEqual(await completed('pi'), ['pipeline'])
+  t.deepEqual(await completed('steps', 'w'), ['watch'], 'a former name is not offered, but still completes')
+  t.deepEqual(await completed('keeper', 'p'), ['publish'])
+  t.deepEqual(await completedJobs('cancel', ''), [ACTIVE])
+  t.deepEqual(await completedJobs('ssh', ''), [ACTIVE])
+  t.deepEqual((await completedJobs('logs', 'j-')).toSorted(), [JOB, ACTIVE])
   t.deepEqual(await completed('job', 'l'), ['list', 'logs'])
   t.deepEqual(await completed('--data-dir', 'job', 'dr'), ['drain'], 'the value of a flag is no command')
   t.deepEqual(await completed('job', 'ls', '--gr'), ['--grep'], 'an alias has the same flags')

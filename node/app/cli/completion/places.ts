@@ -32,7 +32,15 @@ export const WORDS: ReadonlyArray<readonly [flag: string, words: string]> = ALL_
 )
 
 /** Commands that do nothing with a job that has ended. */
-const FOR_ACTIVE_JOBS: ReadonlySet<string> = new Set(['stop', 'dashboard', 'forward', 'notebook'])
+const FOR_ACTIVE_JOBS: ReadonlySet<string> = new Set([
+  'stop',
+  'cancel',
+  'exec',
+  'ssh',
+  'dashboard',
+  'forward',
+  'notebook'
+])
 
 /** All places below a command, itself first. */
 export function placesOf(command: Command, paths: readonly string[] = [command.name()]): Place[] {

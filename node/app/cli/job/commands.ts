@@ -1,77 +1,115 @@
-/** `swarm job` and its subcommands. */
+/** `swarm job` with its subcommands, and the shortcuts `swarm ps`, `logs`, `cancel`, `exec` and `ssh`. */
 import { Argument, type Command, Option } from 'commander'
 import { below } from '../command/command.ts'
 import { addRunFlags } from '../run/submission/flags.ts'
 
-const JOB = new Argument('<job>', "the job's id, its first characters, or its name")
-const RANK = new Option('--rank <N>', 'on the provider with this rank (default: where the program runs)')
+const JOB = new Argument('<job>', 'job id, id prefix, or name')
+const RANK = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
+
+const LIST = 'list recent jobs'
+const EXEC = 'run a command or a shell in a running job'
+const list = () => import('./list.ts')
+const exec = () => import('./exec.ts')
+const manage = () => import('./manage.ts')
+
+function asList(command: Command): Command {
+  return command
+    .option('-a, --all', 'list all jobs, not only recent ones')
+    .option('-n, --limit <N>', 'maximum number of jobs (default: 20)')
+    .option('--state <STATE,…>', 'filter by state: running, ended, succeeded, stopped, active, failed, …')
+    .option('--since <TIME>', 'only jobs submitted within this time, like 12h or 7d')
+    .option('--name <NAME>', 'filter by name')
+    .option('--grep <TEXT>', 'only jobs whose name or command contains this text')
+}
+
+function asLogs(command: Command): Command {
+  return command
+    .addArgument(JOB)
+    .option('-f, --follow', 'stream new output until the log is complete')
+    .option('--raw', 'print the log unchanged, without provider labels')
+}
+
+function asStop(command: Command): Command {
+  return command.argument('<job...>', JOB.description).option('--no-wait', 'do not wait for the jobs to stop')
+}
+
+function asShell(command: Command): Command {
+  return command
+    .usage('<job> [--rank N] [-- COMMAND [ARGS…]]')
+    .addArgument(JOB)
+    .argument('[command...]', 'command and its arguments (default: an interactive shell)')
+    .addOption(RANK)
+}
+
+export function addJobShortcuts(program: Command): void {
+  const shortcuts = () => import('./shortcuts.ts')
+  const add = below(program)
+  asList(add('ps', LIST).runs(list, 'listJobs'))
+  asLogs(add('logs', 'print the logs of a job or service').runs(shortcuts, 'logs'))
+  asStop(add('cancel', 'stop jobs and download their output files').runs(shortcuts, 'cancel'))
+  asShell(add('exec', EXEC).runs(exec, 'execInJob').takesCommand())
+    // Typed from habit, as for `docker exec -it`. Input is always passed on, and a terminal is detected.
+    .addOption(new Option('-i, --interactive').hideHelp())
+    .addOption(new Option('-t, --tty').hideHelp())
+  asShell(
+    add('ssh', 'connect to a running job with SSH')
+      .runs(() => import('./ssh.ts'), 'sshToJob')
+      .takesCommand()
+  ).addHelpText('after', '\nNeeds no entry in ~/.ssh/config. For scp, rsync and editors: swarm ssh-config')
+}
 
 export function addJobCommands(program: Command): void {
-  const manage = () => import('./manage.ts')
-  const add = below(below(program)('job', 'list, follow and stop the jobs of this node'))
-  add('list', 'the latest jobs')
-    .runs(() => import('./list.ts'), 'listJobs')
-    .alias('ls')
-    .option('-a, --all', 'all jobs, not only the latest')
-    .option('-n, --limit <N>', 'at most this many (default: 20)')
-    .option('--state <STATE,…>', 'only in these states: running, ended, succeeded, stopped, active, failed, …')
-    .option('--since <TIME>', 'only submitted within this time, like 12h or 7d')
-    .option('--name <NAME>', 'only with this name')
-    .option('--grep <TEXT>', 'only with this text in the name or the command')
-  add('show', 'everything about a job')
+  const job = below(program)('job', 'inspect and manage jobs')
+  const add = below(job)
+  job.commandsGroup('Inspect jobs:')
+  asList(add('list', LIST).runs(list, 'listJobs')).alias('ls')
+  add('show', 'show the details of a job')
     .runs(() => import('./show.ts'), 'showJob')
     .addArgument(JOB)
-    .option('--timing', 'where the time went, step by step')
-    .option('--network', 'how the providers reached each other: addresses tried, round trips, and why one is used')
-    .option('--events', 'all events, as one JSON object per line')
-  add('logs', "the program's output, labelled by provider")
-    .runs(() => import('./logs.ts'), 'showLogs')
+    .option('--timing', 'show how long each phase took')
+    .option('--network', 'show how the providers connected: addresses tried, round-trip times, and why one was chosen')
+    .option('--events', 'print all events, one JSON object per line')
+  asLogs(add('logs', 'print the logs of a job, labeled by provider').runs(() => import('./logs.ts'), 'showLogs'))
+  add('wait', 'wait for a job, showing its progress, log and result').runs(manage, 'waitForJob').addArgument(JOB)
+  add('result', 'show where the result of a job is stored')
+    .runs(manage, 'showResult')
     .addArgument(JOB)
-    .option('-f, --follow', 'continue until the log is complete')
-    .option('--raw', 'print the log as it is, without labels')
-  add('stop', 'stop jobs and fetch the files that they wrote')
-    .runs(manage, 'stopJobs')
-    .argument('<job...>', JOB.description)
-    .option('--no-wait', 'do not wait until they have stopped')
-  add('replace', 'let another provider take the place of a slow one')
-    .runs(manage, 'replaceProvider')
-    .addArgument(JOB)
-    .argument('<provider>', 'name or peer id of the provider that should leave the job')
-    .option('--now', 'do not wait until the program has stored something')
-  addRunFlags(add('again', 'run an earlier job once more, with the same program and flags'))
+    .option('-o, --output <DIR>', 'also extract the result into this directory')
+  job.commandsGroup('Control jobs:')
+  asStop(add('stop', 'stop jobs and download their output files').runs(manage, 'stopJobs'))
+  addRunFlags(add('again', 'rerun a job with the same program and flags'))
     .runs(() => import('./again.ts'), 'runAgain')
     .usage('<job> [flags] [-- PROGRAM [ARGS…]]')
     .addArgument(JOB)
-    .argument('[program...]', 'another program, or the same one with other arguments')
-    .addHelpText('after', '\nFlags replace those of the earlier job. Variables without a file have to be given again.')
-  add('wait', 'follow a job to its end, with its steps, log and result').runs(manage, 'waitForJob').addArgument(JOB)
-  add('result', 'where the result of a job is')
-    .runs(manage, 'showResult')
+    .argument('[program...]', 'a different program, or the same one with different arguments')
+    .addHelpText(
+      'after',
+      '\nFlags override those of the earlier job. Environment variables that did not come\nfrom a file must be passed again.'
+    )
+  add('replace', 'replace a slow provider in a running job')
+    .runs(manage, 'replaceProvider')
     .addArgument(JOB)
-    .option('-o, --output <DIR>', 'unpack the result into this folder too')
-  add('forward', 'make ports of a running job available on this machine')
+    .argument('<provider>', 'name or peer id of the provider to replace')
+    .option('--now', 'do not wait for the program to store a checkpoint')
+  job.commandsGroup('Connect to a running job:')
+  asShell(add('exec', EXEC).runs(exec, 'execInJob'))
+  add('forward', 'forward local ports to a running job')
     .runs(() => import('./forward.ts'), 'forwardPorts')
     .usage('<job> [LOCAL:]PORT[:RANK]…')
     .addArgument(JOB)
-    .argument('<port...>', 'a port inside the job, like 8888; 9000:8888 for port 9000 here, 8888:1 for rank 1')
-  add('copy', 'copy files and folders from a running job, or to it')
+    .argument('<port...>', 'port in the job, like 8888; 9000:8888 uses local port 9000; 8888:1 connects to rank 1')
+  add('copy', 'copy files and directories to or from a running job')
     .runs(() => import('./copy.ts'), 'copyFiles')
     .alias('cp')
-    .argument('<from>', 'JOB:PATH, or a path on this machine')
-    .argument('<to>', 'a path on this machine, or JOB:PATH')
+    .argument('<from>', 'JOB:PATH, or a local path')
+    .argument('<to>', 'a local path, or JOB:PATH')
     .addOption(RANK)
-  add('exec', 'run a program or a shell inside of a running job')
-    .runs(() => import('./exec.ts'), 'execInJob')
-    .usage('<job> [--rank N] [-- PROGRAM [ARGS…]]')
+  add('dashboard', "serve the job's Ray dashboard at a local URL")
+    .runs(manage, 'openDashboard')
     .addArgument(JOB)
-    .argument('[program...]', 'the program and its arguments (default: a shell)')
-    .addOption(RANK)
-  add('pipe', 'connect standard input and output with the SSH server of a running job; `ssh` calls this')
+    .option('--close', 'stop serving the dashboard')
+  add('pipe', "connect stdin and stdout to a job's SSH server (the ProxyCommand for ssh)")
     .runs(() => import('./pipe.ts'), 'pipeToJob')
     .addArgument(JOB)
     .addOption(RANK)
-  add('dashboard', "open the job's Ray dashboard for a browser on this machine")
-    .runs(manage, 'openDashboard')
-    .addArgument(JOB)
-    .option('--close', 'close it again')
 }

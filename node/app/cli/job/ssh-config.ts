@@ -50,17 +50,20 @@ async function hostsOf(invocation: Invocation<unknown>): Promise<Host[]> {
  * The network has authenticated both nodes, and the server's key lasts only as long as the job, so `ssh` need not ask. The
  * provider is a stranger: it must not get passwords, learn which keys the user has, or use the user's agent and screen.
  */
-function entry({ names, target }: Host, flags: CommonFlags): string {
+export function sshSettings(target: string, flags: CommonFlags): string[] {
   const swarm = shellWord(join(COMMANDS_FOLDER, 'swarm')).replaceAll('%', '%%')
   return [
-    `Host ${names.join(' ')}`,
-    '  User job',
-    `  ProxyCommand ${swarm} job pipe${placeFlags(flags).replaceAll('%', '%%')} ${target}`,
-    '  StrictHostKeyChecking no',
-    '  UserKnownHostsFile /dev/null',
-    '  PreferredAuthentications none',
-    '  ForwardAgent no',
-    '  ForwardX11 no',
-    '  LogLevel ERROR'
-  ].join('\n')
+    'User job',
+    `ProxyCommand ${swarm} job pipe${placeFlags(flags).replaceAll('%', '%%')} ${target}`,
+    'StrictHostKeyChecking no',
+    'UserKnownHostsFile /dev/null',
+    'PreferredAuthentications none',
+    'ForwardAgent no',
+    'ForwardX11 no',
+    'LogLevel ERROR'
+  ]
+}
+
+function entry({ names, target }: Host, flags: CommonFlags): string {
+  return [`Host ${names.join(' ')}`, ...sshSettings(target, flags)].join('\n  ')
 }

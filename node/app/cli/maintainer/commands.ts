@@ -1,54 +1,67 @@
-/** Defines `swarm keeper`: for the people who look after an open network. */
+/** Defines `swarm maintainer`: for the people who maintain an open network. */
 import type { Command } from 'commander'
 import { below } from '../command/command.ts'
+import { formerly } from '../command/help.ts'
 import { several } from '../run/submission/flags.ts'
 
 export function addMaintainerCommands(program: Command): void {
-  const add = below(below(program)('keeper', 'look after an open network, together with other keepers'))
-  add('key', "make a keeper's key, or show whose it is")
+  const add = below(
+    formerly('keeper', below(program)('maintainer', 'create, sign and publish the network file of an open network'))
+  )
+  add('key', 'create a maintainer key, or show the public key of an existing one')
     .runs(() => import('./key.ts'), 'maintainerKey')
-    .argument('[file]', 'default: swarm-keeper.key')
-  withDecisions(add('new', 'write the first network file'))
+    .argument('[file]', 'key file (default: swarm-keeper.key)')
+  withDecisions(add('new', 'create the first network file'))
     .runs(() => import('./draft.ts'), 'newFile')
-    .argument('<network>', 'its name')
-  withDecisions(add('draft', 'write the next version'))
+    .argument('<network>', 'name of the network')
+  withDecisions(add('draft', 'draft the next version of the network file'))
     .runs(() => import('./draft.ts'), 'draftFile')
-    .argument('[file]', 'the newest version (default: that of the running node)')
-    .option('--without-keeper <KEY>', 'a keeper who leaves, or whose key is lost; can be repeated', several)
-    .option('--without-seed <PEER>', 'a seed that is gone; can be repeated', several)
-    .option('--exclude <PEER>', 'let nobody run the jobs of this peer for a time')
-    .option('--why <TEXT>', 'with --exclude: what it has done, for everybody to read')
-    .option('--for <TIME>', 'with --exclude: how long, at most 90d without a proof (default: 30d)')
-    .option('--proof <FILE>', 'with --exclude: what proves it to every node')
-    .option('--readmit <PEER>', 'end an exclusion; can be repeated', several)
-  add('sign', 'show a network file, and sign it')
+    .argument('[file]', 'latest network file (default: the one that the running node uses)')
+    .option('--without-keeper <KEY>', 'remove a maintainer who has left or lost their key; can be repeated', several)
+    .option('--without-seed <PEER>', 'remove a bootstrap node; can be repeated', several)
+    .option('--exclude <PEER>', 'temporarily ban the jobs of this peer from the whole network')
+    .option('--why <TEXT>', 'with --exclude: the reason, which is public')
+    .option('--for <TIME>', 'with --exclude: duration, at most 90d without a proof (default: 30d)')
+    .option('--proof <FILE>', 'with --exclude: proof that every node can verify')
+    .option('--readmit <PEER>', 'lift an exclusion; can be repeated', several)
+  add('sign', 'review and sign a network file')
     .runs(() => import('./sign.ts'), 'signNetworkFile')
-    .argument('<file>')
-    .option('--key <FILE>', "the keeper's key (default: swarm-keeper.key)")
-    .option('-y, --yes', 'sign without a question')
-    .option('--replace', 'sign although you have signed another file of this version; nobody may publish that one then')
-  add('combine', 'join the signatures of keepers who have signed copies of one file')
+    .argument('<file>', 'network file')
+    .option('--key <FILE>', 'maintainer key file (default: swarm-keeper.key)')
+    .option('-y, --yes', 'sign without asking for confirmation')
+    .option(
+      '--replace',
+      'sign even if you have signed a different file with this version; that file must then never be published'
+    )
+  add('combine', 'merge the signatures from several signed copies of a network file')
     .runs(() => import('./sign.ts'), 'combineFiles')
-    .argument('<files...>')
-    .option('-o, --output <FILE>', 'where to write it (default: the first of them)')
-  add('check', 'show what a network file says, and who has signed it')
+    .argument('<files...>', 'signed copies of the same network file')
+    .option('-o, --output <FILE>', 'output file (default: the first input file)')
+  add('check', 'show the contents and signatures of a network file')
     .runs(() => import('./show.ts'), 'checkFile')
-    .argument('[file]', 'default: that of the running node')
-  add('publish', 'give a signed file to the running node, which passes it on to all others')
+    .argument('[file]', 'network file (default: the one that the running node uses)')
+  add('publish', 'publish a signed network file to all nodes, through the running node')
     .runs(() => import('./sign.ts'), 'publishFile')
-    .argument('<file>')
+    .argument('<file>', 'network file')
 }
 
 function withDecisions<C extends Command>(draft: C): C {
   return draft
-    .option('--keeper <KEY>', 'a keeper, as `swarm keeper key` prints it; can be repeated', several)
-    .option('--threshold <N>', 'how many keepers have to sign (default: more than half)')
     .option(
-      '--seed <ADDRESS>',
-      'a node that is always there, as its `swarm status` prints it; can be repeated',
+      '--keeper <KEY>',
+      'add a maintainer, by the key that `swarm maintainer key` prints; can be repeated',
       several
     )
-    .option('--strangers <PERCENT>', 'how much of the time strangers get while others wait, 1 to 20 (usual: 3)')
-    .option('--term <TIME>', 'when the next version is due (default: 365d)')
-    .option('-o, --output <FILE>', 'where to write it (default: NETWORK-VERSION.network)')
+    .option('--threshold <N>', 'number of maintainer signatures required (default: a majority)')
+    .option(
+      '--seed <ADDRESS>',
+      'add a bootstrap node, by the address that its `swarm status` prints; can be repeated',
+      several
+    )
+    .option(
+      '--strangers <PERCENT>',
+      'percentage of provider time that strangers get while other requesters are queued, 1 to 20 (normally 3)'
+    )
+    .option('--term <TIME>', 'time until the next version is due (default: 365d)')
+    .option('-o, --output <FILE>', 'output file (default: NETWORK-VERSION.network)')
 }

@@ -2,22 +2,26 @@
 import { Command } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
 import { below, withCommonFlags } from '../command/command.ts'
+import { GLOBAL_GROUP } from '../command/help.ts'
 
 /** The program without its commands. */
 export function swarm(argv: readonly string[]): Command {
   // Git is asked for the commit, which no other command should wait for.
   const version = argv.some((word) => word === '--version' || word === '-V') ? versionLine() : swarmVersion()
   return withCommonFlags(new Command('swarm'))
-    .description('Run programs on the GPUs of other people, or lend your own: one network for both.')
-    .version(version, '-V, --version', 'show version and commit')
+    .description(
+      'Swarm is a peer-to-peer GPU network. Run jobs and serve models on the GPUs of other people, or lend your own.'
+    )
+    .optionsGroup(GLOBAL_GROUP)
+    .version(version, '-V, --version', 'show the version and commit')
     .enablePositionalOptions()
 }
 
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {
-  const start = below(program)('start', 'start a node, which offers this machine and requests jobs for it')
+  const start = below(program)('start', 'start a node, which submits your jobs and offers this machine')
     .runs(() => import('./start.ts'), 'start')
     .option('-d, --detach', 'run in the background')
-    .option('--dry-run', 'only show what this machine would offer')
+    .option('--dry-run', 'show what this machine would offer, without starting')
   if (argv.includes('start') || argv.includes('completion')) await addSettings(start)
 }
 

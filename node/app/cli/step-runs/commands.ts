@@ -1,17 +1,23 @@
-/** `swarm steps` and its subcommands. */
+/** `swarm pipeline` and its subcommands. */
 import { Argument, type Command } from 'commander'
 import { below } from '../command/command.ts'
+import { formerly } from '../command/help.ts'
 
-const STEPS = new Argument('<steps>', 'name of the steps of a file')
+const PIPELINE = new Argument('<pipeline>', 'name of a pipeline')
 
 export function addStepsCommands(program: Command): void {
   const manage = () => import('./manage.ts')
-  const add = below(below(program)('steps', 'look after the steps that `swarm run steps.yaml` has started'))
-  add('list', 'list all steps, the latest first').runs(manage, 'listSteps').alias('ls')
-  add('show', 'show how far steps are').runs(manage, 'showSteps').addArgument(STEPS)
-  add('watch', 'follow steps to their end')
+  const add = below(
+    formerly('steps', below(program)('pipeline', 'manage pipelines started with `swarm run steps.yaml`'))
+  )
+  add('list', 'list pipelines, newest first').runs(manage, 'listSteps').alias('ls')
+  add('show', 'show the progress of a pipeline').runs(manage, 'showSteps').addArgument(PIPELINE)
+  add('watch', 'follow a pipeline until it finishes')
     .runs(() => import('./run.ts'), 'watch')
-    .addArgument(STEPS)
-  add('stop', 'stop steps; what is done stays').runs(manage, 'stopSteps').addArgument(STEPS)
-  add('remove', 'forget steps; their results stay').runs(manage, 'removeSteps').alias('rm').addArgument(STEPS)
+    .addArgument(PIPELINE)
+  add('stop', 'stop a pipeline; completed steps are kept').runs(manage, 'stopSteps').addArgument(PIPELINE)
+  add('remove', 'remove a pipeline from the list; its results are kept')
+    .runs(manage, 'removeSteps')
+    .alias('rm')
+    .addArgument(PIPELINE)
 }

@@ -1,0 +1,34 @@
+/** The layout of `--help`. */
+import { type Command, Help, type HelpConfiguration, type Option } from 'commander'
+
+/** Heading of the flags that every command has. */
+export const GLOBAL_GROUP = 'Global options:'
+
+/** Earlier names of commands. They work as aliases, but help does not show them. */
+const formerNames = new WeakMap<Command, string>()
+
+/** Keeps the earlier name of a renamed command working. */
+export function formerly<C extends Command>(name: string, command: C): C {
+  formerNames.set(command, name)
+  return command.alias(name)
+}
+
+function withoutFormerName(command: Command, text: string): string {
+  const name = formerNames.get(command)
+  return name === undefined ? text : text.replace(`|${name}`, '')
+}
+
+const standard = new Help()
+
+export const HELP_LAYOUT: HelpConfiguration = {
+  sortSubcommands: false,
+  showGlobalOptions: false,
+  // Every command has options, so saying so in a list only takes room from the descriptions.
+  subcommandTerm: (command) => withoutFormerName(command, standard.subcommandTerm(command)).replace(' [options]', ''),
+  commandUsage: (command) => withoutFormerName(command, standard.commandUsage(command)),
+  groupItems<T extends Command | Option>(all: T[], visible: T[], groupOf: (item: T) => string): Map<string, T[]> {
+    const groups = [...standard.groupItems(all, visible, groupOf)]
+    // The global flags are defined first, but matter least.
+    return new Map(groups.toSorted(([a], [b]) => Number(a === GLOBAL_GROUP) - Number(b === GLOBAL_GROUP)))
+  }
+}

@@ -1,0 +1,79 @@
+/** `swarm logs` and `swarm cancel`: as `swarm job logs` and `job stop`, but people also give them the names of workloads. */
+import { answer, type ApiClient } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { connect, placeFlags } from '../connection/connect.ts'
+import { shellWord } from '../format/text.ts'
+import { showServiceLogs } from '../serve/logs.ts'
+import { type LogsFlags, showLogs } from './logs.ts'
+import { stopJobs } from './manage.ts'
+import { resolveJob } from './resolve.ts'
+
+/** The command that manages each kind of workload. */
+const COMMANDS = { service: 'serve', map: 'map', study: 'tune', pipeline: 'pipeline' } as const
+
+interface Workload {
+  kind: keyof typeof COMMANDS
+  name: string
+  isActive: boolean
+}
+
+export async function logs(invocation: Invocation<LogsFlags>): Promise<void> {
+  const { flags, args } = invocation
+  const workload = await findWorkload(await connect(invocation), args[0] ?? '')
+  if (workload === undefined) return await showLogs(invocation)
+  const { kind, name } = workload
+  if (kind === 'service' && flags.raw !== true) return await showServiceLogs(invocation)
+  const show = `swarm ${COMMANDS[kind]} show ${shellWord(name)}${placeFlags(flags)}`
+  throw new UsageError(
+    `'${name}' is a ${kind}, not a job`,
+    `\`${show}\` shows its state; for a log, give the id of one of its jobs, which \`swarm ps\` lists`
+  )
+}
+
+/** Checks every name before it stops any job. */
+export async function cancel(invocation: Invocation<{ wait: boolean }>): Promise<number> {
+  const { flags, args } = invocation
+  const client = await connect(invocation)
+  for (const word of args) {
+    const workload = await findWorkload(client, word)
+    if (workload === undefined) continue
+    const { kind, name } = workload
+    throw new UsageError(
+      `'${name}' is a ${kind}, not a job`,
+      `stop it with \`swarm ${COMMANDS[kind]} stop ${shellWord(name)}${placeFlags(flags)}\`; to cancel a single job, give its id`
+    )
+  }
+  return await stopJobs(invocation)
+}
+
+/**
+ * The workload that a name means, if it does not mean a job. An active workload comes before a job of the same name: its own
+ * jobs may carry that name, and it would replace one that is canceled.
+ */
+async function findWorkload(client: ApiClient, word: string): Promise<Workload | undefined> {
+  if (/^j-[0-9a-f]{16}$/.test(word)) return undefined
+  const named = (await listWorkloads(client)).filter(({ name }) => name === word)
+  const active = named.find(({ isActive }) => isActive)
+  if (active !== undefined || named.length === 0) return active
+  try {
+    await resolveJob(client, word)
+    return undefined
+  } catch (error) {
+    if (error instanceof UsageError) return named[0]
+    throw error
+  }
+}
+
+/** A list that the node cannot give, as an older one may not, counts as empty. */
+async function listWorkloads(client: ApiClient): Promise<Workload[]> {
+  const of = (kind: Workload['kind'], all: ReadonlyArray<{ name: string; state: string }>): Workload[] =>
+    all.map(({ name, state }) => ({ kind, name, isActive: kind === 'service' || state === 'running' }))
+  const lists = await Promise.allSettled([
+    answer(client.services.$get()).then(({ services }) => of('service', services)),
+    answer(client.maps.$get()).then(({ maps }) => of('map', maps)),
+    answer(client.studies.$get()).then(({ studies }) => of('study', studies)),
+    answer(client.steps.$get()).then(({ steps }) => of('pipeline', steps))
+  ])
+  return lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []))
+}
