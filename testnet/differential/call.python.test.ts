@@ -16,8 +16,8 @@ test('a remote call gives what the local call gives', async (t) => {
   )
   const hasNumpy = tries.every(({ failed }) => !failed)
   const node = await callNode(t, PYTHONS)
-  // The last one has an instance of a class with an abstract base among the variables of its own methods.
-  for (const seed of seeds(t, [1, 2, 3, 471032768])) {
+  // The last two have reference cycles through a class with an abstract base, and through a dataclass and its subclass.
+  for (const seed of seeds(t, [1, 2, 3, 471032768, 795165193])) {
     node.write(generateProject(seed, { calls: 3, hasMap: false, hasNumpy }))
     const local = await node.python(['main.py', 'local'])
     t.is(local.exitCode, 0, local.stderr)

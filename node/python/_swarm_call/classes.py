@@ -19,6 +19,9 @@ from .library import cloudpickle
 _MAKERS = ("annotationlib", "collections", "dataclasses", "typing")
 # Classes that are as their author wants them. One that comes back with a result stays the same.
 _complete: weakref.WeakSet[type] = weakref.WeakSet()
+# Classes that were made empty and wait for their state, and dataclasses that wait for such a base.
+_empty: weakref.WeakSet[type] = weakref.WeakSet()
+_waiting: weakref.WeakKeyDictionary[type, dict[str, Any]] = weakref.WeakKeyDictionary()
 # A class knows its subclasses only as long as something else holds them.
 _kept: list[type] = []
 # Python 3.14 computes annotations when somebody asks for them.
@@ -81,9 +84,11 @@ def _skeleton(make: Any, arguments: tuple[Any, ...]) -> Any:
     finally:
         for (cls, name), hook in hidden.items():
             setattr(cls, name, hook)
-    # Its state can contain instances of it, which are made before its methods and the true value of this are set.
-    if inspect.isabstract(made) and made not in _complete:
-        made.__abstractmethods__ = frozenset()
+    if made not in _complete:
+        _empty.add(made)
+        # Its state can contain instances of it, which are made before its methods and the true value of this are set.
+        if inspect.isabstract(made):
+            made.__abstractmethods__ = frozenset()
     return made
 
 
@@ -134,7 +139,13 @@ def _set_state(cls: Any, state: tuple[Any, dict[str, Any]]) -> Any:
             if name not in given[0] and name != "__module__":
                 setattr(cls, name, value)
     if "dataclass" in extras:
-        _make_dataclass(cls, extras["dataclass"], extras["fields"])
+        _waiting[cls] = extras
+    _empty.discard(cls)
+    # The state of a base can contain its subclass, which then gets here first and would miss the inherited fields.
+    for each in sorted(_waiting, key=lambda one: len(one.__mro__)):
+        if not any(base in _empty for base in each.__mro__):
+            ready = _waiting.pop(each)
+            _make_dataclass(each, ready["dataclass"], ready["fields"])
     return cls
 
 
