@@ -1,6 +1,6 @@
 /**
  * Writes `.env.example` and `docs/settings.md` from the table of settings, and the tables of fields in `docs/job-files.md` and
- * `docs/services.md` from those of jobs and services. `npm run gen` writes them, and `npm run check` checks them.
+ * `docs/service-reference.md` from those of jobs and services. `npm run gen` writes them, and `npm run check` checks them.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -110,7 +110,7 @@ const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['.env.example', envExample],
   ['docs/settings.md', settingsPage],
   ['docs/job-files.md', () => pageOfFields('docs/job-files.md')],
-  ['docs/services.md', () => pageOfFields('docs/services.md')],
+  ['docs/service-reference.md', () => pageOfFields('docs/service-reference.md')],
   ['docs/prometheus-rules.yaml', prometheusRules]
 ]
 

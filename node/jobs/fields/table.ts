@@ -293,7 +293,7 @@ export const SERVICE_FIELDS = {
   parallelRequests: field(
     whole(1, 100_000),
     'how many of them it answers at one time; the others wait, and keys take turns (default: all)',
-    { to: 'service.parallelRequests', page: '#where-a-request-goes' }
+    { to: 'service.parallelRequests', page: 'service-scaling.md#concurrency-limits-and-queueing' }
   ),
   loadTime: field(time('1s', '7d'), 'how long the program may take until it answers (default: 30m)', {
     to: 'service.loadMs',
