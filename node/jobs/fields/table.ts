@@ -99,7 +99,7 @@ export const PROGRAM_FIELDS = {
   apt: field(
     kinds.apt,
     'packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none)',
-    { to: 'job.apt', page: 'environments.md#programs-that-are-no-python-packages' }
+    { to: 'job.apt', page: 'environments.md#system-packages-apt' }
   ),
   requirements: field(
     kinds.requirements,
@@ -145,7 +145,7 @@ export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
 export const JOB_FIELDS = {
   name: field(kinds.jobName, "name of the job (default: the program's)", { not: ['study', 'service'] }),
   command: field(kinds.command, 'the program and its arguments; words are split at spaces, except within quotes', {
-    page: '#the-command-is-a-list-of-words'
+    page: '#command-syntax'
   }),
   nodes: field(whole(1, 256), 'number of providers (default: 1)', { to: 'needs.nodes', unset: 1, not: ['study'] }),
   minNodes: field(whole(1, 256), 'if providers are lost, continue with this many (default: all are needed)', {
@@ -172,7 +172,7 @@ export const JOB_FIELDS = {
   prefer: field(
     kinds.oneOf(['fast', 'cheap']),
     'fast: done as soon as possible; cheap: for the least credits (default: fast)',
-    { to: 'job.prefer', page: 'run-a-program.md#which-providers-are-taken' }
+    { to: 'job.prefer', page: 'scheduling.md#how-providers-are-selected' }
   ),
   by: field(
     kinds.moment(),
@@ -211,7 +211,7 @@ export const JOB_FIELDS = {
   hold: field(time('1s', '24h'), 'if the program fails, keep its sandbox for this long, so that you can look into it', {
     to: 'times.holdMs',
     not: ['service', 'notebook'],
-    page: 'running-jobs.md#look-into-a-program-that-failed'
+    page: 'running-jobs.md#debug-a-failed-job'
   }),
   restarts: field(
     whole(0, 10_000),
@@ -221,7 +221,7 @@ export const JOB_FIELDS = {
   replaceSlow: field(yes, 'with --min-nodes: let another provider take the place of one that holds up the others', {
     to: 'job.replaceSlow',
     not: ['study', 'service', 'notebook'],
-    page: 'run-a-program.md#when-one-provider-is-slow'
+    page: 'fault-tolerance.md#replace-a-slow-provider-stragglers'
   }),
   retention: field(
     time('1s', formatDuration(TERMS_BOUNDS.retentionMs[1])),
@@ -247,7 +247,7 @@ export const JOB_FIELDS = {
   ),
   notify: field(kinds.targets, `who is told when the job has ended: ${TARGETS} (default: the setting notify)`, {
     not: ['study', 'service'],
-    page: 'run-a-program.md#leave-and-come-back'
+    page: 'monitoring.md#notifications-and-webhooks'
   })
 }
 
