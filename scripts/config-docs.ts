@@ -21,32 +21,32 @@ import { ROOT } from './suite.ts'
 
 /** The beginning of `docs/settings.md`. */
 const INTRODUCTION = [
-  '# Settings of a node',
+  '# Node settings and environment variables',
   '',
   '<!-- Written by `npm run gen` from node/core/config/table.ts: change it there. -->',
   '',
-  'A node has one table of settings. Each of them can be given in three places, and the first one that has it counts:',
+  'This page lists every setting of a node. You can set each one in three places. In order of precedence:',
   '',
   '1. a flag of `swarm start`;',
-  '2. an environment variable, or a line of the file `.env` in a clone (copy [`.env.example`](../.env.example));',
-  '3. `config.json` in the data folder of the node, where `swarm provider set` writes to.',
+  '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../.env.example));',
+  '3. `config.json` in the data directory, which `swarm provider set` writes.',
   '',
-  '`swarm config` prints every setting with its value and the place that it came from. A variable that begins with `SWARM_` and',
-  'is no setting is an error, and the nearest name is suggested. Times are written like `90s`, `10m` or `7d`, lists with commas.'
+  '`swarm config` prints every setting with its value and source. An unknown environment variable that starts with `SWARM_` is',
+  'an error, and Swarm suggests the closest name. Durations are written like `90s`, `10m` or `7d`. Lists are comma-separated.'
 ]
 
 const HEADINGS: Record<ConfigGroup, string> = {
-  node: 'The node itself',
+  node: 'Node',
   network: 'Network',
-  provider: 'What this machine offers, and to whom',
+  provider: 'Provider: resources, access and limits',
   jobs: 'Jobs'
 }
 
 /** The text of `.env.example`. Every variable is there with its default, as a comment. */
 export function envExample(): string {
   const lines = [
-    '# Settings of a Swarm node. Copy this file to .env beside it, and take away the # before what you change:',
-    '# `npm start` and `scripts/swarm` read it. Flags count before variables, these before config.json.'
+    '# Settings of a Swarm node. Copy this file to .env in the same directory, and uncomment the lines that you change.',
+    '# `npm start` and `scripts/swarm` read it. Flags override environment variables, which override config.json.'
   ]
   for (const group of CONFIG_GROUPS) {
     lines.push('', `## ${HEADINGS[group]}`)
@@ -69,7 +69,7 @@ export function settingsPage(): string {
   const tables = CONFIG_GROUPS.flatMap((group) => [
     `## ${HEADINGS[group]}`,
     '',
-    '| variable | flag | default | what it is |',
+    '| variable | flag | default | description |',
     '|---|---|---|---|',
     ...CONFIG_KEYS.filter((key) => groupOf(key) === group).map(row),
     ''
@@ -90,7 +90,7 @@ function pageOfFields(file: string): string {
   const rowOf = ([name, { meaning, inFiles = name, page }]: [string, Field]): string =>
     line(
       page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
-      name === 'command' ? 'behind `--`' : `\`${flagLabel(name)}\``,
+      name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\``,
       meaning
     )
   const rows = {
@@ -101,7 +101,7 @@ function pageOfFields(file: string): string {
   return read(file).replaceAll(
     /(<!-- `npm run gen` writes the fields of a (job|service|phase) .*-->\n\n)(?:\|.*\n)*/g,
     (_, comment: string, which: keyof typeof rows) =>
-      `${comment}${['| field | flag | what it is |', '|---|---|---|', ...rows[which]].join('\n')}\n`
+      `${comment}${['| field | flag | description |', '|---|---|---|', ...rows[which]].join('\n')}\n`
   )
 }
 

@@ -22,12 +22,10 @@ interface Options {
 export function addChurn(program: Command): void {
   program
     .command('churn <schedule>')
-    .description(
-      'kill, stop, hang and restart the nodes of a running testnet as a schedule or trace says; then check their logs'
-    )
-    .option('--dir <folder>', 'folder of the testnet', defaultTestnetDir())
-    .option('--speed <x>', 'play the schedule this many times as fast', speedOf, 1)
-    .option('--json', 'machine-readable result on stdout')
+    .description('kill, stop, freeze and restart testnet nodes according to a schedule or trace, then check their logs')
+    .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
+    .option('--speed <x>', 'playback speed multiplier', speedOf, 1)
+    .option('--json', 'print the result as JSON on stdout')
     .action(churn)
 }
 

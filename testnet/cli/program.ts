@@ -36,7 +36,7 @@ interface UpOptions extends Common {
 
 /** The whole command line. */
 export const program: Command = new Command('swarm-testnet')
-  .description('run many real Swarm nodes on this machine, each in its own network namespace')
+  .description('run a testnet of real Swarm nodes on this machine, each in its own network namespace')
   .enablePositionalOptions()
   .exitOverride()
   .configureOutput({ writeErr: () => {}, outputError: () => {} })
@@ -52,32 +52,39 @@ function integer(least: number): (text: string) => number {
 
 function common(command: Command): Command {
   return command
-    .option('--dir <folder>', 'folder of the testnet', defaultTestnetDir())
-    .option('--json', 'machine-readable result on stdout')
+    .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
+    .option('--json', 'print the result as JSON on stdout')
 }
 
 common(program.command('up').description('start a testnet'))
   .option('--peers <n>', 'number of providers', integer(1), 3)
-  .option('--requesters <n>', 'number of nodes that only request jobs', integer(0), 1)
-  .option('--seed <n>', 'seed for names and regions', integer(0), 1)
+  .option('--requesters <n>', 'number of nodes that only submit jobs', integer(0), 1)
+  .option('--seed <n>', 'random seed for names and regions', integer(0), 1)
   .option('--cpus <n>', 'CPU cores that each provider offers', integer(1), 1)
   .option('--memory <mib>', 'memory in MiB that each provider offers', integer(256), 2048)
-  .option('--claim <gpus>', "GPUs that each provider claims to have, for example 'A100:80GB:1'")
-  .option('--python <versions>', "Python versions of the providers in turn, for example '3.12,3.12,3.11'")
+  .option('--claim <gpus>', "fake GPUs that each provider advertises, for example 'A100:80GB:1'")
+  .option('--python <versions>', "Python versions, assigned to the providers round-robin, for example '3.12,3.12,3.11'")
   .addOption(
-    new Option('--homes <n>', 'number of providers, each behind a router of its own, like the requester')
+    new Option(
+      '--homes <n>',
+      'emulate home networks: this many providers and the requester, each behind its own NAT router'
+    )
       .argParser(integer(1))
       .conflicts('peers')
   )
   .addOption(
     new Option(
       '--nat <kind>',
-      'routers of the homes; mixed: one that is hard to punch; open: none (default: easy)'
+      'NAT type of the home routers; mixed includes one that resists hole punching; open means no NAT (default: easy)'
     ).choices(NAT_MIXES)
   )
-  .option('--meeting-points <n>', 'public nodes that the homes join through (default: 2)', integer(1))
-  .option('--rate <mbits>', 'Mbit/s of the line of each home, both ways', integer(1))
-  .option('--delay <ms>', 'milliseconds that a packet needs from one home to another', integer(1))
+  .option(
+    '--meeting-points <n>',
+    'number of public bootstrap and relay nodes for the home networks (default: 2)',
+    integer(1)
+  )
+  .option('--rate <mbits>', 'bandwidth of each home network in Mbit/s, in both directions', integer(1))
+  .option('--delay <ms>', 'one-way latency between home networks, in milliseconds', integer(1))
   .action(async (options: UpOptions) => {
     const started = performance.now()
     const homes = homeOptions(options)
@@ -115,11 +122,11 @@ common(program.command('down').description('stop all nodes and remove everything
 )
 
 for (const [verb, text] of [
-  ['kill', 'kill -9 a node'],
-  ['stop', 'stop a node cleanly'],
-  ['start', 'start a node again'],
-  ['cut', 'disconnect a node, a home (line:NODE) or its router (router:NODE) from the network'],
-  ['join', 'reconnect what was disconnected by `cut`']
+  ['kill', 'kill a node with SIGKILL'],
+  ['stop', 'stop a node gracefully'],
+  ['start', 'restart a stopped node'],
+  ['cut', 'disconnect a node, its uplink (line:NODE) or its router (router:NODE)'],
+  ['join', 'reconnect after `cut`']
 ] as const) {
   common(program.command(`${verb} <node>`).description(text)).action(async (which: string, options: Common) => {
     const testnet = Testnet.open(resolve(options.dir))
@@ -129,7 +136,7 @@ for (const [verb, text] of [
   })
 }
 
-common(program.command('renumber <node>').description('give the home of a node another public address')).action(
+common(program.command('renumber <node>').description("change the public IP address of a node's home network")).action(
   async (which: string, options: Common) => {
     const testnet = Testnet.open(resolve(options.dir))
     await testnet.changeAddress(testnet.node(which))
@@ -148,8 +155,8 @@ async function connect(testnet: Testnet, which: string, connected: boolean): Pro
 
 program
   .command('exec <node> [command...]')
-  .description('run a command in the network of a node, with its settings')
-  .option('--dir <folder>', 'folder of the testnet', defaultTestnetDir())
+  .description("run a command in a node's network namespace, with its settings")
+  .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
   .passThroughOptions()
   .action((which: string, argv: string[], options: Common) => {
     const testnet = Testnet.open(resolve(options.dir))

@@ -11,12 +11,13 @@ import type { VerifyFlags } from './sim/verify.ts'
 import type { CalibrateFlags } from './sim/calibrate.ts'
 
 const BEGIN = `
-Begin with:
-  swarm-testnet sim init first.yaml                                  a commented scenario
-  swarm-testnet sim run first.yaml --seeds 0..9 --out out/first      its runs, a table, a report
-  swarm-testnet sim sweep first.yaml --param protocol.kad.k=8,20,40  the same with other values
-  swarm-testnet sim compare out/a out/b                              paired differences
-Exit codes: 0 done, 1 a broken invariant or another hash, 2 wrong usage, 120 an error, 130 interrupted.`
+Examples:
+  swarm-testnet sim init first.yaml                                  write a scenario
+  swarm-testnet sim run first.yaml --seeds 0..9 --out out/first      run it, write a report
+  swarm-testnet sim sweep first.yaml --param protocol.kad.k=8,20,40  sweep a parameter
+  swarm-testnet sim compare out/a out/b                              compare two results
+Exit codes: 0 success, 1 invariant violation or hash mismatch, 2 usage error,
+120 internal error, 130 interrupted.`
 
 /** Adds the command `sim` and those below it. */
 export function addSim(program: Command): void {
@@ -31,72 +32,76 @@ export function addSim(program: Command): void {
   sim
     .command('validate')
     .description('compare the simulator with published measurements and theorems')
-    .argument('[ids...]', 'rows to answer, like V1 V6; by default all')
-    .option('--seed <n>', 'randomness follows from it', seedOf, 1)
-    .option('--traces <folder>', "SkyPilot's spot traces, for V16; without them it takes their published figures")
-    .option('--node <program>', 'path of a Node of another major version, for V20')
-    .option('--report <file>', 'also write a page like docs/simulator/validation.md, with its data beside it')
-    .option('--json', 'rows {id, published, ours, tolerance, pass} on stdout')
+    .argument('[ids...]', 'checks to run, like V1 V6 (default: all)')
+    .option('--seed <n>', 'random seed', seedOf, 1)
+    .option('--traces <folder>', "SkyPilot's spot traces, for V16 (default: use their published numbers)")
+    .option('--node <program>', 'path to a Node.js binary of a different major version, for V20')
+    .option('--report <file>', 'also write a page like docs/simulator/validation.md, with its data next to it')
+    .option('--json', 'print rows {id, published, ours, tolerance, pass} as JSON on stdout')
     .action(async (ids: string[], flags: ValidateFlags) => (await import('./sim/validate.ts')).validateRows(ids, flags))
 }
 
 function addCalibrate(sim: Command): void {
   sim
     .command('calibrate')
-    .description('compare the models with real libp2p in virtual time, and that with real processes (needs root)')
+    .description(
+      'calibrate the models against real libp2p in virtual time, and that against real processes (requires root)'
+    )
     .option(
       '--nodes <n>',
-      'nodes with real libp2p in virtual time; 60 take two minutes of CPU time and 1.1 GB; 0: none',
+      'number of real libp2p nodes in virtual time, or 0 to skip; 60 take two minutes of CPU time and 1.1 GB',
       atLeast(0),
       60
     )
-    .option('--processes <n>', 'real processes, 12 to 20; 0: none', atLeast(0), 12)
+    .option('--processes <n>', 'number of real processes, 12 to 20, or 0 to skip', atLeast(0), 12)
     .option('--seeds <n>', 'number of runs', atLeast(1), 1)
     .option('--write', 'write the result to testnet/sim/calibration.json')
-    .option('--json', 'as JSON on stdout')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (flags: CalibrateFlags) => (await import('./sim/calibrate.ts')).calibrate(flags))
 }
 
 function addInit(sim: Command): void {
   sim
     .command('init')
-    .description('write a commented scenario, to stdout or to a file')
+    .description('write an example scenario with comments to stdout or a file')
     .argument('[file]', 'file to write')
     .option('--force', 'overwrite an existing file')
-    .option('--json', 'machine-readable result on stdout')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (file: string | undefined, flags: { force?: true; json?: true }) =>
       (await import('./sim/init.ts')).initScenario(file, flags)
     )
   sim
     .command('metrics')
-    .description('list the metrics of a run: kind, unit, meaning')
-    .option('--json', 'as JSON on stdout')
+    .description('list the metrics of a run with their kind, unit and meaning')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (flags: { json?: true }) => (await import('./sim/metrics.ts')).listMetrics(flags))
   sim
     .command('models')
-    .description('list the churn models that a scenario can name, with their means and sources')
-    .option('--json', 'as JSON on stdout')
+    .description('list the churn models available to scenarios, with their means and sources')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (flags: { json?: true }) => (await import('./sim/models.ts')).listModels(flags))
 }
 
 function addRuns(sim: Command): void {
-  runFlags(sim.command('run').description('run a scenario: a table with 95 % intervals, files and a report')).action(
-    async (file: string, flags: RunFlags) => (await import('./sim/run.ts')).runScenario(file, flags)
-  )
+  runFlags(
+    sim
+      .command('run')
+      .description('run a scenario; print a table with 95% confidence intervals, and write result files and a report')
+  ).action(async (file: string, flags: RunFlags) => (await import('./sim/run.ts')).runScenario(file, flags))
   sim
     .command('merge')
-    .description('put the parts of an experiment together that `sim run --part` has done')
-    .argument('<folders...>', 'results of the parts')
-    .option('--out <folder>', 'where the whole result goes; default: out/NAME')
-    .option('--json', 'the summary as JSON on stdout')
+    .description('merge the partial results of `sim run --part`')
+    .argument('<folders...>', 'result directories of the parts')
+    .option('--out <folder>', 'directory for the merged result (default: out/NAME)')
+    .option('--json', 'print the summary as JSON on stdout')
     .action(async (folders: string[], flags: MergeFlags) => (await import('./sim/merge.ts')).mergeParts(folders, flags))
   sim
     .command('schedule')
-    .description("write a scenario's churn as a file, for `swarm-testnet churn` and `churn: schedule:FILE`")
-    .argument('<file>', 'scenario, YAML or JSON')
-    .option('--seed <n>', "randomness follows from it; by default the file's own", seedOf)
+    .description("write a scenario's churn schedule, for `swarm-testnet churn` and `churn: schedule:FILE`")
+    .argument('<file>', 'scenario file, YAML or JSON')
+    .option('--seed <n>', 'random seed (default: the one in the file)', seedOf)
     .option('--set <field=value>', 'set a field, like population.peer.count=20', several)
-    .option('--json', 'errors as JSON; the schedule always is lines of JSON')
+    .option('--json', 'print errors as JSON; the schedule is always JSON Lines')
     .action(async (file: string, flags: ScheduleFlags) =>
       (await import('./sim/schedule.ts')).writeSchedule(file, flags)
     )
@@ -107,62 +112,65 @@ function addRuns(sim: Command): void {
 
 function runFlags(command: Command): Command {
   return command
-    .argument('<file>', 'scenario, YAML or JSON')
-    .option('--seeds <list>', "like 0..9 or 1,2,7; by default the file's own")
-    .option('--out <folder>', 'where report.html, summary.json, metrics.csv and manifest.json go; default: out/NAME')
+    .argument('<file>', 'scenario file, YAML or JSON')
+    .option('--seeds <list>', 'seeds to run, like 0..9 or 1,2,7 (default: those in the file)')
+    .option(
+      '--out <folder>',
+      'directory for report.html, summary.json, metrics.csv and manifest.json (default: out/NAME)'
+    )
     .option('--set <field=value>', 'set a field for all cells, like population.peer.count=5000', several)
     .option('--param <field=a,b,c>', 'sweep a field, like protocol.kad.k=8,20,40', several)
-    .option('--zip', 'combine the n-th values of all swept lists, not every value with every other')
-    .option('--workers <n>', 'threads; by default one for each core', atLeast(1))
-    .option('--check-determinism', 'first run one seed of each cell twice; if the runs differ, show where')
-    .option('--part <n/of>', 'do only a part of the runs, like 2/8; `sim merge` puts the parts together', partOf)
+    .option('--zip', 'pair the swept lists element by element instead of running every combination')
+    .option('--workers <n>', 'number of worker threads (default: one per core)', atLeast(1))
+    .option('--check-determinism', 'first run one seed of each cell twice, and show where the runs diverge, if they do')
+    .option('--part <n/of>', 'run only one shard, like 2/8; combine the shards with `sim merge`', partOf)
     .option('--schedules', 'also write the churn schedule of every run')
-    .option('--json', 'the summary as JSON on stdout')
+    .option('--json', 'print the summary as JSON on stdout')
 }
 
 function addReaders(sim: Command): void {
   sim
     .command('interop')
-    .description("run a script of libp2p/test-plans' gossipsub-interop on the GossipSub model")
-    .argument('<params>', 'params.json, as its run.py --dry-run writes it')
-    .option('--nodes <n>', "number of nodes; by default one more than the script's highest", atLeast(2))
-    .option('--seed <n>', 'regions, bandwidths and choices of peers follow from it', seedOf, 1)
-    .option('--json', 'as JSON on stdout')
+    .description('run a gossipsub-interop script from libp2p/test-plans on the GossipSub model')
+    .argument('<params>', 'params.json written by its run.py --dry-run')
+    .option('--nodes <n>', "number of nodes (default: the script's highest node index plus one)", atLeast(2))
+    .option('--seed <n>', 'random seed for regions, bandwidths and peer selection', seedOf, 1)
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (params: string, flags: InteropFlags) =>
       (await import('./sim/interop.ts')).runInteropScript(params, flags)
     )
   sim
     .command('compare')
-    .description('show the paired differences of two results, with 95 % intervals')
-    .argument('<a>', 'folder that `sim run` wrote')
-    .argument('<b>', 'another folder, or the same one to compare two of its cells')
-    .option('--cell-a <n>', 'cell of A', atLeast(0))
-    .option('--cell-b <n>', 'cell of B', atLeast(0))
-    .option('--all', 'show all values, not only the main ones')
-    .option('--json', 'as JSON on stdout')
+    .description('show the paired differences of two results, with 95% confidence intervals')
+    .argument('<a>', 'result directory of `sim run`')
+    .argument('<b>', 'a second result directory, or the same one to compare two of its cells')
+    .option('--cell-a <n>', 'cell index in A', atLeast(0))
+    .option('--cell-b <n>', 'cell index in B', atLeast(0))
+    .option('--all', 'show all metrics, not only the main ones')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (a: string, b: string, flags: CompareFlags) =>
       (await import('./sim/compare.ts')).compareRuns(a, b, flags)
     )
   sim
     .command('replay')
-    .description('repeat a run and show what one node saw and decided')
-    .argument('<run>', 'folder or manifest that `sim run` wrote')
+    .description('replay a run and show the inputs and decisions of one node')
+    .argument('<run>', 'result directory or manifest of `sim run`')
     .requiredOption('--node <n>', 'index of the node', atLeast(0))
     .option('--until <time>', 'stop the run at this time, like 90m')
-    .option('--from <time>', 'show what happened from this time on')
+    .option('--from <time>', 'show entries from this time on')
     .option('--cell <n>', 'index of the cell', atLeast(0), 0)
-    .option('--seed <n>', 'seed of the run; by default the first', seedOf)
-    .option('--limit <n>', 'show the last entries, up to this number', atLeast(1), 200)
-    .option('--notes', 'show only entries in words')
-    .option('--json', 'as JSON on stdout')
+    .option('--seed <n>', 'seed of the run (default: the first)', seedOf)
+    .option('--limit <n>', 'show at most this many of the last entries', atLeast(1), 200)
+    .option('--notes', 'show only text notes')
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (run: string, flags: ReplayFlags) => (await import('./sim/replay.ts')).replayRun(run, flags))
   sim
     .command('verify')
-    .description('repeat the runs of a manifest and compare every hash')
-    .argument('<manifest>', 'manifest.json, or the folder that has it')
-    .option('--seeds <n>', 'repeat only this many of its seeds', atLeast(1))
-    .option('--workers <n>', 'threads; by default one for each core', atLeast(1))
-    .option('--json', 'as JSON on stdout')
+    .description('rerun the runs in a manifest and compare every hash')
+    .argument('<manifest>', 'manifest.json, or the directory that contains it')
+    .option('--seeds <n>', 'rerun only this many seeds', atLeast(1))
+    .option('--workers <n>', 'number of worker threads (default: one per core)', atLeast(1))
+    .option('--json', 'print the result as JSON on stdout')
     .action(async (manifest: string, flags: VerifyFlags) =>
       (await import('./sim/verify.ts')).verifyManifest(manifest, flags)
     )

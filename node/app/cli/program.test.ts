@@ -1,4 +1,5 @@
 import test from 'ava'
+import type { Command } from 'commander'
 import { givenFlags } from '../../core/config/index.ts'
 import { createProgram } from './program.ts'
 
@@ -7,4 +8,107 @@ test('all of several --notify of swarm start count, as those of swarm run do', a
   const start = program.commands.find((command) => command.name() === 'start')
   start?.parseOptions(['--notify', 'desktop', '--notify', 'https://ntfy.sh/mine', '--name', 'a', '--name', 'b'])
   t.deepEqual(start && givenFlags(start), { notify: 'desktop,https://ntfy.sh/mine', name: 'b' })
+})
+
+/** The command at a path like `service install`. */
+async function commandAt(path: string): Promise<Command> {
+  const words = path.split(' ').filter(Boolean)
+  return words.reduce<Command>(
+    (parent, word) => {
+      const found = parent.commands.find((one) => one.name() === word || one.aliases().includes(word))
+      if (found === undefined) throw new Error(`no command ${path}`)
+      return found
+    },
+    await createProgram(words)
+  )
+}
+
+async function helpOf(path: string): Promise<string> {
+  return (await commandAt(path)).configureOutput({ getOutHelpWidth: () => 80 }).helpInformation()
+}
+
+/** The commands and long flags under each heading of a help text. */
+function sections(help: string): Map<string, string[]> {
+  const found = [...help.matchAll(/^(\S.*):\n((?: {2}.*\n)+)/gm)]
+  return new Map(
+    found.map(([, heading = '', body = '']) => [
+      heading,
+      [...body.matchAll(/^ {2}(?:-\w, )?([\w-]+)/gm)].map(([, name = '']) => name)
+    ])
+  )
+}
+
+test('swarm --help says what Swarm is, and lists every command under a task, jobs first', async (t) => {
+  const help = await helpOf('')
+  t.regex(help, /peer-to-peer/)
+  const groups = sections(help)
+  t.deepEqual(
+    [...groups.keys()],
+    [
+      'Global options',
+      'Run jobs',
+      'Serve models and run workloads',
+      'Run a node and lend GPUs',
+      'Friends and networks',
+      'Set up and troubleshoot'
+    ]
+  )
+  t.deepEqual(groups.get('Run jobs')?.slice(0, 6), ['run', 'ps', 'logs', 'cancel', 'exec', 'ssh'])
+})
+
+for (const [path, flag] of [
+  ['run', '--gpus'],
+  ['job again', '--gpus'],
+  ['notebook', '--gpus'],
+  ['map', '--chunk'],
+  ['serve', '--replicas'],
+  ['start', '--allow'],
+  ['service install', '--allow']
+] as const) {
+  test(`swarm ${path} --help groups its flags, with the common ones first and the global ones last`, async (t) => {
+    const help = await helpOf(path)
+    const groups = [...sections(help)].filter(([, [first]]) => first?.startsWith('--'))
+    const headings = groups.map(([heading]) => heading)
+    t.deepEqual([headings[0], headings.at(-1)], ['Common options', 'Global options'])
+    t.true(groups[0]?.[1].includes(flag))
+    t.false(headings.includes('Options'), 'every flag has a group')
+    for (const [heading, flags] of groups) t.true(flags.length <= 16, `${heading} is short enough to scan`)
+    t.deepEqual(
+      help.split('\n').filter((line) => line.length > 80),
+      []
+    )
+  })
+}
+
+for (const [former, name] of [
+  ['keeper', 'maintainer'],
+  ['steps', 'pipeline']
+] as const) {
+  test(`swarm ${former} is a hidden alias of swarm ${name}`, async (t) => {
+    t.is((await commandAt(former)).name(), name)
+    t.regex(await helpOf(former), new RegExp(`^Usage: swarm ${name} `))
+    t.regex(await helpOf(''), new RegExp(`^ {2}${name} `, 'm'))
+    t.notRegex(await helpOf(''), new RegExp(`(^ {2}|\\|)${former}\\b`, 'm'))
+  })
+}
+
+test('a shortcut has the flags and arguments of its job command', async (t) => {
+  const shape = ({ options, registeredArguments }: Command): string[] => [
+    ...options.filter(({ hidden }) => !hidden).map(({ flags }) => flags),
+    ...registeredArguments.map((argument) => argument.name())
+  ]
+  for (const [shortcut, command] of Object.entries({ ps: 'list', logs: 'logs', cancel: 'stop', exec: 'exec' }))
+    t.deepEqual(shape(await commandAt(shortcut)), shape(await commandAt(`job ${command}`)), shortcut)
+})
+
+test('swarm exec leaves the flags of a command to it, with or without two dashes', async (t) => {
+  for (const typed of [
+    '--rank 1 train ls -l --json',
+    '-it train --rank 1 ls -l --json',
+    'train --rank 1 -- ls -l --json'
+  ]) {
+    const exec = await commandAt('exec')
+    t.deepEqual(exec.parseOptions(typed.split(' ')), { operands: ['train', 'ls', '-l', '--json'], unknown: [] }, typed)
+    t.like(exec.opts(), { rank: '1', json: undefined }, typed)
+  }
 })

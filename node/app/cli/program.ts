@@ -4,6 +4,7 @@ import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
+import { COMMON_GROUP } from './command/help.ts'
 import { addJobCommands, addJobShortcuts } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
@@ -147,6 +148,7 @@ function addNotebookCommand(program: Command): void {
     .runs(() => import('./notebook/notebook.ts'), 'openNotebook')
     .usage('[flags]\n       swarm notebook JOB')
     .argument('[job]', 'id, id prefix or name of a running notebook')
+    .optionsGroup(COMMON_GROUP)
     .option('--idle <TIME>', 'stop after this long with no busy kernel and no open browser tab (default: 30m)')
     .option('--no-browser', 'print the URL without opening a browser')
   for (const option of addRunFlags(new Command()).options) {
@@ -169,7 +171,7 @@ const IN_NOTEBOOKS: Readonly<Record<string, string>> = {
   memory: 'memory per node, like 16GB (default: 2GB)',
   requirements: 'pip requirements file with packages to install in addition to JupyterLab, Ray and numpy',
   env: 'environment variable for the notebook; K alone copies the value from this shell; can be repeated',
-  name: 'name of the job (default: notebook)',
+  name: 'job name (default: notebook)',
   detach: 'print the URL and leave the notebook running'
 }
 
@@ -195,20 +197,23 @@ function addProviderCommands(program: Command): void {
   const add = below(provider.runs(load, 'showProvider'))
   add('set', 'change what this machine offers')
     .runs(load, 'setProvider')
+    .optionsGroup('Access:')
     .option('--allow <PEERS>', 'also accept jobs from: me (nobody else), friends, everyone, or peer ids', several)
     .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer ids', several)
+    .option('--offer', 'offer this machine to the network')
+    .option('--no-offer', 'stop offering this machine; running jobs continue')
+    .option('--attach', 'allow requesters to connect to their running jobs (default)')
+    .option('--no-attach', 'do not allow connections to running jobs')
+    .optionsGroup('Listing:')
     .option('--price <CREDITS>', 'price per GPU hour')
     .option('--region <REGION>', 'region of this machine')
     .option('--name <NAME>', 'display name, shown next to the peer id')
+    .optionsGroup('Limits:')
     .option('--max-term <TIME>', 'maximum lease duration, like 24h')
     .option('--hours <HOURS>', 'when to accept jobs, like 22-8 or mon-fri 18-8, sat-sun; `always` removes the schedule')
     .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` keeps the limit that the GPU has')
     .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
     .option('--max-archive <MIB>', 'maximum size of a packed working directory, in MiB')
-    .option('--attach', 'allow requesters to connect to their running jobs (default)')
-    .option('--no-attach', 'do not allow connections to running jobs')
-    .option('--offer', 'offer this machine to the network')
-    .option('--no-offer', 'stop offering this machine; running jobs continue')
   add('pause', "stop accepting other people's jobs; the pause persists across restarts")
     .runs(pause, 'pauseProvider')
     .option('--for <TIME>', 'duration, like 2h (default: until `swarm provider resume`)')
@@ -260,6 +265,7 @@ async function addServiceCommands(program: Command, argv: readonly string[]): Pr
   const add = below(below(program)('service', 'run the node as a system service'))
   const install = add('install', 'start the node at boot and restart it after a crash, with its current settings')
     .runs(load, 'installService')
+    .optionsGroup(COMMON_GROUP)
     .option('--print', 'print the service file without installing it')
     .option(DEADLINE[0], `when the service is stopped, ${DEADLINE[1]} (default: 2m)`)
   if (argv.includes('service')) await addSettings(install)

@@ -2,262 +2,262 @@
 
 /** What a program is and needs: the fields of a job file. */
 export interface JobFields {
-  /** name of the job (default: the program's) */
+  /** job name (default: the program's name) */
   name?: string | undefined
-  /** the program and its arguments; words are split at spaces, except within quotes */
+  /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
   /** number of providers (default: 1) */
   nodes?: number | undefined
-  /** if providers are lost, continue with this many (default: all are needed) */
+  /** keep running after losing providers, as long as this many remain (default: all are required) */
   minNodes?: number | undefined
-  /** run the program once on every provider, as torchrun and other launchers need it (default: once in all) */
+  /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
-  /** GPUs per node: A100, A100,H100, A100:40GB, 24GB.., A100:40GB..80GB:2 (default: none, only the CPU) */
+  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */
   memory?: string | undefined
-  /** region of the providers, like eu (default: any) */
+  /** provider region, like eu (default: any) */
   region?: string | undefined
-  /** highest price of a GPU hour (default: no limit) */
+  /** maximum price per GPU hour (default: no limit) */
   maxPrice?: number | undefined
-  /** oldest NVIDIA driver, like 580; 0: any (default: what the requirements need) */
+  /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
   minDriver?: string | number | boolean | undefined
-  /** CUDA version that the driver has to support, like 13.0 (default: any) */
+  /** CUDA version that the driver must support, like 13.0 (default: any) */
   minCuda?: string | number | boolean | undefined
-  /** least compute capability of the GPUs, like 8.0; 0: any (default: what the requirements need) */
+  /** minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements) */
   minCompute?: string | number | boolean | undefined
-  /** also accept GPUs that providers only claim to have, for tests */
+  /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** what the program can reach: none or internet (default: none) */
+  /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
-  /** container image in which the program runs: a name like python:3.12, a file of `docker save`, or . to build the folder's Dockerfile (default: the provider's own system) */
+  /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
-  /** packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none) */
+  /** Debian 12 packages to install, like ffmpeg,git (default: none) */
   apt?: string | undefined
-  /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
+  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
   extra?: string | Array<string> | undefined
-  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
   group?: string | Array<string> | undefined
-  /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
-  /** variable for the program; one without a value takes it from this shell */
+  /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined
-  /** file with variables as K=V lines */
+  /** file of environment variables, one K=V per line */
   envFile?: string | Array<string> | undefined
-  /** version of Ray, or none for a program without Ray, which starts sooner (default: any) */
+  /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** version of Python, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: any) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
-  /** expected running time, which helps to choose providers */
+  /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** fast: done as soon as possible; cheap: for the least credits (default: fast) */
+  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
-  /** when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken */
+  /** deadline, like 18:00 or 3h; selects the cheapest provider that can meet it */
   by?: string | undefined
-  /** name for runs whose speed can be compared (default: program and requirements) */
+  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
   family?: string | undefined
-  /** start only once this job has ended, and only if it ended well */
+  /** start only after this job has succeeded */
   after?: string | Array<string> | undefined
-  /** if all suitable providers are busy, keep asking for this long */
+  /** if all matching providers are busy, stay queued for up to this long */
   wait?: string | undefined
-  /** limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m) */
+  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
   timeouts?:
     | {
-        /** longest time for collecting bids (default: 3s) */
+        /** timeout for collecting bids (default: 3s) */
         bids?: string | undefined
-        /** least time for environments and transfers (default: what providers estimate) */
+        /** minimum time allowed for building environments and transferring files (default: the providers' estimate) */
         prepare?: string | undefined
-        /** longest time from the leases to the program's start, after that (default: 60s) */
+        /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers go on while nobody can sign for their use (default: 10m) */
+        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
-  /** how long the program may save its work when it is stopped (default: 30s) */
+  /** grace period for the program to save its work when it is stopped (default: 30s) */
   grace?: string | undefined
-  /** if the program fails, keep its sandbox for this long, so that you can look into it */
+  /** if the program fails, keep its sandbox for this long for debugging */
   hold?: string | undefined
-  /** with --min-nodes: give up after this many restarts in a row that got no further (default: 10) */
+  /** with --min-nodes: fail after this many consecutive restarts without progress (default: 10) */
   restarts?: number | undefined
-  /** with --min-nodes: let another provider take the place of one that holds up the others */
+  /** with --min-nodes: automatically replace a provider that slows down the others (a straggler) */
   replaceSlow?: boolean | undefined
-  /** how long providers keep a result that is not fetched (default: 7d) */
+  /** how long providers keep a result that has not been downloaded (default: 7d) */
   retention?: string | undefined
-  /** where the result goes: here; provider: it stays there for later jobs, which read it with --data NAME=job:JOB; or both (default: here) */
+  /** where to store the result: here (download it), provider (keep it there for later jobs to read with --data NAME=job:JOB), or both (default: here) */
   result?: 'here' | 'provider' | 'both' | undefined
-  /** folder for the results (default: swarm-results/NAME-TIME) */
+  /** directory for the results (default: swarm-results/NAME-TIME) */
   output?: string | undefined
-  /** what is special about this run: `swarm job show` shows it, and the program has it in $SWARM_NOTE */
+  /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
   note?: string | undefined
-  /** who is told when the job has ended: desktop, a web address like https://ntfy.sh/my-topic, a program with its arguments, or none (default: the setting notify) */
+  /** where to send a notification when the job finishes: desktop, a web address like https://ntfy.sh/my-topic, a program with its arguments, or none (default: the notify setting) */
   notify?: string | Array<string> | undefined
 }
 
 /** What a trial of a study is and needs. */
 export interface TrialJob {
-  /** the program and its arguments; words are split at spaces, except within quotes */
+  /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
-  /** GPUs per node: A100, A100,H100, A100:40GB, 24GB.., A100:40GB..80GB:2 (default: none, only the CPU) */
+  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */
   memory?: string | undefined
-  /** region of the providers, like eu (default: any) */
+  /** provider region, like eu (default: any) */
   region?: string | undefined
-  /** highest price of a GPU hour (default: no limit) */
+  /** maximum price per GPU hour (default: no limit) */
   maxPrice?: number | undefined
-  /** oldest NVIDIA driver, like 580; 0: any (default: what the requirements need) */
+  /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
   minDriver?: string | number | boolean | undefined
-  /** CUDA version that the driver has to support, like 13.0 (default: any) */
+  /** CUDA version that the driver must support, like 13.0 (default: any) */
   minCuda?: string | number | boolean | undefined
-  /** least compute capability of the GPUs, like 8.0; 0: any (default: what the requirements need) */
+  /** minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements) */
   minCompute?: string | number | boolean | undefined
-  /** also accept GPUs that providers only claim to have, for tests */
+  /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** what the program can reach: none or internet (default: none) */
+  /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
-  /** container image in which the program runs: a name like python:3.12, a file of `docker save`, or . to build the folder's Dockerfile (default: the provider's own system) */
+  /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
-  /** packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none) */
+  /** Debian 12 packages to install, like ffmpeg,git (default: none) */
   apt?: string | undefined
-  /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
+  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
   extra?: string | Array<string> | undefined
-  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
   group?: string | Array<string> | undefined
-  /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
-  /** variable for the program; one without a value takes it from this shell */
+  /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined
-  /** file with variables as K=V lines */
+  /** file of environment variables, one K=V per line */
   envFile?: string | Array<string> | undefined
-  /** version of Ray, or none for a program without Ray, which starts sooner (default: any) */
+  /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** version of Python, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: any) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
-  /** expected running time, which helps to choose providers */
+  /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** fast: done as soon as possible; cheap: for the least credits (default: fast) */
+  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** name for runs whose speed can be compared (default: program and requirements) */
+  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
   family?: string | undefined
-  /** limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m) */
+  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
   timeouts?:
     | {
-        /** longest time for collecting bids (default: 3s) */
+        /** timeout for collecting bids (default: 3s) */
         bids?: string | undefined
-        /** least time for environments and transfers (default: what providers estimate) */
+        /** minimum time allowed for building environments and transferring files (default: the providers' estimate) */
         prepare?: string | undefined
-        /** longest time from the leases to the program's start, after that (default: 60s) */
+        /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers go on while nobody can sign for their use (default: 10m) */
+        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
-  /** how long the program may save its work when it is stopped (default: 30s) */
+  /** grace period for the program to save its work when it is stopped (default: 30s) */
   grace?: string | undefined
-  /** if the program fails, keep its sandbox for this long, so that you can look into it */
+  /** if the program fails, keep its sandbox for this long for debugging */
   hold?: string | undefined
-  /** how long providers keep a result that is not fetched (default: 7d) */
+  /** how long providers keep a result that has not been downloaded (default: 7d) */
   retention?: string | undefined
-  /** what is special about this run: `swarm job show` shows it, and the program has it in $SWARM_NOTE */
+  /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
   note?: string | undefined
 }
 
 /** What a replica of a service is and needs. */
 export interface ReplicaJob {
-  /** the program and its arguments; words are split at spaces, except within quotes */
+  /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
   /** number of providers (default: 1) */
   nodes?: number | undefined
-  /** run the program once on every provider, as torchrun and other launchers need it (default: once in all) */
+  /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
-  /** GPUs per node: A100, A100,H100, A100:40GB, 24GB.., A100:40GB..80GB:2 (default: none, only the CPU) */
+  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
   /** memory per node, like 4GB (default: 1GB) */
   memory?: string | undefined
-  /** region of the providers, like eu (default: any) */
+  /** provider region, like eu (default: any) */
   region?: string | undefined
-  /** highest price of a GPU hour (default: no limit) */
+  /** maximum price per GPU hour (default: no limit) */
   maxPrice?: number | undefined
-  /** oldest NVIDIA driver, like 580; 0: any (default: what the requirements need) */
+  /** minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements) */
   minDriver?: string | number | boolean | undefined
-  /** CUDA version that the driver has to support, like 13.0 (default: any) */
+  /** CUDA version that the driver must support, like 13.0 (default: any) */
   minCuda?: string | number | boolean | undefined
-  /** least compute capability of the GPUs, like 8.0; 0: any (default: what the requirements need) */
+  /** minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements) */
   minCompute?: string | number | boolean | undefined
-  /** also accept GPUs that providers only claim to have, for tests */
+  /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** what the program can reach: none or internet (default: none) */
+  /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
-  /** container image in which the program runs: a name like python:3.12, a file of `docker save`, or . to build the folder's Dockerfile (default: the provider's own system) */
+  /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
-  /** packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none) */
+  /** Debian 12 packages to install, like ffmpeg,git (default: none) */
   apt?: string | undefined
-  /** file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory) */
+  /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
   extra?: string | Array<string> | undefined
-  /** dependency group of the project to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
   group?: string | Array<string> | undefined
-  /** data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
-  /** variable for the program; one without a value takes it from this shell */
+  /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined
-  /** file with variables as K=V lines */
+  /** file of environment variables, one K=V per line */
   envFile?: string | Array<string> | undefined
-  /** version of Ray, or none for a program without Ray, which starts sooner (default: any) */
+  /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** version of Python, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: any) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
-  /** expected running time, which helps to choose providers */
+  /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** fast: done as soon as possible; cheap: for the least credits (default: fast) */
+  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** name for runs whose speed can be compared (default: program and requirements) */
+  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
   family?: string | undefined
-  /** limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m) */
+  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
   timeouts?:
     | {
-        /** longest time for collecting bids (default: 3s) */
+        /** timeout for collecting bids (default: 3s) */
         bids?: string | undefined
-        /** least time for environments and transfers (default: what providers estimate) */
+        /** minimum time allowed for building environments and transferring files (default: the providers' estimate) */
         prepare?: string | undefined
-        /** longest time from the leases to the program's start, after that (default: 60s) */
+        /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers go on while nobody can sign for their use (default: 10m) */
+        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
-  /** how long the program may save its work when it is stopped (default: 30s) */
+  /** grace period for the program to save its work when it is stopped (default: 30s) */
   grace?: string | undefined
-  /** how long providers keep a result that is not fetched (default: 7d) */
+  /** how long providers keep a result that has not been downloaded (default: 7d) */
   retention?: string | undefined
-  /** what is special about this run: `swarm job show` shows it, and the program has it in $SWARM_NOTE */
+  /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
   note?: string | undefined
 }
 
@@ -1280,31 +1280,31 @@ export interface Operations {
   /** Start a study, with the fields of a study file; paths are relative to `folder` */
   'POST /v1/run/study': {
     body: {
-      /** The name of the study. A file with the same name continues it. */
+      /** The name of the study. Running a file with the same name resumes it. */
       name: string
       job: TrialJob
-      /** The parameters to search, by name. */
+      /** The search space: hyperparameters by name. */
       space: Record<
         string,
         | {
             type: 'float'
             min: number
             max: number
-            /** For a grid: how many values of this parameter are tried, including min and max. */
+            /** For grid search: the number of values to try for this parameter, including min and max. */
             points?: number | undefined
           }
         | {
             type: 'log'
             min: number
             max: number
-            /** For a grid: how many values of this parameter are tried, including min and max. */
+            /** For grid search: the number of values to try for this parameter, including min and max. */
             points?: number | undefined
           }
         | {
             type: 'int'
             min: number
             max: number
-            /** For a grid: how many values of this parameter are tried, including min and max. */
+            /** For grid search: the number of values to try for this parameter, including min and max. */
             points?: number | undefined
           }
         | {
@@ -1312,7 +1312,7 @@ export interface Operations {
             values: Array<string | number | boolean>
           }
       >
-      /** How the next parameters are chosen. Default: tpe. */
+      /** The search algorithm. Default: tpe. */
       searcher?:
         | 'tpe'
         | 'gp'
@@ -1323,34 +1323,34 @@ export interface Operations {
             seed?: number | undefined
           }
         | undefined
-      /** The name of the value that decides, as the program passes it to swarm.report. */
+      /** The name of the metric to optimize, as the program passes it to swarm.report. */
       metric: string
-      /** Whether small or large values are better. Default: min. */
+      /** Whether to minimize or maximize the metric. Default: min. */
       mode?: 'min' | 'max' | undefined
-      /** The number of trials in all. */
+      /** The total number of trials. */
       trials: number
-      /** Stops trials that are not among the best. Default: none, every trial runs to its end. */
+      /** Early stopping of underperforming trials. Default: none, every trial runs to completion. */
       scheduler?:
         | 'none'
         | {
             name: 'asha'
             /** No trial is stopped before this step, which is the first rung. Default: 1. */
             grace?: number | undefined
-            /** The step at which a trial is complete and its program ends. */
+            /** The step at which a trial is complete and its program exits. */
             max: number
-            /** At each rung the best 1/eta of the trials continue, and the next rung is eta times as far. Default: 3. */
+            /** At each rung the best 1/eta of the trials continue, and the next rung is at eta times as many steps. Default: 3. */
             eta?: number | undefined
           }
         | undefined
-      /** Most trials at one time. Default: as many as the providers can run. */
+      /** The maximum number of concurrent trials. Default: as many as the providers can run. */
       parallel?: number | undefined
-      /** The folder for the table, the picture and the results. Default: swarm-results/NAME-TIME. */
+      /** The directory for the trial table, plot and results. Default: swarm-results/NAME-TIME. */
       output?: string | undefined
-      /** A trial that reports nothing for this long has failed, up to 7d. Default: 10m. */
+      /** A trial fails if it reports nothing for this long (at most 7d). Default: 10m. */
       reportTimeout?: string | undefined
-      /** The study ends when this many trials in a row have failed. Default: 3. */
+      /** The study stops after this many consecutive failed trials. Default: 3. */
       maxFailures?: number | undefined
-      /** A trial that loses its provider more often than this has failed. Default: 5. */
+      /** A trial fails if it loses its provider more than this many times. Default: 5. */
       maxLosses?: number | undefined
       folder: string
     }
@@ -1365,7 +1365,7 @@ export interface Operations {
       /** a model of Hugging Face by its name, like hf:Qwen/Qwen3-0.6B */
       model?: string | undefined
       job?: ReplicaJob | undefined
-      /** The number of replicas, or the least and the most if it shall follow demand. Default: 1. */
+      /** The number of replicas, or a minimum and maximum for autoscaling. Default: 1. */
       replicas?:
         | number
         | {
@@ -1373,23 +1373,23 @@ export interface Operations {
             max: number
           }
         | undefined
-      /** port at which the program answers; it is also in $PORT (default: 8000) */
+      /** port that the program listens on, also set as $PORT (default: 8000) */
       port?: number | undefined
-      /** path that answers with 2xx once the program takes requests (default: any answer counts) */
+      /** health check path that returns 2xx once the program is ready (default: any response counts as ready) */
       health?: string | undefined
-      /** with a range: another replica starts if each has more requests than this at one time (default: 10) */
+      /** with a replica range: scale up when each replica has more than this many concurrent requests (default: 10) */
       targetRequests?: number | undefined
-      /** with a range: a replica that is not needed ends after this time (default: 10m) */
+      /** with a replica range: scale down after a replica has not been needed for this long (default: 10m) */
       idle?: string | undefined
-      /** most that all replicas together may cost in an hour (default: no limit) */
+      /** maximum hourly cost of all replicas combined (default: no limit) */
       budget?: number | undefined
-      /** when it ends by itself, like 18:00 or 3h (default: when you stop it) */
+      /** stop the service at this time, like 18:00 or 3h (default: run until stopped) */
       until?: string | undefined
-      /** most requests at one time for a replica; others get 429 (default: 100; providers allow about 120) */
+      /** maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120) */
       maxRequests?: number | undefined
-      /** how many of them it answers at one time; the others wait, and keys take turns (default: all) */
+      /** how many of those requests a replica processes in parallel; the rest are queued, and API keys take turns (default: all) */
       parallelRequests?: number | undefined
-      /** how long the program may take until it answers (default: 30m) */
+      /** startup timeout: how long the program may take to become ready (default: 30m) */
       loadTime?: string | undefined
     }
     answer: ServiceState

@@ -41,14 +41,14 @@ function isHostName(host: string): boolean {
 /** Addresses to listen on or to announce. */
 export const addresses: Kind<string[]> = list(
   z.string().refine((value) => isAddress(value, false)),
-  'addresses like /ip4/0.0.0.0/tcp/4101, /ip6/::/tcp/4101 or /dns/gpu.example.org/tcp/4101, separated by commas (Swarm speaks TCP)',
+  'addresses like /ip4/0.0.0.0/tcp/4101, /ip6/::/tcp/4101 or /dns/gpu.example.org/tcp/4101, separated by commas (TCP only)',
   'ADDR,…'
 )
 
 /** Addresses of peers to join through. The peer id says which node is expected to answer. */
 export const peerAddresses: Kind<string[]> = list(
   z.string().refine((value) => isAddress(value, true) || isRelayedAddress(value) || isAddressList(value)),
-  "addresses with a peer id, like /ip4/192.0.2.7/tcp/4101/p2p/12D3KooW…, or a name that stands for a list of them, like /dnsaddr/example.org, separated by commas (the other node's `swarm start` prints its own)",
+  "addresses with a peer id, like /ip4/192.0.2.7/tcp/4101/p2p/12D3KooW…, or a DNS name that resolves to a list of them, like /dnsaddr/example.org, separated by commas (the other node's `swarm start` prints its own)",
   'ADDR,…'
 )
 

@@ -226,7 +226,7 @@ test('flags for a command: every setting once, and only given ones count', (t) =
     ]
   )
   const [off, on] = configOptions(['mdns', 'meshPorts'])
-  t.regex(off!.description, /^Switch off: .*SWARM_MDNS=false/, 'a flag that switches off does not say the opposite')
+  t.regex(off!.description, /^do not discover .*SWARM_MDNS=false/, 'a flag that switches off does not say the opposite')
   t.regex(on!.description, /default: 51820-51899; SWARM_MESH_PORTS/)
   const given = givenFlags({
     opts: () => ({ mdns: true, region: 'eu', dryRun: true }),

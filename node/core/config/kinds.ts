@@ -41,7 +41,7 @@ export const projectKey: Kind<string> = {
     .string()
     .transform(pastedToken)
     .refine((text) => readProjectKey(text) !== undefined),
-  accepted: 'all of the text that `swarm project add` has printed',
+  accepted: 'the full key that `swarm project add` printed',
   placeholder: 'KEY',
   write: String,
   isSecret: true
@@ -150,7 +150,7 @@ export function list<T extends string>(
 /** Package indexes that jobs may choose. */
 export const packageIndexes: Kind<string[]> = list(
   z.string().refine(isIndexEntry),
-  'pytorch, or addresses like https://pypi.example/simple, with =MIRROR behind them if you have one, separated by commas',
+  'pytorch, or URLs like https://pypi.example/simple, each optionally followed by =MIRROR, separated by commas',
   'URL,…'
 )
 
@@ -183,7 +183,7 @@ export const gpuIds: Kind<string[]> = list(
 )
 
 /** GPUs that a test declares without having them. */
-export const claimedGpus = readBy(parseClaimedGpus, 'MODEL:MEMORY:COUNT, like A100:80GB:2, several with commas', 'GPUS')
+export const claimedGpus = readBy(parseClaimedGpus, 'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas', 'GPUS')
 
 const anyHours = readBy(parseHours, HOURS, 'HOURS')
 /** Hours of the day. The text is empty without a limit. */

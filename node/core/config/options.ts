@@ -1,30 +1,35 @@
 /** Shows settings as flags of a command, and as the rows of `swarm config`. */
 import type { ConfigSource, LoadedConfig } from './load.ts'
 import { defaultOf, HIDDEN, settingOf } from './setting.ts'
-import { CONFIG_KEYS, flagOf, groupOf, variableOf, type ConfigGroup, type ConfigKey } from './table.ts'
+import { CONFIG_KEYS, flagOf, groupOf, HELP_HEADINGS, variableOf, type ConfigGroup, type ConfigKey } from './table.ts'
 
 /** One flag, as commander's `new Option(flags, description)` takes it. */
 export interface ConfigOption {
   key: ConfigKey
   flags: string
   description: string
+  /** Its heading in `--help`. */
+  heading: string
 }
 
-/** The flags for these settings (default: all), in the order of the table. */
+/** The flags for these settings (default: all), in the order of their headings, then of the table. */
 export function configOptions(keys: readonly ConfigKey[] = CONFIG_KEYS): ConfigOption[] {
-  return CONFIG_KEYS.filter((key) => keys.includes(key)).map((key) => {
-    const { kind, description } = settingOf(key)
+  const options = CONFIG_KEYS.filter((key) => keys.includes(key)).map((key) => {
+    const { kind, description: sentence, topic = groupOf(key) } = settingOf(key)
+    const description = sentence.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase())
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flag = flagOf(key)
     const isOff = flag.startsWith('--no-')
     return {
       key,
       flags: `${flag}${value}`,
+      heading: HELP_HEADINGS[topic],
       description: isOff
-        ? `Switch off: ${description} (${variableOf(key)}=false)`
+        ? `do not ${description} (${variableOf(key)}=false)`
         : `${description} (default: ${defaultText(key)}; ${variableOf(key)})`
     }
   })
+  return Object.values(HELP_HEADINGS).flatMap((heading) => options.filter((option) => option.heading === heading))
 }
 
 /** The part of commander's `Command` that is needed here. */

@@ -11,6 +11,17 @@ import * as kinds from './kinds.ts'
 import type { Kind } from './kinds.ts'
 import { defaultDataDir } from './paths.ts'
 
+/** The headings of `swarm start --help`, in order. A setting stands under that of its group unless it names a topic. */
+export const HELP_HEADINGS = {
+  common: 'Common options:',
+  provider: 'Provider limits and pricing:',
+  environment: 'Job environments:',
+  disk: 'Disk limits and caches:',
+  network: 'Networking:',
+  jobs: 'Job timeouts and history:',
+  node: 'Logging, metrics and notifications:'
+} as const
+
 /** One setting. */
 export interface Setting<T> {
   kind: Kind<NonNullable<T>>
@@ -18,7 +29,8 @@ export interface Setting<T> {
   default: T | ((env: NodeJS.ProcessEnv) => T)
   /** The default in words, needed if it is a function or absent. */
   defaultText?: string
-  /** One sentence for people, without a full stop at its end. */
+  topic?: keyof typeof HELP_HEADINGS
+  /** One sentence without a final period. For a switch that is on by default, it has to read well after "do not". */
   description: string
 }
 
@@ -46,27 +58,28 @@ const node = {
     kind: kinds.path,
     default: defaultDataDir,
     defaultText: '$XDG_DATA_HOME/swarm, else ~/.local/share/swarm',
-    description: "Folder for this node's identity, journal and results; each node needs its own"
+    description: "Data directory for this node's identity, journal and results; each node needs its own"
   }),
   apiSocket: optional<string>({
     kind: kinds.path,
-    defaultText: 'swarm.sock in the data folder',
-    description: 'Unix socket over which the CLI talks to its node'
+    defaultText: 'swarm.sock in the data directory',
+    description: 'Path of the Unix socket on which the node serves its API to the CLI'
   }),
   eventLog: optional<string>({
     kind: kinds.path,
-    defaultText: 'events.ndjson in the data folder',
-    description: 'File that receives every event as one line of JSON'
+    defaultText: 'events.ndjson in the data directory',
+    description: 'File to which every event is written as one line of JSON'
   }),
   metrics: setting<boolean>({
     kind: kinds.boolean,
     default: false,
-    description: 'Keep Prometheus metrics of the node, libp2p and GossipSub, for GET /v1/metrics on its socket'
+    description:
+      'Collect Prometheus metrics for the node, libp2p and GossipSub, served at GET /v1/metrics on the API socket'
   }),
   logLevel: setting<'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent'>({
     kind: kinds.oneOf(['trace', 'debug', 'info', 'warn', 'error', 'silent']),
     default: 'info',
-    description: 'How much the node logs to standard error'
+    description: 'Log level for standard error'
   }),
   name: setting<string>({
     kind: kinds.text(
@@ -76,21 +89,23 @@ const node = {
     ),
     // Not the host's own name, which often has that of its owner.
     default: '',
-    defaultText: "two words that follow from the node's key",
-    description: 'Name that others see beside the peer id; it need not be unique'
+    defaultText: "two words derived from the node's key",
+    topic: 'common',
+    description: 'Display name, shown next to the peer id; it does not have to be unique'
   }),
   notify: setting<string[]>({
     kind: kinds.notifyTargets,
     default: [],
     description:
-      'Who is told when a job of this node has ended, and when this machine is no longer offered: desktop, a web address, or a program'
+      "Where to send notifications when one of this node's jobs finishes or this machine stops being offered: desktop, a webhook URL, or a program"
   }),
   webOrigins: setting<string[]>({
     kind: kinds.webOrigins,
     default: [],
-    defaultText: 'pages of this machine (localhost)',
+    defaultText: 'localhost only',
+    topic: 'network',
     description:
-      "Whose web pages may use the services of this node, besides those of this machine; they need its key too. '*' means all"
+      "Additional web origins allowed to call this node's services (CORS); they still need an API key. '*' allows all"
   })
 }
 
@@ -99,79 +114,82 @@ const network = {
     kind: addressKinds.addresses,
     default: () => ['/ip4/0.0.0.0/tcp/4101', ...(hasIpv6() ? ['/ip6/::/tcp/4101'] : [])],
     defaultText: '/ip4/0.0.0.0/tcp/4101, and /ip6/::/tcp/4101 if the machine has IPv6',
-    description: 'Addresses to listen on; port 0 takes any free one'
+    description: 'Addresses to listen on; port 0 selects a free port'
   }),
   announce: setting<string[]>({
     kind: addressKinds.addresses,
     default: [],
-    defaultText: 'the addresses that the node finds itself',
-    description: 'Addresses at which others dial this node; name them if you forward ports on a router by hand'
+    defaultText: 'detected automatically',
+    description: 'Addresses that other nodes use to dial this node; set them if you forward ports manually'
   }),
   bootstrap: setting<string[]>({
     kind: addressKinds.peerAddresses,
     default: [],
-    description: 'Nodes to join the network through, besides remembered ones and those that mDNS finds'
+    topic: 'common',
+    description: 'Bootstrap nodes to join the network through, in addition to known peers and those discovered by mDNS'
   }),
   network: setting<string>({
     kind: kinds.text(NETWORK_NAME, NETWORK_NAME_IN_WORDS, 'NAME'),
     default: USUAL_NETWORK,
     description:
-      'Name of the network; messages from other networks are not accepted. A closed one is entered with `swarm join`'
+      'Name of the network; messages from other networks are rejected. Use `swarm join` for a private network'
   }),
   projectKey: optional<string>({
     kind: kinds.projectKey,
     defaultText: 'none',
     description:
-      'The key of a project, as `swarm project add` prints it: this node enters its network, and friends of its owner take its jobs'
+      "Project key from `swarm project add`: this node joins the project's network, and friends of the project's owner accept its jobs"
   }),
   networkFile: optional<string>({
     kind: kinds.path,
-    defaultText: 'the one that comes with Swarm, if the network has keepers',
-    description: 'File with the keepers and seeds of an open network; newer versions of it come by themselves'
+    defaultText: 'the file bundled with Swarm, if the network has maintainers',
+    description:
+      'Network file that lists the maintainers and bootstrap nodes of an open network; newer versions are downloaded automatically'
   }),
   profile: setting<'public' | 'testnet'>({
     kind: kinds.oneOf(['public', 'testnet']),
     default: 'public',
     description:
-      "testnet dials private and loopback addresses of other nodes; public dials private ones only in this machine's own networks"
+      "Dialing policy: testnet dials private and loopback addresses of other nodes; public dials private addresses only within this machine's own networks"
   }),
   mdns: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: 'Find nodes in the same local network'
+    description: 'Discover nodes on the local network with mDNS'
   }),
   publicDht: setting<boolean>({
     kind: kinds.boolean,
     default: true,
     description:
-      "Find nodes of the open network, and of closed ones, in BitTorrent's public DHT, where the address of a node that others can reach is listed too"
+      "Use BitTorrent's public DHT to discover nodes of the open network and of private networks, and to list this node's address there if it is reachable"
   }),
   dhtNodes: setting<string[]>({
     kind: addressKinds.endpoints,
     default: [],
-    defaultText: 'well-known ones',
-    description: 'Nodes of the public DHT where searches begin, or of one of your own'
+    defaultText: 'well-known public nodes',
+    description: 'Bootstrap nodes of the public DHT, or of a DHT that you run yourself'
   }),
   maxConnections: setting<number>({
     kind: kinds.integer(8, 10_000),
     default: 300,
-    description: 'Most connections to other nodes at one time'
+    description: 'Maximum number of concurrent connections to other nodes'
   }),
   relayMbps: setting<number>({
     kind: kinds.integer(0, 100_000, 'MBPS'),
     default: 20,
     description:
-      'Most Mbit/s passed on between nodes behind routers, and as much again for tunnels of jobs; 0 switches both off'
+      'Bandwidth limit in Mbit/s for relaying between nodes behind NAT; job tunnels get the same amount again. 0 disables both'
   }),
   mapPorts: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: "Ask the home router to forward this node's ports, by NAT-PMP or UPnP"
+    description: "Ask the router to forward this node's ports with NAT-PMP or UPnP"
   }),
   meshPorts: setting<kinds.PortRange>({
     kind: kinds.portRange,
     default: { first: 51_820, last: 51_899 },
-    description: 'UDP ports for WireGuard, one for each job that runs here; the ones to forward if you do so by hand'
+    description:
+      'UDP port range for WireGuard, one port per job running here; forward these if you forward ports manually'
   })
 }
 
@@ -179,188 +197,212 @@ const provider = {
   offer: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: 'Run jobs of others on this machine, as far as they are allowed'
+    topic: 'common',
+    description: 'Offer this machine to run jobs from allowed requesters'
   }),
   allow: setting<string[]>({
     kind: kinds.allowed,
     default: [],
     defaultText: 'friends',
+    topic: 'common',
     description:
-      "Whose jobs may run here, besides this node's own: me (nobody else's), friends, everyone ('*'), or single nodes by peer id, which may come with me or friends"
+      "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer ids, which can be combined with me or friends"
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,
     defaultText: 'all',
-    description: 'GPUs that are offered'
+    topic: 'common',
+    description: 'GPUs to offer'
   }),
   claimGpus: setting<string>({
     kind: kinds.claimedGpus,
     default: '',
     defaultText: 'none',
-    description:
-      'GPUs that this machine declares without having them, for tests; only jobs that accept claimed GPUs use them'
+    description: 'Fake GPUs to advertise, for testing; only jobs that accept claimed GPUs use them'
   }),
   cpus: optional<number>({
     kind: kinds.integer(1, 4096),
-    defaultText: "all of the machine's",
-    description: 'CPU cores that are offered, shared out over the GPUs and the jobs without GPUs'
+    defaultText: 'all',
+    topic: 'common',
+    description: 'CPU cores to offer, divided among the GPUs and CPU-only jobs'
   }),
   cpuUnitCores: optional<number>({
     kind: kinds.integer(0, 4096),
-    defaultText: 'a quarter',
-    description: 'CPU cores for jobs without GPUs, on a machine with GPUs; 0 leaves all to the GPUs'
+    defaultText: 'a quarter of the cores',
+    description: 'CPU cores reserved for CPU-only jobs on a machine with GPUs; 0 assigns all cores to the GPUs'
   }),
   memoryMib: optional<number>({
     kind: kinds.memoryMib,
-    defaultText: "80 % of the machine's",
-    description: 'Memory that is offered, in MiB; at most 90 % of what the machine has'
+    defaultText: "80% of the machine's memory",
+    topic: 'common',
+    description: "Memory to offer, in MiB; at most 90% of the machine's memory"
   }),
   hours: setting<string>({
     kind: kinds.hours,
     default: '',
     defaultText: 'always',
+    topic: 'common',
     description:
-      'When this machine takes jobs, in its local time: 22-8, or mon-fri 18-8, sat-sun; jobs that ask for more time with --max-time are refused'
+      'When this machine accepts jobs, in local time, like 22-8 or mon-fri 18-8, sat-sun; jobs whose --max-time does not fit are rejected'
   }),
   overtime: setting<number>({
     kind: kinds.duration(0),
     default: 0,
     defaultText: 'none',
-    description: 'How long jobs may go on after the end of these hours'
+    description: 'How long jobs may keep running after the end of `--hours`'
   }),
   powerLimit: setting<string>({
     kind: kinds.powerLimits,
     default: '',
-    defaultText: "the GPUs' own",
+    defaultText: 'unchanged',
     description:
-      'Most power that a GPU draws while a job runs on it: 250W for each, or 0:250W,2:300W for some; the earlier limit is given back'
+      'GPU power limit while a job is running: 250W for all GPUs, or 0:250W,2:300W per GPU; the previous limit is restored afterward'
   }),
   leaveFreeGib: setting<number>({
     kind: kinds.integer(0, 1_000_000, 'GIB'),
     default: 0,
-    defaultText: '5 % of the disk, or 2 GiB if that is more',
-    description: 'Disk that Swarm and its jobs leave free for you, in GiB'
+    defaultText: '5% of the disk or 2 GiB, whichever is larger',
+    topic: 'disk',
+    description: 'Disk space that Swarm and its jobs must leave free, in GiB'
   }),
   monthlyTrafficGib: setting<number>({
     kind: kinds.integer(0, 1_000_000, 'GIB'),
     default: 0,
     defaultText: 'no limit',
-    description: 'Most GiB that this machine exchanges for others in a month: jobs, relays, files and models together'
+    description: 'Monthly limit on traffic for other nodes, in GiB; counts jobs, relaying, files and models'
   }),
   region: setting<string>({
     kind: kinds.text(/^([a-z0-9]+(-[a-z0-9]+)*)?$/, 'lower-case words joined by dashes, like eu or us-west', 'REGION'),
     default: '',
     defaultText: 'none',
-    description: 'Region of this machine, for jobs that ask for one'
+    description: 'Region of this machine, for jobs that request one'
   }),
   priceMicroPerGpuHour: setting<number>({
     kind: kinds.integer(0, 1_000_000_000_000, 'MICRO'),
     default: 0,
-    description: 'Price of a GPU hour in millionths of a credit; it is recorded, and no money moves'
+    description: 'Price per GPU hour in millionths of a credit; it is only recorded, and no money is transferred'
   }),
   maxArchiveMib: setting<number>({
     kind: kinds.integer(1, 64 * 1024, 'MIB'),
     default: 512,
-    description: 'Largest packed working directory that is accepted, in MiB'
+    topic: 'disk',
+    description: "Maximum size of a job's packed working directory, in MiB"
   }),
   maxResultMib: optional<number>({
     kind: kinds.integer(1, 16 * 1024 * 1024, 'MIB'),
-    defaultText: '65536, or as much as a lower `--max-archive-mib`',
+    defaultText: '65536, or `--max-archive-mib` if that is set lower',
+    topic: 'disk',
     description:
-      'Largest result of a job, in MiB: what each provider may send back, and what this node takes of each for its own jobs'
+      'Maximum size of a job result per provider, in MiB; applies to results that this machine sends and to those that it downloads for its own jobs'
   }),
   maxGrace: setting<number>({
     kind: kinds.duration(0),
     default: 5 * MINUTE_MS,
     description:
-      'The longest that a stopped program may take to save its work here, whatever its job asks for; this time is not paid'
+      'Maximum grace period for a stopped program to save its work, regardless of what the job requests; this time is not billed'
   }),
   attach: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: 'Let requesters into their own running jobs here, with a shell, SSH or connections to ports'
+    description: 'Allow requesters to connect to their own running jobs with a shell, SSH or port forwarding'
   }),
   storageMib: setting<number>({
     kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
     default: 20 * 1024,
+    topic: 'disk',
     description:
-      'Most disk that the storage of one run (`$SWARM_STORAGE`, such as checkpoints) may take here, and that of all ended runs together, in MiB'
+      'Disk limit for the storage of one run (`$SWARM_STORAGE`, such as checkpoints), and for the storage of all finished runs combined, in MiB'
   }),
   savedMib: setting<number>({
     kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
     default: 50 * 1024,
+    topic: 'disk',
     description:
-      'Most disk for the files of one run that are saved in case a provider is lost (`--min-nodes`), and for those of all ended runs together, in MiB'
+      'Disk limit for the files of one run that are saved in case a provider is lost (`--min-nodes`), and for those of all finished runs combined, in MiB'
   }),
   blobCacheMib: setting<number>({
     kind: kinds.integer(16, 64 * 1024 * 1024, 'MIB'),
     default: 20 * 1024,
-    description: 'Disk for data sets that are kept between jobs, in MiB; the least recently used go first'
+    topic: 'disk',
+    description: 'Size of the dataset cache, in MiB; the least recently used datasets are evicted first'
   }),
   modelHub: optional<string>({
     kind: kinds.text(new RegExp(`^(${HUB_ADDRESS}|none)$`), 'an address like https://huggingface.co, or none', 'URL'),
     defaultText: 'https://huggingface.co',
+    topic: 'environment',
     description:
-      'Where this machine fetches the models that jobs name (`hf:OWNER/MODEL`): the hub or a mirror of it, or none; for your own jobs it counts before `HF_ENDPOINT`'
+      'Hub or mirror from which this machine downloads models (`hf:OWNER/MODEL`), or none; for your own jobs it takes precedence over `HF_ENDPOINT`'
   }),
   aptMirror: setting<string>({
     kind: kinds.text(/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/, 'an address like https://deb.debian.org/debian', 'URL'),
     default: 'https://deb.debian.org/debian',
+    topic: 'environment',
     description:
-      'Mirror of Debian from which this machine fetches the packages of jobs (`--apt ffmpeg`), for its own jobs and for those that run here'
+      'Mirror from which this machine downloads Debian packages (`--apt ffmpeg`), both for its own jobs and for jobs that run here'
   }),
   images: setting<string[]>({
     kind: kinds.images,
     default: ['on'],
-    description: 'Container images in which jobs may run here: on, off, or registries like docker.io,ghcr.io'
+    topic: 'environment',
+    description: 'Container images that jobs may use here: on, off, or a list of registries like docker.io,ghcr.io'
   }),
   imageMib: setting<number>({
     kind: kinds.integer(16, 64 * 1024 * 1024, 'MIB'),
     default: 50 * 1024,
-    description: 'Disk for unpacked images that are kept between jobs, in MiB; the least recently used go first'
+    topic: 'disk',
+    description:
+      'Size of the cache of unpacked container images, in MiB; the least recently used images are evicted first'
   }),
   maxTermMs: setting<number>({
     kind: kinds.duration(MINUTE_MS),
     default: 7 * DAY_MS,
-    description: 'Longest time for which a job may lease this machine'
+    description: 'Maximum lease duration for a job on this machine'
   }),
   egress: setting<'none' | 'internet'>({
     kind: kinds.oneOf(['none', 'internet']),
     default: 'none',
+    topic: 'environment',
     description:
-      "What jobs may reach through this machine if they ask for it: internet means public addresses, never this machine's own networks"
+      "Outbound network access for jobs that request it: internet allows public addresses, never this machine's own networks"
   }),
   egressNameServers: setting<string[]>({
     kind: addressKinds.nameServers,
     default: [],
-    defaultText: "the machine's own",
-    description: 'Name servers for jobs that may reach the internet'
+    defaultText: 'those of this machine',
+    topic: 'environment',
+    description: 'DNS servers for jobs with internet access'
   }),
   python: optional<string>({
     kind: kinds.text(/^[^\0]{1,4096}$/, 'the version, name or path of a Python 3.11 or newer', 'PYTHON'),
-    defaultText: 'the first suitable one',
-    description: 'Python from which the managed environment is made'
+    defaultText: 'the first suitable one found',
+    topic: 'environment',
+    description: 'Interpreter used to create the managed Python environment'
   }),
   build: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: 'Install what the requirements file of a job lists; without this, jobs that have one are refused'
+    topic: 'environment',
+    description: "Install the packages in a job's requirements file (if disabled, jobs that have one are rejected)"
   }),
   packageIndexes: setting<string[]>({
     kind: kinds.packageIndexes,
     default: ['pytorch'],
+    topic: 'environment',
     description:
-      "Package indexes that the requirements file of a job may name: pytorch for PyTorch's own, or addresses; with INDEX=MIRROR its packages come from a mirror"
+      "Package indexes that a job's requirements file may use: pytorch for the PyTorch indexes, or URLs; INDEX=MIRROR downloads the packages of an index from a mirror"
   }),
   maxEnvironmentsGib: setting<number>({
     kind: kinds.integer(1, 10_000, 'GIB'),
     default: 20,
-    description: 'Disk for built environments, in GiB; the least recently used go first'
+    topic: 'disk',
+    description:
+      'Size of the cache of built environments, in GiB; the least recently used environments are evicted first'
   }),
   environmentsDir: optional<string>({
     kind: kinds.path,
-    defaultText: 'layers beside the managed Python environment',
-    description: 'Folder of built environments, shared by the nodes of one user'
+    defaultText: 'layers, next to the managed Python environment',
+    topic: 'environment',
+    description: 'Directory for built environments, shared by all nodes of one user'
   })
 }
 
@@ -368,42 +410,41 @@ const jobs = {
   phaseTimeoutMs: setting<number>({
     kind: kinds.duration(5000),
     default: DEFAULT_TERMS.phaseTimeoutMs,
-    description:
-      "How long a job's providers may take from their leases to the program's start, besides the preparation that they declare"
+    description: 'Timeout from lease to program start, in addition to the preparation time that providers declare'
   }),
   orphanMs: setting<number>({
     kind: kinds.duration(10_000),
     default: DEFAULT_TERMS.orphanMs,
     description:
-      'How long a job may run without its requester signing for the use, before a provider may end it. Providers grant an hour at most'
+      'How long a job may run without its requester signing for usage before a provider may stop it; providers allow at most one hour'
   }),
   measureGpus: setting<boolean>({
     kind: kinds.boolean,
     default: true,
-    description: 'Measure the GPUs of strangers for some seconds before the first job there (only in the network open)'
+    description:
+      "Benchmark a stranger's GPUs for a few seconds before running the first job on them (open network only)"
   }),
   restarts: setting<number>({
     kind: kinds.integer(0, 10_000),
     default: MAX_RESTARTS,
-    description:
-      'How many times in a row a job with `--min-nodes` may start again after lost providers without having got further'
+    description: 'Maximum consecutive restarts without progress for a job with `--min-nodes` that loses providers'
   }),
   retentionMs: setting<number>({
     kind: kinds.duration(MINUTE_MS),
     default: MAX_RETENTION_MS,
     description:
-      'How long a result is kept for its requester (providers grant 7 days at most), and the longest that storage of an ended run is kept'
+      'How long a result is kept for its requester (providers allow at most 7 days), and the maximum time that the storage of a finished run is kept'
   }),
   historyDays: setting<number>({
     kind: kinds.integer(1, 36_500, 'DAYS'),
     default: 1825,
-    description: 'How many days this node remembers its own jobs after their end'
+    description: 'Number of days that this node keeps its own finished jobs in its history'
   }),
   historyLogsMib: setting<number>({
     kind: kinds.integer(0, 100_000_000, 'MIB'),
     default: 5120,
     description:
-      'Disk for the logs of its own ended jobs, in MiB; the oldest logs go first. `swarm job list` still shows their jobs'
+      "Disk limit for the logs of this node's finished jobs, in MiB; the oldest logs are deleted first, and their jobs stay in `swarm job list`"
   })
 }
 

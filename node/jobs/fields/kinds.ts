@@ -233,7 +233,7 @@ const IMAGE = /^\S.{0,4095}$/
 
 /** A container image by its name, or as an absolute path: of its file, or of a folder with a `Dockerfile`. */
 export const image: Kind<string, string> = {
-  ...text(IMAGE, 'the name of an image like python:3.12, its file, or a folder with a Dockerfile', 'IMAGE'),
+  ...text(IMAGE, 'the name of an image like python:3.12, an image archive, or a directory with a Dockerfile', 'IMAGE'),
   read: (written) => (IMAGE.test(written) ? imagePlace(written, '.') : undefined),
   flagOf: imagePlace
 }
@@ -241,7 +241,7 @@ export const image: Kind<string, string> = {
 /** Packages of Debian. What the node has pinned ends with the digest of their list. */
 export const apt = text(
   /^[a-z0-9][a-z0-9+., -]{0,2000}(@[0-9a-f]{64})?$/,
-  'names of packages, joined by commas, like ffmpeg,git',
+  'package names separated by commas, like ffmpeg,git',
   'NAMES'
 )
 

@@ -80,7 +80,7 @@ export const ReplicasSchema = z
     error: REPLICAS
   })
   .optional()
-  .describe('The number of replicas, or the least and the most if it shall follow demand. Default: 1.')
+  .describe('The number of replicas, or a minimum and maximum for autoscaling. Default: 1.')
 
 /** The value of a field, as the API takes it. */
 export function apiSchema<V>({ value, written, accepted }: Kind<never, V>, unset?: unknown): z.ZodType<V, V> {

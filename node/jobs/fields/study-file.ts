@@ -24,7 +24,7 @@ const steps = wholeNumber(STEPS, 1)
 const wholeFrom = (least: number, most: number) => wholeNumber(`a whole number from ${least} to ${most}`, least, most)
 const points = wholeFrom(2, 1000)
   .optional()
-  .describe('For a grid: how many values of this parameter are tried, including min and max.')
+  .describe('For grid search: the number of values to try for this parameter, including min and max.')
 
 const ranges = (['float', 'log', 'int'] as const).map((type) =>
   z.strictObject({ type: z.literal(type), min: bound, max: bound, points })
@@ -74,11 +74,11 @@ const asha = z
     {
       name: z.literal('asha', { error: 'asha' }),
       grace: steps.default(1).describe('No trial is stopped before this step, which is the first rung. Default: 1.'),
-      max: steps.describe('The step at which a trial is complete and its program ends.'),
+      max: steps.describe('The step at which a trial is complete and its program exits.'),
       eta: wholeFrom(2, 10)
         .default(3)
         .describe(
-          'At each rung the best 1/eta of the trials continue, and the next rung is eta times as far. Default: 3.'
+          'At each rung the best 1/eta of the trials continue, and the next rung is at eta times as many steps. Default: 3.'
         )
     },
     { error: SCHEDULER }
@@ -89,38 +89,40 @@ const asha = z
 export const StudyFileSchema = z
   .strictObject(
     {
-      name: fileSchema(plainName).describe('The name of the study. A file with the same name continues it.'),
+      name: fileSchema(plainName).describe('The name of the study. Running a file with the same name resumes it.'),
       job: jobSchema('study').describe(
-        'What a trial runs and needs, as in a job file. Each trial is a job on one provider.'
+        'The program and resources of a trial, as in a job file. Each trial is a job on one provider.'
       ),
-      space: space.describe('The parameters to search, by name.'),
-      searcher: searcher.default('tpe').describe('How the next parameters are chosen. Default: tpe.'),
+      space: space.describe('The search space: hyperparameters by name.'),
+      searcher: searcher.default('tpe').describe('The search algorithm. Default: tpe.'),
       metric: z
         .string({ error: METRIC })
         .regex(/^[!-~]{1,64}$/, { error: METRIC })
-        .describe('The name of the value that decides, as the program passes it to swarm.report.'),
+        .describe('The name of the metric to optimize, as the program passes it to swarm.report.'),
       mode: z
         .enum(['min', 'max'], { error: 'min or max' })
         .default('min')
-        .describe('Whether small or large values are better. Default: min.'),
-      trials: wholeFrom(1, 10_000).describe('The number of trials in all.'),
+        .describe('Whether to minimize or maximize the metric. Default: min.'),
+      trials: wholeFrom(1, 10_000).describe('The total number of trials.'),
       scheduler: z
         .union([z.literal('none'), asha], { error: SCHEDULER })
         .default('none')
-        .describe('Stops trials that are not among the best. Default: none, every trial runs to its end.'),
-      parallel: steps.optional().describe('Most trials at one time. Default: as many as the providers can run.'),
+        .describe('Early stopping of underperforming trials. Default: none, every trial runs to completion.'),
+      parallel: steps
+        .optional()
+        .describe('The maximum number of concurrent trials. Default: as many as the providers can run.'),
       output: z
         .string({ error: 'a path' })
         .min(1)
         .optional()
-        .describe('The folder for the table, the picture and the results. Default: swarm-results/NAME-TIME.'),
+        .describe('The directory for the trial table, plot and results. Default: swarm-results/NAME-TIME.'),
       reportTimeout: fileSchema(time('1s', '7d'))
         .default('10m')
-        .describe('A trial that reports nothing for this long has failed, up to 7d. Default: 10m.'),
-      maxFailures: steps.default(3).describe('The study ends when this many trials in a row have failed. Default: 3.'),
+        .describe('A trial fails if it reports nothing for this long (at most 7d). Default: 10m.'),
+      maxFailures: steps.default(3).describe('The study stops after this many consecutive failed trials. Default: 3.'),
       maxLosses: steps
         .default(5)
-        .describe('A trial that loses its provider more often than this has failed. Default: 5.')
+        .describe('A trial fails if it loses its provider more than this many times. Default: 5.')
     },
     { error: 'a map of fields' }
   )

@@ -10,8 +10,22 @@ import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
 import { credits, type Described, text, time, whole, yes } from './kinds.ts'
 
+/** The headings under which `--help` lists the flags, in order. */
+export const FIELD_HEADINGS = {
+  common: 'Common options:',
+  scaling: 'Autoscaling and cost:',
+  server: 'Health checks and request limits:',
+  environment: 'Environment and data:',
+  selection: 'Provider selection:',
+  multiNode: 'Multi-node and fault tolerance:',
+  time: 'Queueing and timeouts:',
+  results: 'Results and notifications:'
+} as const
+
 /** What is said of a field beside its kind and meaning. */
 interface More {
+  /** Its heading in `--help`. */
+  topic?: keyof typeof FIELD_HEADINGS
   short?: string
   /** Its name in files, if it differs from that of its flag. */
   inFiles?: string
@@ -42,12 +56,18 @@ function field<K, const M extends More>(kind: K, meaning: string, more: M = {} a
  * hold lasts, and cannot be set.
  */
 export const PHASES = {
-  bids: field(time('100ms', '50s'), 'longest time for collecting bids (default: 3s)'),
-  prepare: field(time('1s', '29m'), 'least time for environments and transfers (default: what providers estimate)'),
-  start: field(time('1s', '29m'), "longest time from the leases to the program's start, after that (default: 60s)"),
+  bids: field(time('100ms', '50s'), 'timeout for collecting bids (default: 3s)'),
+  prepare: field(
+    time('1s', '29m'),
+    "minimum time allowed for building environments and transferring files (default: the providers' estimate)"
+  ),
+  start: field(
+    time('1s', '29m'),
+    'timeout from lease to program start, in addition to the preparation time (default: 60s)'
+  ),
   orphan: field(
     time('1s', formatDuration(TERMS_BOUNDS.orphanMs[1])),
-    'how long providers go on while nobody can sign for their use (default: 10m)'
+    'how long providers keep the job running while nobody can sign for its usage (default: 10m)'
   )
 }
 
@@ -55,30 +75,42 @@ export const PHASES = {
 export const MACHINE_FIELDS = {
   gpus: field(
     kinds.gpus,
-    'GPUs per node: A100, A100,H100, A100:40GB, 24GB.., A100:40GB..80GB:2 (default: none, only the CPU)',
-    { page: 'gpus.md' }
+    'GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only)',
+    { topic: 'common', page: 'gpus.md' }
   ),
-  cpus: field(kinds.amount(4096), 'CPU cores per node (default: 1)', { to: 'needs.cpus', unset: 1 }),
+  cpus: field(kinds.amount(4096), 'CPU cores per node (default: 1)', { topic: 'common', to: 'needs.cpus', unset: 1 }),
   // Enough for Ray and a program: Ray's head takes about 320 MB without its dashboard, and each worker process about 100.
-  memory: field(kinds.memory, 'memory per node, like 4GB (default: 1GB)', { to: 'needs.memoryMib', unset: 954 }),
-  region: field(kinds.region, 'region of the providers, like eu (default: any)', { to: 'needs.region', unset: '' }),
-  maxPrice: field(credits('credits per GPU hour', 0), 'highest price of a GPU hour (default: no limit)', {
+  memory: field(kinds.memory, 'memory per node, like 4GB (default: 1GB)', {
+    topic: 'common',
+    to: 'needs.memoryMib',
+    unset: 954
+  }),
+  region: field(kinds.region, 'provider region, like eu (default: any)', {
+    topic: 'selection',
+    to: 'needs.region',
+    unset: ''
+  }),
+  maxPrice: field(credits('credits per GPU hour', 0), 'maximum price per GPU hour (default: no limit)', {
+    topic: 'selection',
     to: 'needs.maxPriceMicroPerGpuHour',
     unset: 0
   }),
-  minDriver: field(kinds.version, 'oldest NVIDIA driver, like 580; 0: any (default: what the requirements need)', {
-    to: 'gpus.minDriver',
-    page: 'gpus.md#drivers-and-cuda'
-  }),
-  minCuda: field(kinds.version, 'CUDA version that the driver has to support, like 13.0 (default: any)', {
+  minDriver: field(
+    kinds.version,
+    'minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements)',
+    { topic: 'selection', to: 'gpus.minDriver', page: 'gpus.md#drivers-and-cuda' }
+  ),
+  minCuda: field(kinds.version, 'CUDA version that the driver must support, like 13.0 (default: any)', {
+    topic: 'selection',
     to: 'gpus.minCuda'
   }),
   minCompute: field(
     kinds.version,
-    'least compute capability of the GPUs, like 8.0; 0: any (default: what the requirements need)',
-    { to: 'gpus.minCompute' }
+    'minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements)',
+    { topic: 'selection', to: 'gpus.minCompute' }
   ),
-  acceptClaimed: field(yes, 'also accept GPUs that providers only claim to have, for tests', {
+  acceptClaimed: field(yes, 'also accept fake GPUs that providers advertise for testing', {
+    topic: 'selection',
     to: 'needs.acceptClaimed',
     unset: false
   })
@@ -88,54 +120,60 @@ export const MACHINE_FIELDS = {
 export const PROGRAM_FIELDS = {
   egress: field(
     kinds.words({ none: '', internet: 'internet' }),
-    'what the program can reach: none or internet (default: none)',
-    { to: 'needs.egress', unset: '', page: 'egress.md' }
+    'outbound network access for the program: none or internet (default: none)',
+    { topic: 'environment', to: 'needs.egress', unset: '', page: 'egress.md' }
   ),
   image: field(
     kinds.image,
-    "container image in which the program runs: a name like python:3.12, a file of `docker save`, or . to build the folder's Dockerfile (default: the provider's own system)",
-    { to: 'job.image', page: 'images.md' }
+    "container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system)",
+    { topic: 'environment', to: 'job.image', page: 'images.md' }
   ),
-  apt: field(
-    kinds.apt,
-    'packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none)',
-    { to: 'job.apt', page: 'environments.md#system-packages-apt' }
-  ),
+  apt: field(kinds.apt, 'Debian 12 packages to install, like ffmpeg,git (default: none)', {
+    topic: 'environment',
+    to: 'job.apt',
+    page: 'environments.md#system-packages-apt'
+  }),
   requirements: field(
     kinds.requirements,
-    'file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock, requirements.txt, … of the working directory)',
-    { page: 'environments.md' }
+    'file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
+    { topic: 'environment', page: 'environments.md' }
   ),
   extra: field(
     kinds.packageSets,
-    'extra of the project to install, as for `uv sync --extra` (default: the smallest one that the program imports from)',
-    { page: 'environments.md#extras-and-groups' }
+    'project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from)',
+    { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
   group: field(
     kinds.packageSets,
-    'dependency group of the project to install, like dev (default: the smallest one that the program imports from)',
-    { page: 'environments.md#extras-and-groups' }
+    'project dependency group to install, like dev (default: the smallest one that the program imports from)',
+    { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
   data: field(
     kinds.dataSets,
-    'data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result of an earlier job as job:NAME; a NAME alone is one from `swarm data list`',
-    { page: 'data-sets.md' }
+    'dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',
+    { topic: 'environment', page: 'data-sets.md' }
   ),
   workingDir: field(
     kinds.folder,
-    'folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or that of the file)',
-    { short: '-C' }
+    'directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file)',
+    { topic: 'environment', short: '-C' }
   ),
-  env: field(kinds.variables, 'variable for the program; one without a value takes it from this shell', {
-    short: '-e'
-  }),
-  envFile: field(kinds.files, 'file with variables as K=V lines'),
+  env: field(
+    kinds.variables,
+    'environment variable for the program; a name without a value copies it from this shell',
+    { topic: 'common', short: '-e' }
+  ),
+  envFile: field(kinds.files, 'file of environment variables, one K=V per line', { topic: 'environment' }),
   ray: field(
     kinds.release('2.60.0, or none'),
-    'version of Ray, or none for a program without Ray, which starts sooner (default: any)',
-    { to: 'needs.ray', unset: '' }
+    'Ray version, or none to run without Ray, which starts faster (default: any)',
+    { topic: 'environment', to: 'needs.ray', unset: '' }
   ),
-  python: field(kinds.release('3.12'), 'version of Python, like 3.12 (default: any)', { to: 'needs.python', unset: '' })
+  python: field(kinds.release('3.12'), 'Python version, like 3.12 (default: any)', {
+    topic: 'environment',
+    to: 'needs.python',
+    unset: ''
+  })
 }
 
 /** How long a job may run if nobody says, as people write it. */
@@ -143,112 +181,121 @@ export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
 
 /** Every field by the name of its flag (`maxPrice`: `--max-price`). */
 export const JOB_FIELDS = {
-  name: field(kinds.jobName, "name of the job (default: the program's)", { not: ['study', 'service'] }),
-  command: field(kinds.command, 'the program and its arguments; words are split at spaces, except within quotes', {
+  name: field(kinds.jobName, "job name (default: the program's name)", { topic: 'common', not: ['study', 'service'] }),
+  command: field(kinds.command, 'program and arguments; a string is split on spaces, except inside quotes', {
     page: '#command-syntax'
   }),
-  nodes: field(whole(1, 256), 'number of providers (default: 1)', { to: 'needs.nodes', unset: 1, not: ['study'] }),
-  minNodes: field(whole(1, 256), 'if providers are lost, continue with this many (default: all are needed)', {
-    to: 'needs.minNodes',
-    unset: 0,
-    not: ['study', 'service', 'notebook']
+  nodes: field(whole(1, 256), 'number of providers (default: 1)', {
+    topic: 'common',
+    to: 'needs.nodes',
+    unset: 1,
+    not: ['study']
   }),
+  minNodes: field(
+    whole(1, 256),
+    'keep running after losing providers, as long as this many remain (default: all are required)',
+    { topic: 'multiNode', to: 'needs.minNodes', unset: 0, not: ['study', 'service', 'notebook'] }
+  ),
   perNode: field(
     yes,
-    'run the program once on every provider, as torchrun and other launchers need it (default: once in all)',
-    { to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: 'torchrun.md' }
+    'run the program on every provider, as torchrun and similar launchers require (default: run it once)',
+    { topic: 'multiNode', to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: 'torchrun.md' }
   ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,
   maxTime: field(time(), `stop the job after this time (default: ${DEFAULT_TERM})`, {
+    topic: 'common',
     to: 'needs.termMs',
     unset: DEFAULT_TERM_MS
   }),
-  duration: field(time(), 'expected running time, which helps to choose providers', {
+  duration: field(time(), 'expected run time, used to choose providers', {
+    topic: 'selection',
     to: 'needs.durationMs',
     unset: 0,
     not: ['notebook']
   }),
   prefer: field(
     kinds.oneOf(['fast', 'cheap']),
-    'fast: done as soon as possible; cheap: for the least credits (default: fast)',
-    { to: 'job.prefer', page: 'scheduling.md#how-providers-are-selected' }
+    'optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast)',
+    { topic: 'selection', to: 'job.prefer', page: 'scheduling.md#how-providers-are-selected' }
   ),
-  by: field(
-    kinds.moment(),
-    'when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken',
-    {
-      to: 'job.doneBy',
-      ignored: 'has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap'
-    }
-  ),
+  by: field(kinds.moment(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {
+    topic: 'selection',
+    to: 'job.doneBy',
+    ignored: 'has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap'
+  }),
   family: field(
     text(FAMILY_PATTERN, '1 to 64 characters without spaces', 'NAME'),
-    'name for runs whose speed can be compared (default: program and requirements)',
-    { to: 'job.family' }
+    'label for runs whose speeds are comparable (default: derived from the program and requirements)',
+    { topic: 'selection', to: 'job.family' }
   ),
-  after: field(kinds.jobs, 'start only once this job has ended, and only if it ended well', {
+  after: field(kinds.jobs, 'start only after this job has succeeded', {
+    topic: 'time',
     not: ['study', 'service', 'notebook'],
     page: 'steps.md'
   }),
-  wait: field(time(), 'if all suitable providers are busy, keep asking for this long', {
+  wait: field(time(), 'if all matching providers are busy, stay queued for up to this long', {
+    topic: 'time',
     to: 'job.waitMs',
     unset: 0,
     not: ['study', 'service']
   }),
   timeout: field(
     kinds.times(PHASES),
-    'limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m)',
-    { inFiles: 'timeouts', page: '#timeouts' }
+    "timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m)",
+    { topic: 'time', inFiles: 'timeouts', page: '#timeouts' }
   ),
   grace: field(
     time('1s', formatDuration(MAX_GRACE_MS)),
-    'how long the program may save its work when it is stopped (default: 30s)',
-    {
-      to: 'times.graceMs'
-    }
+    'grace period for the program to save its work when it is stopped (default: 30s)',
+    { topic: 'time', to: 'times.graceMs' }
   ),
-  hold: field(time('1s', '24h'), 'if the program fails, keep its sandbox for this long, so that you can look into it', {
+  hold: field(time('1s', '24h'), 'if the program fails, keep its sandbox for this long for debugging', {
+    topic: 'time',
     to: 'times.holdMs',
     not: ['service', 'notebook'],
     page: 'running-jobs.md#debug-a-failed-job'
   }),
   restarts: field(
     whole(0, 10_000),
-    'with --min-nodes: give up after this many restarts in a row that got no further (default: 10)',
-    { to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
+    'with --min-nodes: fail after this many consecutive restarts without progress (default: 10)',
+    { topic: 'multiNode', to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
   ),
-  replaceSlow: field(yes, 'with --min-nodes: let another provider take the place of one that holds up the others', {
-    to: 'job.replaceSlow',
-    not: ['study', 'service', 'notebook'],
-    page: 'fault-tolerance.md#replace-a-slow-provider-stragglers'
-  }),
+  replaceSlow: field(
+    yes,
+    'with --min-nodes: automatically replace a provider that slows down the others (a straggler)',
+    {
+      topic: 'multiNode',
+      to: 'job.replaceSlow',
+      not: ['study', 'service', 'notebook'],
+      page: 'fault-tolerance.md#replace-a-slow-provider-stragglers'
+    }
+  ),
   retention: field(
     time('1s', formatDuration(TERMS_BOUNDS.retentionMs[1])),
-    'how long providers keep a result that is not fetched (default: 7d)',
-    {
-      to: 'times.retentionMs',
-      not: ['notebook']
-    }
+    'how long providers keep a result that has not been downloaded (default: 7d)',
+    { topic: 'results', to: 'times.retentionMs', not: ['notebook'] }
   ),
   result: field(
     kinds.oneOf(['here', 'provider', 'both']),
-    'where the result goes: here; provider: it stays there for later jobs, which read it with --data NAME=job:JOB; or both (default: here)',
-    { to: 'job.result', not: ['study', 'service', 'notebook'], page: 'steps.md' }
+    'where to store the result: here (download it), provider (keep it there for later jobs to read with --data NAME=job:JOB), or both (default: here)',
+    { topic: 'results', to: 'job.result', not: ['study', 'service', 'notebook'], page: 'steps.md' }
   ),
-  output: field(kinds.folder, 'folder for the results (default: swarm-results/NAME-TIME)', {
+  output: field(kinds.folder, 'directory for the results (default: swarm-results/NAME-TIME)', {
+    topic: 'results',
     short: '-o',
     not: ['study', 'service']
   }),
   note: field(
     text(/^[^\0-\x1f\x7f-\x9f]{1,200}$/, 'up to 200 characters in one line', 'TEXT'),
-    'what is special about this run: `swarm job show` shows it, and the program has it in $SWARM_NOTE',
-    { to: 'job.note' }
+    'free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE',
+    { topic: 'results', to: 'job.note' }
   ),
-  notify: field(kinds.targets, `who is told when the job has ended: ${TARGETS} (default: the setting notify)`, {
-    not: ['study', 'service'],
-    page: 'monitoring.md#notifications-and-webhooks'
-  })
+  notify: field(
+    kinds.targets,
+    `where to send a notification when the job finishes: ${TARGETS} (default: the notify setting)`,
+    { topic: 'results', not: ['study', 'service'], page: 'monitoring.md#notifications-and-webhooks' }
+  )
 }
 
 /** More than anybody can lease, and a typing error of a digit too many stays affordable. */
@@ -257,45 +304,46 @@ export const MAX_REPLICAS = 1000
 /** The fields that a service has beside its job. `replicas` is read by code of its own. */
 export const SERVICE_FIELDS = {
   // Lower ones need root, which programs in jobs are not.
-  port: field(whole(1024, 65_535), 'port at which the program answers; it is also in $PORT (default: 8000)', {
+  port: field(whole(1024, 65_535), 'port that the program listens on, also set as $PORT (default: 8000)', {
+    topic: 'server',
     to: 'service.port',
     unset: 8000
   }),
   health: field(
     text(/^\/\S{0,1023}$/, 'a path, like /health', 'PATH'),
-    'path that answers with 2xx once the program takes requests (default: any answer counts)',
-    { to: 'service.health' }
+    'health check path that returns 2xx once the program is ready (default: any response counts as ready)',
+    { topic: 'server', to: 'service.health' }
   ),
   targetRequests: field(
     whole(1, 100_000),
-    'with a range: another replica starts if each has more requests than this at one time (default: 10)',
-    { to: 'service.targetRequests' }
+    'with a replica range: scale up when each replica has more than this many concurrent requests (default: 10)',
+    { topic: 'scaling', to: 'service.targetRequests' }
   ),
-  idle: field(time('1s', '7d'), 'with a range: a replica that is not needed ends after this time (default: 10m)', {
-    to: 'service.idleMs'
+  idle: field(
+    time('1s', '7d'),
+    'with a replica range: scale down after a replica has not been needed for this long (default: 10m)',
+    { topic: 'scaling', to: 'service.idleMs' }
+  ),
+  budget: field(credits('credits an hour', 1), 'maximum hourly cost of all replicas combined (default: no limit)', {
+    topic: 'scaling',
+    to: 'service.budgetMicroPerHour'
   }),
-  budget: field(
-    credits('credits an hour', 1),
-    'most that all replicas together may cost in an hour (default: no limit)',
-    { to: 'service.budgetMicroPerHour' }
-  ),
-  until: field(kinds.moment(), 'when it ends by itself, like 18:00 or 3h (default: when you stop it)', {
+  until: field(kinds.moment(), 'stop the service at this time, like 18:00 or 3h (default: run until stopped)', {
+    topic: 'scaling',
     to: 'service.endsAt'
   }),
   maxRequests: field(
     whole(1, 100_000),
-    'most requests at one time for a replica; others get 429 (default: 100; providers allow about 120)',
-    {
-      to: 'service.maxRequests',
-      unset: 100
-    }
+    'maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120)',
+    { topic: 'server', to: 'service.maxRequests', unset: 100 }
   ),
   parallelRequests: field(
     whole(1, 100_000),
-    'how many of them it answers at one time; the others wait, and keys take turns (default: all)',
-    { to: 'service.parallelRequests', page: 'service-scaling.md#concurrency-limits-and-queueing' }
+    'how many of those requests a replica processes in parallel; the rest are queued, and API keys take turns (default: all)',
+    { topic: 'server', to: 'service.parallelRequests', page: 'service-scaling.md#concurrency-limits-and-queueing' }
   ),
-  loadTime: field(time('1s', '7d'), 'how long the program may take until it answers (default: 30m)', {
+  loadTime: field(time('1s', '7d'), 'startup timeout: how long the program may take to become ready (default: 30m)', {
+    topic: 'server',
     to: 'service.loadMs',
     unset: 30 * 60_000
   })

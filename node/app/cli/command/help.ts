@@ -4,6 +4,9 @@ import { type Command, Help, type HelpConfiguration, type Option } from 'command
 /** Heading of the flags that every command has. */
 export const GLOBAL_GROUP = 'Global options:'
 
+/** Heading of the most used flags of a command with many. The tables of settings and fields use the same words. */
+export const COMMON_GROUP = 'Common options:'
+
 /** Earlier names of commands. They work as aliases, but help does not show them. */
 const formerNames = new WeakMap<Command, string>()
 

@@ -20,7 +20,7 @@ test('flags may stand before and after the inputs, and the program keeps its own
 
 test('what is missing of a command is named, with an example', (t) => {
   for (const [args, message] of [
-    [['1..10'], /inputs and the program are missing, or one of them/],
+    [['1..10'], /the inputs or the program are missing/],
     [['--', 'ls'], /there are no inputs/],
     [['1..10', '--'], /there is no program/]
   ] as const)

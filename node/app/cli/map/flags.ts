@@ -1,7 +1,7 @@
 /** The flags of `swarm map`, which are also accepted after the inputs. */
 import { Command } from 'commander'
 import { reworded } from '../../../jobs/fields/parts.ts'
-import { MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
+import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { addFlags } from '../run/submission/flags.ts'
@@ -18,25 +18,27 @@ export interface MapFlags extends RunFlags, CommonFlags {
 
 export function addMapFlags<C extends Command>(map: C): C {
   map
-    .option('--name <NAME>', "name of the map (default: the program's); one with this name does only what is missing")
-    .option('--chunk <N>', 'cut each file into pieces of so many lines (default: a file is a piece)')
-    .option('--header', 'with --chunk: repeat the first line of each file, such as the header of a CSV, in each piece')
+    .optionsGroup(FIELD_HEADINGS.common)
+    .option('--name <NAME>', "map name; reusing a name runs only the missing pieces (default: the program's name)")
+    .option('--chunk <N>', 'split each file into pieces of this many lines (default: one piece per file)')
+    .option('--header', 'with --chunk: repeat the first line of each file, such as a CSV header, in every piece')
   const ofMap = reworded({
-    output: 'folder for the results (default: swarm-results/NAME)',
-    by: 'when all should be done, like 18:00 or 3h; no more providers are taken than that needs'
+    output: 'directory for the results (default: swarm-results/NAME)',
+    by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it'
   })
   return addFlags(map, { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
-    .option('--max-cost <CREDITS>', 'most that all pieces together may cost (default: no limit)')
+    .option('--max-cost <CREDITS>', 'maximum total cost of all pieces (default: no limit)')
+    .option('-d, --detach', 'do not wait for the results')
+    .optionsGroup('Result verification:')
     .option(
       '--check <SHARE>',
-      'do this share of the pieces at a second provider too, like 5%, and compare (default: none)'
+      'rerun this share of the pieces, like 5%, on a second provider and compare the results (default: none)'
     )
-    .option('--tolerance <SHARE>', 'with --check: numbers in results may differ by this share, like 0.001 (default: 0)')
     .option(
-      '--compare <PROGRAM>',
-      'with --check: a program of this machine that gets two files, and ends with 0 if they are the same'
+      '--tolerance <SHARE>',
+      'with --check: relative tolerance for numbers in the results, like 0.001 (default: 0)'
     )
-    .option('-d, --detach', 'do not wait for the results')
+    .option('--compare <PROGRAM>', 'with --check: local program that receives two files and exits with 0 if they match')
 }
 
 export interface Typed {
@@ -54,14 +56,11 @@ export function readTyped(before: MapFlags, args: readonly string[]): Typed {
   const example = "like this: swarm map 'audio/*.mp3' -- python transcribe.py {}"
   const dashes = args.indexOf('--')
   if (dashes < 0)
-    throw new UsageError(
-      'the inputs and the program are missing, or one of them',
-      `put two dashes between them, ${example}`
-    )
+    throw new UsageError('the inputs or the program are missing', `separate them with two dashes, ${example}`)
   const rest = addMapFlags(withCommonFlags(new Command('map'))).argument('[input...]')
   rest.parse(args.slice(0, dashes), { from: 'user' })
   const program = args.slice(dashes + 1)
-  if (rest.args.length === 0) throw new UsageError('there are no inputs', `name them before the two dashes, ${example}`)
-  if (program.length === 0) throw new UsageError('there is no program', `put it after the two dashes, ${example}`)
+  if (rest.args.length === 0) throw new UsageError('there are no inputs', `list them before two dashes, ${example}`)
+  if (program.length === 0) throw new UsageError('there is no program', `put it after two dashes, ${example}`)
   return { flags: { ...before, ...rest.opts<MapFlags>() }, inputs: rest.args, program }
 }

@@ -1,7 +1,13 @@
 /** The flags of `swarm serve`, which are also accepted after a service file. */
 import type { Command } from 'commander'
 import { type AsFlags, reworded } from '../../../jobs/fields/parts.ts'
-import { DEFAULT_TERM, MACHINE_FIELDS, PROGRAM_FIELDS, SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
+import {
+  DEFAULT_TERM,
+  FIELD_HEADINGS,
+  MACHINE_FIELDS,
+  PROGRAM_FIELDS,
+  SERVICE_FIELDS
+} from '../../../jobs/fields/table.ts'
 import type { ServicePlan } from '../../../workloads/serving/setup.ts'
 import { addFlags } from '../run/submission/flags.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
@@ -14,22 +20,20 @@ export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
 
 export function addServeFlags<C extends Command>(serve: C): C {
   serve
+    .optionsGroup(FIELD_HEADINGS.common)
     .option(
       '--name <NAME>',
-      "name of the service (default: the program's); one with this name is changed without a break"
+      "service name; reusing a name updates that service without downtime (default: the program's name)"
     )
-    .option(
-      '--replicas <N>',
-      'number of replicas, each a job of its own, or a range like 1..8 that follows demand (default: 1)'
-    )
+    .option('--replicas <N>', 'number of replicas (one job each), or an autoscaling range like 1..8 (default: 1)')
   const ofReplica = reworded({
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
-    nodes: 'providers for each replica, for a model that is too large for one (default: 1)'
+    nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
   })
   return addFlags(serve, { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })
     .option(
       '--replace',
-      'if no provider has room for a changed program beside the old one, end the old one first (default: ask, or wait)'
+      'when updating, stop the old replica first if no provider has room for both (default: ask, or wait)'
     )
-    .option('-d, --detach', 'do not wait until it is ready')
+    .option('-d, --detach', 'do not wait for the service to become ready')
 }

@@ -13,13 +13,13 @@ import { FineTuningSchema } from './tuning.ts'
 export const ServiceFileSchema = z.strictObject(
   {
     name: fileSchema(plainName).describe(
-      'The name of the service, which is also a name for its model. A file with the same name changes it.'
+      'The name of the service, which is also accepted as its model name. Applying a file with the same name updates the service.'
     ),
-    job: jobSchema('service').describe('What a replica runs and needs, as in a job file.'),
+    job: jobSchema('service').describe('The program and resources of a replica, as in a job file.'),
     replicas: ReplicasSchema,
     ...fileShape(SERVICE_FIELDS),
     fineTuning: FineTuningSchema.optional().describe(
-      'How adapters for the model are trained, and how its engine gets them. Default: it cannot be fine-tuned.'
+      'How adapters are trained and loaded into the inference engine. Default: fine-tuning is disabled.'
     )
   },
   { error: 'a map of fields' }

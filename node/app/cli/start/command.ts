@@ -1,8 +1,8 @@
 /** Defines `swarm start`. A node makes no other command, since all of them together take a tenth of its start. */
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
 import { below, withCommonFlags } from '../command/command.ts'
-import { GLOBAL_GROUP } from '../command/help.ts'
+import { COMMON_GROUP, GLOBAL_GROUP } from '../command/help.ts'
 
 /** The program without its commands. */
 export function swarm(argv: readonly string[]): Command {
@@ -20,6 +20,7 @@ export function swarm(argv: readonly string[]): Command {
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {
   const start = below(program)('start', 'start a node, which submits your jobs and offers this machine')
     .runs(() => import('./start.ts'), 'start')
+    .optionsGroup(COMMON_GROUP)
     .option('-d, --detach', 'run in the background')
     .option('--dry-run', 'show what this machine would offer, without starting')
   if (argv.includes('start') || argv.includes('completion')) await addSettings(start)
@@ -30,8 +31,9 @@ export async function addSettings(command: Command): Promise<void> {
   const { configOptions } = await import('../../../core/config/options.ts')
   // It can be repeated for a job, so people repeat it here too.
   const joined = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`)
-  for (const { key, flags, description } of configOptions()) {
-    if (key === 'notify') command.option(flags, description, joined)
-    else if (key !== 'dataDir' && key !== 'apiSocket') command.option(flags, description)
+  for (const { key, flags, description, heading } of configOptions()) {
+    if (key === 'dataDir' || key === 'apiSocket') continue
+    const option = new Option(flags, description).helpGroup(heading)
+    command.addOption(key === 'notify' ? option.argParser(joined) : option)
   }
 }

@@ -14,7 +14,7 @@ const step = job.omit({ name: true, output: true }).extend({
     .describe(`run the program once for each of these: ${INPUTS}`)
     .optional(),
   chunk: wholeNumber('a whole number of lines', 1, 1_000_000_000)
-    .describe('with map: cut each file into pieces of so many lines (default: a file is a piece)')
+    .describe('with map: split each file into pieces of this many lines (default: one piece per file)')
     .optional(),
   header: z
     .boolean({ error: 'true or false' })
@@ -29,7 +29,7 @@ export const StepsFileSchema = job.omit({ after: true }).extend({
     })
     .refine((steps) => Object.keys(steps).length > 0, { error: STEPS })
     .describe(
-      'The steps by their names. Each has the fields of a job file. All other fields of this file hold for all steps.'
+      'The steps of the pipeline, by name. Each takes the fields of a job file. The other fields of this file apply to every step.'
     )
 })
 

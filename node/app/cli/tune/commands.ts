@@ -1,6 +1,6 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { reworded } from '../../../jobs/fields/parts.ts'
+import { MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import { below } from '../command/command.ts'
 import { addFlags } from '../run/submission/flags.ts'
 
@@ -20,7 +20,9 @@ export function addTuneCommands(program: Command): void {
     )
     .addOption(DETACH)
     .option('--max-trials <N>', 'number of trials (overrides the file); a higher number extends an earlier study')
-  addFlags(tune, reworded({ maxPrice: 'maximum price per GPU hour (overrides the file)' }))
+  addFlags(tune, {
+    maxPrice: { kind: MACHINE_FIELDS.maxPrice.kind, meaning: 'maximum price per GPU hour (overrides the file)' }
+  })
     .option('--parallel <N>', 'maximum concurrent trials (default: as many as the providers can run)')
     .option('-o, --output <DIR>', 'directory for the trial table, plot and results (default: swarm-results/NAME-TIME)')
     .addHelpText(

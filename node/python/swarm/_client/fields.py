@@ -12,94 +12,93 @@ Time = Union[str, timedelta]
 
 
 class Fields(TypedDict, total=False):
-    # name of the job (default: the program's)
+    # job name (default: the program's name)
     name: str
     # number of providers (default: 1)
     nodes: int
-    # if providers are lost, continue with this many (default: all are needed)
+    # keep running after losing providers, as long as this many remain (default: all are required)
     min_nodes: int
-    # run the program once on every provider, as torchrun and other launchers need it (default: once in all)
+    # run the program on every provider, as torchrun and similar launchers require (default: run it once)
     per_node: bool
-    # GPUs per node: A100, A100,H100, A100:40GB, 24GB.., A100:40GB..80GB:2 (default: none, only the CPU)
+    # GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only)
     gpus: Union[str, int]
     # CPU cores per node (default: 1)
     cpus: float
     # memory per node, like 4GB (default: 1GB)
     memory: Text
-    # region of the providers, like eu (default: any)
+    # provider region, like eu (default: any)
     region: str
-    # highest price of a GPU hour (default: no limit)
+    # maximum price per GPU hour (default: no limit)
     max_price: float
-    # oldest NVIDIA driver, like 580; 0: any (default: what the requirements need)
+    # minimum NVIDIA driver version, like 580; 0 accepts any (default: derived from the requirements)
     min_driver: str
-    # CUDA version that the driver has to support, like 13.0 (default: any)
+    # CUDA version that the driver must support, like 13.0 (default: any)
     min_cuda: str
-    # least compute capability of the GPUs, like 8.0; 0: any (default: what the requirements need)
+    # minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements)
     min_compute: str
-    # also accept GPUs that providers only claim to have, for tests
+    # also accept fake GPUs that providers advertise for testing
     accept_claimed: bool
-    # what the program can reach: none or internet (default: none)
+    # outbound network access for the program: none or internet (default: none)
     egress: Literal["none", "internet"]
-    # container image in which the program runs: a name like python:3.12, a file of `docker save`, or . to build the
-    # folder's Dockerfile (default: the provider's own system)
+    # container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's
+    # Dockerfile (default: the provider's own system)
     image: Text
-    # packages of Debian 12 with the programs and libraries that providers lack, like ffmpeg,git (default: none)
+    # Debian 12 packages to install, like ffmpeg,git (default: none)
     apt: str
-    # file with the packages that the program needs beyond Ray and numpy; none: install nothing (default: the lock,
-    # requirements.txt, … of the working directory)
+    # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
+    # file, requirements.txt, … in the working directory)
     requirements: Text
-    # extra of the project to install, as for `uv sync extra` (default: the smallest one that the program imports
-    # from)
+    # project extra to install, as in `uv sync extra` (default: the smallest one that the program imports from)
     extra: Union[Text, Sequence[Text]]
-    # dependency group of the project to install, like dev (default: the smallest one that the program imports from)
+    # project dependency group to install, like dev (default: the smallest one that the program imports from)
     group: Union[Text, Sequence[Text]]
-    # data set that the program finds in $SWARM_DATA/NAME: a file or folder, a model as hf:OWNER/MODEL, or the result
-    # of an earlier job as job:NAME; a NAME alone is one from `swarm data list`
+    # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
+    # earlier job (job:NAME); NAME alone selects one from `swarm data list`
     data: Mapping[str, Union[Text, None]]
-    # folder to send to the providers, without what .gitignore and .swarmignore name (default: the current folder, or
-    # that of the file)
+    # directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the
+    # current directory, or the one that contains the YAML file)
     working_dir: Text
-    # variable for the program; one without a value takes it from this shell
+    # environment variable for the program; a name without a value copies it from this shell
     env: Mapping[str, Union[str, float, None]]
-    # file with variables as K=V lines
+    # file of environment variables, one K=V per line
     env_file: Union[Text, Sequence[Text]]
-    # version of Ray, or none for a program without Ray, which starts sooner (default: any)
+    # Ray version, or none to run without Ray, which starts faster (default: any)
     ray: str
-    # version of Python, like 3.12 (default: any)
+    # Python version, like 3.12 (default: any)
     python: str
     # stop the job after this time (default: 24h)
     max_time: Time
-    # expected running time, which helps to choose providers
+    # expected run time, used to choose providers
     duration: Time
-    # fast: done as soon as possible; cheap: for the least credits (default: fast)
+    # optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast)
     prefer: Literal["fast", "cheap"]
-    # when the job should be done, like 18:00 or 3h: the cheapest provider that manages it is taken
+    # deadline, like 18:00 or 3h; selects the cheapest provider that can meet it
     by: Time
-    # name for runs whose speed can be compared (default: program and requirements)
+    # label for runs whose speeds are comparable (default: derived from the program and requirements)
     family: str
-    # start only once this job has ended, and only if it ended well
+    # start only after this job has succeeded
     after: Union[Text, Sequence[Text]]
-    # if all suitable providers are busy, keep asking for this long
+    # if all matching providers are busy, stay queued for up to this long
     wait: Time
-    # limit of a phase: bids (3s), prepare (as providers estimate), start (60s) or orphan (10m)
+    # timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m)
     timeouts: Mapping[str, Time]
-    # how long the program may save its work when it is stopped (default: 30s)
+    # grace period for the program to save its work when it is stopped (default: 30s)
     grace: Time
-    # if the program fails, keep its sandbox for this long, so that you can look into it
+    # if the program fails, keep its sandbox for this long for debugging
     hold: Time
-    # with min_nodes: give up after this many restarts in a row that got no further (default: 10)
+    # with min_nodes: fail after this many consecutive restarts without progress (default: 10)
     restarts: int
-    # with min_nodes: let another provider take the place of one that holds up the others
+    # with min_nodes: automatically replace a provider that slows down the others (a straggler)
     replace_slow: bool
-    # how long providers keep a result that is not fetched (default: 7d)
+    # how long providers keep a result that has not been downloaded (default: 7d)
     retention: Time
-    # where the result goes: here; provider: it stays there for later jobs, which read it with data NAME=job:JOB; or
-    # both (default: here)
+    # where to store the result: here (download it), provider (keep it there for later jobs to read with data
+    # NAME=job:JOB), or both (default: here)
     result: Literal["here", "provider", "both"]
-    # folder for the results (default: swarm-results/NAME-TIME)
+    # directory for the results (default: swarm-results/NAME-TIME)
     output: Text
-    # what is special about this run: `swarm job show` shows it, and the program has it in $SWARM_NOTE
+    # free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE
     note: str
-    # who is told when the job has ended: desktop, a web address like https://ntfy.sh/my-topic, a program with its
-    # arguments, or none (default: the setting notify)
+    # where to send a notification when the job finishes: desktop, a web address like https://ntfy.sh/my-topic, a
+    # program with its arguments, or none (default: the notify setting)
     notify: Union[Text, Sequence[Text]]

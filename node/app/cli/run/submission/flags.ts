@@ -1,7 +1,7 @@
 /** The flags of `swarm run`, which are also accepted after a job file. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { isRepeated } from '../../../../jobs/fields/parts.ts'
-import { type Field, JOB_FIELDS } from '../../../../jobs/fields/table.ts'
+import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { flagLabel } from './needs.ts'
 
 /** Collects the values of a flag that can be repeated. */
@@ -9,14 +9,17 @@ export function several(value: string, before?: string[]): string[] {
   return [...(before ?? []), value]
 }
 
-/** Adds a flag for each field. */
+/** Adds a flag for each field, under the heading of its topic. */
 export function addFlags<C extends Command>(command: C, fields: Readonly<Record<string, Field>>): C {
-  for (const [name, field] of Object.entries(fields)) {
-    const { kind, meaning, short } = field
+  const order = ({ topic = 'common' }: Field): number => Object.keys(FIELD_HEADINGS).indexOf(topic)
+  for (const [name, field] of Object.entries(fields).toSorted(([, a], [, b]) => order(a) - order(b))) {
+    const { kind, meaning, short, topic } = field
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flags = `${short === undefined ? '' : `${short}, `}${flagLabel(name)}${value}`
-    if (isRepeated(field)) command.option(flags, `${meaning}; can be repeated`, several)
-    else command.option(flags, meaning)
+    const option = isRepeated(field)
+      ? new Option(flags, `${meaning}; can be repeated`).argParser(several)
+      : new Option(flags, meaning)
+    command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
 }
@@ -25,9 +28,11 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
 export function addRunFlags<C extends Command>(run: C): C {
   const { command: _, ...fields } = JOB_FIELDS
   return addFlags(run, fields)
-    .option('--no-per-node', 'run it once in all, even if the job file has perNode')
+    .optionsGroup(FIELD_HEADINGS.multiNode)
+    .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
+    .optionsGroup(FIELD_HEADINGS.common)
     .option('--dry-run', 'show the plan without running anything')
-    .option('-d, --detach', "print the job's id and do not wait")
-    .option('-q, --quiet', "print the program's output alone, and all else only if the run fails, as for cron")
-    .option('-y, --yes', 'do not ask for confirmation of the plan')
+    .option('-d, --detach', 'print the job id and return without waiting')
+    .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
+    .option('-y, --yes', 'run without asking to confirm the plan')
 }
