@@ -12,10 +12,15 @@ import type { CalibrateFlags } from './sim/calibrate.ts'
 
 const BEGIN = `
 Examples:
-  swarm-testnet sim init first.yaml                                  write a scenario
-  swarm-testnet sim run first.yaml --seeds 0..9 --out out/first      run it, write a report
-  swarm-testnet sim sweep first.yaml --param protocol.kad.k=8,20,40  sweep a parameter
-  swarm-testnet sim compare out/a out/b                              compare two results
+  # write a scenario
+  swarm-testnet sim init first.yaml
+  # run it, write a report
+  swarm-testnet sim run first.yaml --seeds 0..9 --out out/first
+  # sweep a parameter
+  swarm-testnet sim sweep first.yaml --param protocol.kad.k=8,20,40
+  # compare two results
+  swarm-testnet sim compare out/a out/b
+
 Exit codes: 0 success, 1 invariant violation or hash mismatch, 2 usage error,
 120 internal error, 130 interrupted.`
 

@@ -115,6 +115,8 @@ ssh(
     const { start, run } = await sshOf(job)
     const command = run('typed', 'ssh', 'main', 'cat; pwd; echo problem >&2; exit 5')
     t.deepEqual(command, { status: 5, stdout: 'typed/ray\n', stderr: 'problem\n' })
+    const direct = await stage.swarm(requester, 'ssh', 'main', '--', 'pwd; exit 5')
+    t.like(direct, { code: 5, stdout: '/ray\n' }, '`swarm ssh` needs no config file')
     t.like(run('', 'ssh', '-tt', 'main.swarm', 'test -t 0 && echo $TERM'), { status: 0 })
 
     // This is a little more than ssh takes from the job before its own reader begins.

@@ -1,4 +1,6 @@
 /** Most commands as child processes with a node double: their text, their JSON and their exit codes. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { JOB, OTHER, SELF } from '../http/_samples.ts'
 import { DONE, setUp } from './_ended-job.ts'
@@ -15,6 +17,7 @@ const COMMANDS: Array<[string[], RegExp, string[]]> = [
     ['providers', 'seen', 'matched', 'failed']
   ],
   [['provider'], /offers +A100 80GB \(claimed\)/, ['settings', 'leases', 'draining']],
+  [['ps'], /j-00112233445566aa +train +succeeded +1 +bob/, ['jobs']],
   [['job', 'list'], /j-00112233445566aa +train +succeeded +1 +bob/, ['jobs']],
   [['job', 'list', '--state', 'ended', '--grep', 'TRAIN'], /j-00112233445566aa .* python train\.py/, ['jobs']],
   [
@@ -164,6 +167,66 @@ test('stop waits until the job has ended, and says so if it already has', async 
   t.deepEqual(node.calls, [['stop', JOB]])
 })
 
+test('swarm logs and swarm cancel act on a job by its name', async (t) => {
+  const { run, node } = await setUp(t)
+  t.is((await run('logs', 'train')).stdout, '[bob] (W pid=1) hi\n')
+  node.change({ phase: 'running', outcome: undefined })
+  const { code, stdout } = await run('cancel', 'train', '--json')
+  t.is(code, 0)
+  t.like(JSON.parse(stdout) as object, { job: JOB, phase: 'ended' })
+  t.deepEqual(node.calls, [['stop', JOB]])
+})
+
+test('a running study comes before a job of its name, and the shortcuts name its commands', async (t) => {
+  const { run, node, place } = await setUp(t)
+  const study = { name: 'train', job: { command: 'python train.py' }, metric: 'loss', searcher: 'random', trials: 1 }
+  const space = { rate: { type: 'float', min: 0, max: 1 } }
+  writeFileSync(join(place.workDir, 'study.yaml'), JSON.stringify({ ...study, space }))
+  node.state.found = { ...node.state.found, providers: [] }
+  const submitted = new Promise<void>((resolve) => (node.onSubmit = () => resolve()))
+  const started = await run('tune', 'study.yaml', '--detach')
+  t.is(started.code, 0, started.stderr)
+  await submitted
+  // The double has a single job, which now has the trial's name.
+  node.change({ name: 'train' })
+  const canceled = await run('cancel', JOB, 'train')
+  t.is(canceled.code, 2)
+  t.regex(canceled.stderr, /'train' is a study, not a job\n.*`swarm tune stop train`/)
+  t.false(node.calls.some(([call]) => call === 'stop'))
+  t.regex((await run('logs', 'train')).stderr, /`swarm tune show train`/)
+  t.is((await run('tune', 'stop', 'train')).code, 0)
+  t.is(
+    (await run('logs', 'train')).stdout,
+    '[bob] (W pid=1) hi\n',
+    'once the study has stopped, the name means the job'
+  )
+})
+
+test('swarm logs takes the name of a service, and swarm cancel names the command that stops it', async (t) => {
+  const { run, node } = await setUp(t)
+  node.state.found = { ...node.state.found, providers: [] }
+  const started = await run('serve', '--name', 'llm', '--detach', '--', 'python', 'train.py')
+  t.is(started.code, 0, started.stderr)
+  const logs = await run('logs', 'llm')
+  t.is(logs.code, 0, logs.stderr)
+  t.regex((await run('cancel', 'llm')).stderr, /'llm' is a service, not a job\n.*`swarm serve stop llm`/)
+})
+
+test('swarm ssh gives ssh its settings and the command, and has its exit code', async (t) => {
+  const { node, place } = await setUp(t)
+  node.change({ phase: 'running', outcome: undefined })
+  const ssh = () =>
+    swarm(['ssh', 'train', '--rank', '1', 'ls', '-l'], { cwd: place.workDir, env: { ...place.env, PATH: place.dir } })
+  t.regex((await ssh()).stderr, /cannot run `ssh`\n.*install the OpenSSH client/)
+  writeFileSync(join(place.dir, 'ssh'), '#!/bin/sh\nprintf "%s\\n" "$@"\nexit 5\n', { mode: 0o755 })
+  const { code, stdout } = await ssh()
+  t.is(code, 5)
+  t.regex(stdout, /^-F\n\/dev\/null\n/)
+  t.regex(stdout, new RegExp(`\n-o\nProxyCommand .*swarm'? job pipe --rank 1 ${JOB}\n`))
+  t.regex(stdout, /\n-o\nForwardAgent no\n/)
+  t.true(stdout.endsWith(`\n--\n${JOB}.swarm\nls\n-l\n`), stdout)
+})
+
 test('stop names the files that did not come back', async (t) => {
   const { run, node } = await setUp(t)
   node.change({ phase: 'running', outcome: undefined })
@@ -219,6 +282,8 @@ const WRONG: Array<[string[], RegExp, number]> = [
   [['frobnicate'], /unknown command 'frobnicate'/, 2],
   [['job', 'shw', JOB], /unknown command 'shw'.*show/, 2],
   [['job', 'show'], /missing required argument 'job'/, 2],
+  [['logs', 'nothing'], /no job 'nothing'/, 2],
+  [['ssh', 'train'], /job j-00112233445566aa has ended/, 2],
   [['job', 'show', 'j-ffff'], /no job 'j-ffff'/, 2],
   [['job', 'show', 'j-ffffffffffffffff'], /no job j-f+/, 2],
   [['status', '--nonsense'], /unknown option '--nonsense'/, 2],

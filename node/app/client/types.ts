@@ -58,7 +58,7 @@ export interface JobFields {
   maxTime?: string | undefined
   /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
+  /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
   /** deadline, like 18:00 or 3h; selects the cheapest provider that can meet it */
   by?: string | undefined
@@ -151,7 +151,7 @@ export interface TrialJob {
   maxTime?: string | undefined
   /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
+  /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
@@ -234,7 +234,7 @@ export interface ReplicaJob {
   maxTime?: string | undefined
   /** expected run time, used to choose providers */
   duration?: string | undefined
-  /** optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast) */
+  /** fast optimizes for the earliest finish, cheap for the lowest cost (default: fast) */
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined

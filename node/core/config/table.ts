@@ -161,7 +161,7 @@ const network = {
     kind: kinds.boolean,
     default: true,
     description:
-      "Use BitTorrent's public DHT to discover nodes of the open network and of private networks, and to list this node's address there if it is reachable"
+      "Use BitTorrent's public DHT for peer discovery in the open network and in private networks; when enabled, a reachable node's address is listed there"
   }),
   dhtNodes: setting<string[]>({
     kind: addressKinds.endpoints,
@@ -198,7 +198,7 @@ const provider = {
     kind: kinds.boolean,
     default: true,
     topic: 'common',
-    description: 'Offer this machine to run jobs from allowed requesters'
+    description: 'Offer this machine to the requesters that `--allow` lists'
   }),
   allow: setting<string[]>({
     kind: kinds.allowed,
@@ -382,7 +382,7 @@ const provider = {
     kind: kinds.boolean,
     default: true,
     topic: 'environment',
-    description: "Install the packages in a job's requirements file (if disabled, jobs that have one are rejected)"
+    description: "Install the packages in a job's requirements file; when disabled, jobs that have one are rejected"
   }),
   packageIndexes: setting<string[]>({
     kind: kinds.packageIndexes,

@@ -216,7 +216,7 @@ export const JOB_FIELDS = {
   }),
   prefer: field(
     kinds.oneOf(['fast', 'cheap']),
-    'optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast)',
+    'fast optimizes for the earliest finish, cheap for the lowest cost (default: fast)',
     { topic: 'selection', to: 'job.prefer', page: 'scheduling.md#how-providers-are-selected' }
   ),
   by: field(kinds.moment(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {

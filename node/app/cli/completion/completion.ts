@@ -31,7 +31,7 @@ export async function printCompletion(invocation: Invocation<{ state?: string }>
   const known = shell as keyof typeof SCRIPTS
   output.out.write(SCRIPTS[known](placesOf(invocation.command.parent ?? invocation.command)))
   if (output.out.isTerminal)
-    output.err.line(output.err.colors.dim(`\nto keep it: swarm completion ${known} > ${PLACES[known]}`))
+    output.err.line(output.err.colors.dim(`\nto install it: swarm completion ${known} > ${PLACES[known]}`))
 }
 
 /** Prints nothing if the node does not run or does not answer at once. */

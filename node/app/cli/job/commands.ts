@@ -1,6 +1,6 @@
 /** `swarm job` with its subcommands, and the shortcuts `swarm ps`, `logs`, `cancel`, `exec` and `ssh`. */
 import { Argument, type Command, Option } from 'commander'
-import { below } from '../command/command.ts'
+import { below, HELP_COMMAND } from '../command/command.ts'
 import { addRunFlags } from '../run/submission/flags.ts'
 
 const JOB = new Argument('<job>', 'job id, id prefix, or name')
@@ -112,4 +112,5 @@ export function addJobCommands(program: Command): void {
     .runs(() => import('./pipe.ts'), 'pipeToJob')
     .addArgument(JOB)
     .addOption(RANK)
+  job.commandsGroup('Help:').helpCommand(...HELP_COMMAND)
 }

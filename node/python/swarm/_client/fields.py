@@ -70,7 +70,7 @@ class Fields(TypedDict, total=False):
     max_time: Time
     # expected run time, used to choose providers
     duration: Time
-    # optimize for the earliest finish (fast) or the lowest cost (cheap) (default: fast)
+    # fast optimizes for the earliest finish, cheap for the lowest cost (default: fast)
     prefer: Literal["fast", "cheap"]
     # deadline, like 18:00 or 3h; selects the cheapest provider that can meet it
     by: Time
