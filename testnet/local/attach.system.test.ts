@@ -96,7 +96,7 @@ it(`${NEEDS} a shell is in the sandbox of the job, with its user, variables and 
   await stage.swarm(requester, 'job', 'stop', job)
   const ended = await open.ended
   t.is(ended.code, 123)
-  t.regex(ended.stderr, /has ended, and the session with it/)
+  t.regex(ended.stderr, /has ended, which closed the session/)
   t.true(
     stage.history(lead).some(({ event }) => event === 'attach:opened'),
     'the provider has an event too'

@@ -83,7 +83,7 @@ it(`${NEEDS} the lead is killed, and the program succeeds in a second attempt on
   t.is(stdout.match(/ready/g)?.length, 2, 'the log has both attempts')
   t.is(readFileSync(join(view.output, 'log.txt'), 'utf8').match(/ready/g)?.length, 2)
   t.regex(stderr, new RegExp(`attempt 1 failed: lost ${lead.name}: .*; restarting on the remaining providers`))
-  t.regex((await stage.swarm(requester, 'job', 'show', job)).stdout, /started again: attempt 1 lost /)
+  t.regex((await stage.swarm(requester, 'job', 'show', job)).stdout, /restarted: attempt 1 lost /)
   await checkRecovery(t, lead)
 })
 

@@ -292,7 +292,7 @@ it(`${NEEDS} Ctrl+C at a provider names its running jobs, and a second one ends 
   const { lead } = await stage.waitForProgram(requester, job)
   const log = () => readFileSync(join(lead.dataDir, 'node.log'), 'utf8')
   testnet.signal(lead, 'SIGINT')
-  await until('the jobs to be named', () => log().includes('Press Ctrl+C again to end them now') || undefined)
+  await until('the jobs to be named', () => log().includes('Press Ctrl+C again to stop them now') || undefined)
   t.true(log().includes(job))
   t.is((await answer(testnet.client(lead).provider.$get())).draining, true)
   // Signals at the same moment count as one, since a terminal and a wrapper may both send it.

@@ -76,7 +76,7 @@ byHand(
 
     const { members } = await stage.view(requester, job)
     await testnet.kill(stage.byPeer(members[0]?.peer))
-    await notebook.waitFor('stderr', /the notebook goes on there with your files/)
+    await notebook.waitFor('stderr', /the notebook resumed there with your files/)
     // Until JupyterLab listens again, the page says so and asks again.
     await page.reload()
     await page.waitForSelector('.jp-OutputArea-output >> text=it is 42')

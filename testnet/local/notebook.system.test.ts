@@ -85,7 +85,7 @@ it(`${NEEDS} a notebook goes on with its files when its provider is lost, and th
 
   const { members } = await stage.view(requester, job)
   await testnet.kill(stage.byPeer(members[0]?.peer))
-  await notebook.waitFor('stderr', /the notebook goes on there with your files/)
+  await notebook.waitFor('stderr', /the notebook resumed there with your files/)
   // Until the server listens again, the page says that the job does not answer.
   const goesOn = async (): Promise<true | undefined> => {
     const { stdout } = await stage.swarm(requester, 'notebook', job, '--no-browser')

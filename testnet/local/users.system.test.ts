@@ -205,7 +205,7 @@ it(`${NEEDS} the dashboard starts on request, needs its cookie, accepts only its
   t.is(entered.status, 303)
   const [cookie = ''] = entered.headers['set-cookie'] ?? []
   t.regex(cookie, /HttpOnly; SameSite=Strict/)
-  t.is((await ask(requester, url, {})).status, 401, 'the address works once')
+  t.is((await ask(requester, url, {})).status, 401, 'the URL works once')
   const mine = { cookie: cookie.split(';')[0] ?? '' }
   t.is((await get('/api/version', { ...mine, origin: 'http://evil.example' })).status, 403)
   t.is((await get('/api/version', { ...mine, host: `localhost.evil.example:${host.split(':')[1]}` })).status, 403)

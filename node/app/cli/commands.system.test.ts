@@ -145,7 +145,7 @@ test('a log as JSON lines keeps its indentation, and --json excludes --raw', asy
   )
   const { code, stderr } = await run('job', 'logs', JOB, '--json', '--raw')
   t.is(code, 2)
-  t.regex(stderr, /--raw and --json exclude each other: leave one of them out/)
+  t.regex(stderr, /--raw cannot be combined with --json: remove one of them/)
 })
 
 test('wait shows the steps of a job that has ended, and has the exit code of run', async (t) => {
@@ -268,7 +268,7 @@ test('provider set changes who is allowed, for the running node and for later st
   node.state.status.provider.settings.allow = [SELF, '*']
   const refused = await run('provider', 'set', '--disallow', OTHER)
   t.is(refused.code, 2)
-  t.regex(refused.stderr, /everybody is allowed/)
+  t.regex(refused.stderr, /everyone is allowed/)
   t.is((await run('provider', 'set', '--allow', OTHER)).code, 0)
   t.deepEqual(node.calls.at(-1), ['setProvider', { allow: [SELF, '*', OTHER] }])
   const later = JSON.parse((await run('config', '--json')).stdout) as {
@@ -288,7 +288,7 @@ const WRONG: Array<[string[], RegExp, number]> = [
   [['job', 'show', 'j-ffffffffffffffff'], /no job j-f+/, 2],
   [['status', '--nonsense'], /unknown option '--nonsense'/, 2],
   [['providers', '--gpus', 'A100:40'], /use a whole number from 1 to 16 \(memory is written 40GB\)/, 2],
-  [['status', '--data-dir', '/nonexistent/x'], /no node runs with the data folder \/nonexistent\/x/, 120]
+  [['status', '--data-dir', '/nonexistent/x'], /no node is running with the data directory \/nonexistent\/x/, 120]
 ]
 for (const [args, message, code] of WRONG) {
   test(`swarm ${args.join(' ')} is refused with a reason`, async (t) => {

@@ -21,7 +21,7 @@ export async function addData(invocation: Invocation<object>): Promise<void> {
 }
 
 export const listData = asking((client) => client.data.$get()).telling(({ sets, cache }, { out, err }) => {
-  if (sets.length === 0) err.line('no data sets yet; add one: swarm data add corpus ./corpus')
+  if (sets.length === 0) err.line('no datasets yet; add one: swarm data add corpus ./corpus')
   else
     printTable(out, sets, [
       { head: 'NAME', least: 8, cell: ({ name }) => name },
@@ -34,7 +34,7 @@ export const listData = asking((client) => client.data.$get()).telling(({ sets, 
         cell: ({ path, problem, state }) => plain(problem === '' || state === 'changed' ? path : problem)
       }
     ])
-  const cached = `the cache holds ${bytes(cache.usedBytes)} of jobs that ran here, and at most ${bytes(cache.maxBytes)}`
+  const cached = `the cache holds ${bytes(cache.usedBytes)} from hosted jobs; its limit is ${bytes(cache.maxBytes)}`
   if (cache.usedBytes > 0) err.line(err.colors.dim(cached))
 })
 

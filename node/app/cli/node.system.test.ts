@@ -51,7 +51,7 @@ test('a node in the background is ready when start --detach returns, and leaves 
   t.true(isRunning(pid))
   const again = await run('start')
   t.is(again.code, 120)
-  t.regex(again.stderr, new RegExp(`data folder ${dataDir} is in use.*pid ${pid}`))
+  t.regex(again.stderr, new RegExp(`data directory ${dataDir} is in use.*pid ${pid}`))
   const stopped = await run('stop')
   t.is(stopped.code, 0, stopped.stderr)
   t.false(isRunning(pid))
@@ -106,7 +106,7 @@ test('a node whose terminal is closed goes on while it has a job, and ends if it
   node.kill('SIGHUP')
   const log = (): string =>
     existsSync(join(dataDir, 'node.log')) ? readFileSync(join(dataDir, 'node.log'), 'utf8') : ''
-  while (!log().includes('the terminal was closed; the node goes on')) t.is((await run('status')).code, 0)
+  while (!log().includes('the terminal was closed; the node keeps running')) t.is((await run('status')).code, 0)
   t.is((await run('job', 'stop', 'train')).code, 0)
   await job.ended
   node.kill('SIGHUP')
@@ -149,7 +149,7 @@ test('a node starts even if a bootstrap address does not answer, and shows the r
   for (let isSaid = false; !isSaid; ) {
     const { code, stdout } = await run('status')
     t.is(code, 0)
-    isSaid = /not joined +\/ip4\/127\.0\.0\.1\/tcp\/1\/p2p\/\w+: .+/.test(stdout)
+    isSaid = /join failed +\/ip4\/127\.0\.0\.1\/tcp\/1\/p2p\/\w+: .+/.test(stdout)
   }
 })
 
@@ -230,7 +230,7 @@ asNobody(
     t.regex(status.stdout, /offers +nothing/)
     const doctor = await run('doctor')
     t.is(doctor.code, 0)
-    t.regex(doctor.stdout, /can request jobs: yes +can run jobs of others: no/)
+    t.regex(doctor.stdout, /can request jobs: yes +can host jobs: no/)
     t.is((await run('stop')).code, 0)
     t.is(statSync(place.dataDir).uid, NOBODY)
   }

@@ -43,12 +43,12 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   const { connectedPeers } = await answer(client.status.$get())
   err.line(err.colors.dim(searchLine(found, connectedPeers)))
   for (const line of refusalLines({ refusals: found.unfit }, '')) err.line(`  ${line}`)
-  for (const failure of found.failed) err.line(`${err.colors.yellow('not asked:')} ${plain(failure)}`)
+  for (const failure of found.failed) err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
     const isNarrow = flags.gpus !== undefined || flags.region !== undefined
     const wider = isNarrow ? 'without these flags all providers are listed; ' : ''
     const ask = connectedPeers > 0 ? '`swarm run --dry-run -- true` asks the connected nodes for their reasons; ' : ''
-    err.line(`${err.colors.dim('→')} ${wider}${ask}\`swarm peers\` shows the connections of this node`)
+    err.line(`${err.colors.dim('→')} ${wider}${ask}\`swarm peers\` shows this node's connections`)
   }
 }
 
@@ -58,7 +58,7 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
       head: 'PROVIDER',
       least: isWide ? 6 : 10,
       cell: ({ advert, self, friend }) =>
-        `${plain(advert.name)}${self ? colors.dim(' (this node)') : ''}${friend === undefined ? '' : ` of ${plain(friend)}`}`
+        `${plain(advert.name)}${self ? colors.dim(' (this node)') : ''}${friend === undefined ? '' : `, owned by ${plain(friend)}`}`
     },
     { head: 'PEER', cell: ({ peer }) => (isWide ? peer : shortPeer(peer)) },
     {
@@ -80,7 +80,7 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
   return [
     ...usual,
     { head: 'DISK', leaveOut: 2, right: true, cell: ({ advert }) => bytes(advert.diskMib * 2 ** 20) },
-    { head: 'YOUR ROOM', leaveOut: 6, right: true, cell: room },
+    { head: 'ALLOWANCE', leaveOut: 6, right: true, cell: room },
     { head: 'YOUR JOBS', leaveOut: 5, right: true, cell: ({ known }) => jobsText(known) },
     { head: 'USED', leaveOut: 4, right: true, cell: ({ known }) => (known === undefined ? '' : hours(known.unitMs)) },
     {
@@ -109,8 +109,8 @@ const VERDICTS = {
   fits: '',
   unknown: '',
   busy: ', busy',
-  slow: ', too slow for its kind',
-  wrong: 'computes something else'
+  slow: ', too slow for its model',
+  wrong: 'wrong results'
 } as const
 
 /** How fast each unit multiplied matrices while all of them did. */
@@ -125,7 +125,7 @@ function brokenText({ advert, broken }: ProviderListing): string[] {
   if (broken === undefined) return []
   const [from, until] = [broken.at, broken.untilAt].map((at) => new Date(at).toISOString().slice(0, 10))
   const gave = `leased ${plain(broken.unit)} to two jobs at the same time on ${from}, for ${duration(broken.forMs)}`
-  return [`${plain(advert.name)} ${gave}: until ${until} it is asked last`]
+  return [`${plain(advert.name)} ${gave}: it is ranked last until ${until}`]
 }
 
 /** Processor, driver, compute capability and the like, as the provider describes them. */

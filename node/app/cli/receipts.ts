@@ -74,7 +74,7 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
     credits(sorted.reduce((total, receipt) => total + (receipt.role === role ? receipt.amountMicro : 0), 0))
   err.line(
     err.colors.dim(
-      `${count(sorted.length, 'receipt')}: given ${sum('provider')}, taken ${sum('requester')} credits; a record of use, not a payment`
+      `${count(sorted.length, 'receipt')}: provided ${sum('provider')}, used ${sum('requester')} credits; a record of use, not a payment`
     )
   )
 }
@@ -183,5 +183,5 @@ function readReceipts(file: string): FileReceipt[] {
     Array.isArray(value) ? value : Array.isArray(receipts) ? receipts : [value]
   ) as Array<FileReceipt | null>
   if (found.length > 0 && found.every((one): one is FileReceipt => typeof one?.envelope === 'string')) return found
-  throw new UsageError(`${file}: has no receipts`, 'use a file with the output of `swarm receipts --json`')
+  throw new UsageError(`${file}: contains no receipts`, 'use a file with the output of `swarm receipts --json`')
 }

@@ -92,7 +92,7 @@ test('with --quiet, a run that went well still warns of a changed version and of
   const args = ['run', '--quiet', '--', 'python', 'train.py']
   const { code, stdout, stderr } = await swarm(args, { cwd: place.workDir, env: place.env })
   t.deepEqual([code, stdout], [0, 'one\none\ntwo\n'])
-  t.regex(stderr, /^warning: packages differ .*: six 1\.17\.0 instead of 1\.16\.0\nwarning: .* started again.*\n$/)
+  t.regex(stderr, /^warning: packages differ .*: six 1\.17\.0 instead of 1\.16\.0\nwarning: .* restarted.*\n$/)
 })
 
 const ENDS: Array<[Partial<Outcome>, number]> = [

@@ -1,6 +1,6 @@
 /** Types of the API. `npm run gen` writes them from the schemas with which the node checks requests. */
 
-/** What a program is and needs: the fields of a job file. */
+/** A program and its requirements: the fields of a job file. */
 export interface JobFields {
   /** job name (default: the program's name) */
   name?: string | undefined
@@ -101,7 +101,7 @@ export interface JobFields {
   notify?: string | Array<string> | undefined
 }
 
-/** What a trial of a study is and needs. */
+/** The program and requirements of a study's trial. */
 export interface TrialJob {
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
@@ -180,7 +180,7 @@ export interface TrialJob {
   note?: string | undefined
 }
 
-/** What a replica of a service is and needs. */
+/** The program and requirements of a service's replica. */
 export interface ReplicaJob {
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
@@ -261,7 +261,7 @@ export interface ReplicaJob {
   note?: string | undefined
 }
 
-/** What the jobs of a map, a study or a service have in common, as a node takes it. */
+/** The settings shared by the jobs of a map, a study or a service, in the form that the node accepts. */
 export interface ProgramJob {
   image?: string | undefined
   apt?: string | undefined
@@ -325,7 +325,7 @@ export interface ProgramJob {
     | undefined
 }
 
-/** Why a job has ended. */
+/** Why a job ended. */
 export type EndCause =
   | 'succeeded'
   | 'failed'
@@ -345,7 +345,7 @@ export type EndCause =
   | 'environment-failed'
   | 'data-failed'
 
-/** How a job has ended. */
+/** How a job ended. */
 export interface Outcome {
   cause: EndCause
   exitCode: number
@@ -356,7 +356,7 @@ export interface Outcome {
   apart?: string | undefined
 }
 
-/** A GPU, or the part of a machine without one that a job gets. */
+/** A GPU, or the share of a CPU-only machine that a job gets. */
 export interface Unit {
   unit: string
   model: string
@@ -368,7 +368,7 @@ export interface Unit {
   compute?: string | undefined
 }
 
-/** Where a job stands. */
+/** The state of a job. */
 export interface JobState {
   job: string
   name: string
@@ -450,7 +450,7 @@ export interface JobState {
     | undefined
 }
 
-/** What both sides have signed of a lease. */
+/** The usage record of a lease, signed by both sides. */
 export interface Receipt {
   id: string
   job: string
@@ -480,7 +480,7 @@ export interface Receipt {
     | undefined
 }
 
-/** Something that has happened. Most events have more fields of their own. */
+/** An event. Most events have additional fields. */
 export interface NodeEvent {
   event: string
   t: number
@@ -494,7 +494,7 @@ export interface NodeEvent {
   [field: string]: unknown
 }
 
-/** Where a map stands. */
+/** The state of a map. */
 export interface MapState {
   name: string
   reason: string
@@ -528,7 +528,7 @@ export interface MapState {
   leftOut?: Array<string> | undefined
 }
 
-/** Where the steps of a file stand. */
+/** The state of a pipeline. */
 export interface StepsState {
   name: string
   state: 'running' | 'completed' | 'stopped' | 'failed'
@@ -561,7 +561,7 @@ export interface StepsState {
   version: number
 }
 
-/** Where a study stands. */
+/** The state of a study. */
 export interface StudyState {
   name: string
   reason: string
@@ -612,7 +612,7 @@ export interface StudyState {
   best?: number | undefined
 }
 
-/** Where a service stands. */
+/** The state of a service. */
 export interface ServiceState {
   name: string
   note: string
@@ -942,7 +942,7 @@ export interface NodeStatus {
 
 /** Every operation of the API by its method and path: what it takes, and what it answers. */
 export interface Operations {
-  /** The settings with which this node was started, and where each comes from */
+  /** The settings this node was started with, and the source of each */
   'GET /v1/settings': {
     answer: {
       settings: Array<{
@@ -979,13 +979,13 @@ export interface Operations {
     query?: { job?: string | undefined; sinceAt?: string | undefined }
     answer: AsyncIterable<Uint8Array>
   }
-  /** Open this node's page on loopback; the address works once */
+  /** Open this node's dashboard on loopback; the URL works once */
   'POST /v1/dashboard': {
     answer: {
       url: string
     }
   }
-  /** Open the page for phones and other machines at this address, with TLS; they may look, pause and stop */
+  /** Expose the dashboard to phones and other machines at this address, with TLS; they can view, pause and stop */
   'PUT /v1/dashboard/network': {
     body: {
       host: string
@@ -995,7 +995,7 @@ export interface Operations {
       fingerprint: string
     }
   }
-  /** Close it for other machines */
+  /** Stop exposing the dashboard to other machines */
   'DELETE /v1/dashboard/network': {
     answer: {
       closed: boolean
@@ -1011,7 +1011,7 @@ export interface Operations {
       stopping: boolean
     }
   }
-  /** Take no new jobs of others, and let those that run here end */
+  /** Stop accepting new jobs and let hosted jobs finish */
   'POST /v1/drain': {
     body: {
       deadlineMs?: number | undefined
@@ -1142,7 +1142,7 @@ export interface Operations {
     }
     answer: ProviderState
   }
-  /** How busy this machine's GPUs, cores and memory are and were in the last day, whoever uses them */
+  /** Current and last-day utilization of this machine's GPUs, CPU cores and memory, by any process */
   'GET /v1/provider/usage': {
     answer: {
       meters: Array<{
@@ -1180,7 +1180,7 @@ export interface Operations {
       }>
     }
   }
-  /** Take no new jobs of others for some time */
+  /** Pause accepting new jobs for some time */
   'POST /v1/provider/pause': {
     body: {
       forMs?: number | undefined
@@ -1188,7 +1188,7 @@ export interface Operations {
     }
     answer: ProviderState
   }
-  /** What has run on this machine from `fromAt` to `toAt`: whose it was, and how much it took */
+  /** Jobs hosted on this machine from `fromAt` to `toAt`, with their requesters and usage */
   'GET /v1/provider/history': {
     query?: { fromAt?: number | undefined; toAt?: number | undefined }
     answer: {
@@ -1212,7 +1212,7 @@ export interface Operations {
       }>
     }
   }
-  /** Jobs of the last `days` that this machine could have run, had it cost less */
+  /** Jobs in the last `days` that this machine could have run at a lower price */
   'GET /v1/provider/missed': {
     query?: { days?: number | undefined }
     answer: {
@@ -1220,7 +1220,7 @@ export interface Operations {
       bestMicro: number
     }
   }
-  /** End one job of somebody else that runs here; it may save its work first */
+  /** Stop one hosted job; it can save a checkpoint first */
   'POST /v1/provider/end': {
     body: {
       job: string
@@ -1229,7 +1229,7 @@ export interface Operations {
       ending: Array<string>
     }
   }
-  /** Take jobs again, after a pause or a drain */
+  /** Resume accepting jobs after a pause or a drain */
   'POST /v1/provider/resume': { answer: ProviderState }
   /** Run a program, with the fields of a job file; paths in it are relative to `folder` */
   'POST /v1/run/job': {
@@ -1264,7 +1264,7 @@ export interface Operations {
       output: string
     }
   }
-  /** Run a program for many pieces, with the fields of a job file; paths are relative to `folder` */
+  /** Run a program over many inputs, with the fields of a job file; paths are relative to `folder` */
   'POST /v1/run/map': {
     body: {
       folder: string
@@ -1362,7 +1362,7 @@ export interface Operations {
       folder: string
       /** name of the service (default: the model's or the program's) */
       name?: string | undefined
-      /** a model of Hugging Face by its name, like hf:Qwen/Qwen3-0.6B */
+      /** a Hugging Face model name, such as hf:Qwen/Qwen3-0.6B */
       model?: string | undefined
       job?: ReplicaJob | undefined
       /** The number of replicas, or a minimum and maximum for autoscaling. Default: 1. */
@@ -1394,7 +1394,7 @@ export interface Operations {
     }
     answer: ServiceState
   }
-  /** Jobs that this node requested, the newest first */
+  /** Jobs that this node requested, newest first */
   'GET /v1/jobs': {
     query?: {
       limit?: string | undefined
@@ -1524,7 +1524,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** How long a program will probably run and how soon it begins, by earlier runs; nobody is asked */
+  /** Estimate a program's run time and start delay from earlier runs, without contacting providers */
   'POST /v1/jobs/forecast': {
     body: {
       command: Array<string>
@@ -1545,7 +1545,7 @@ export interface Operations {
       startMs?: number | undefined
     }
   }
-  /** Why a job has not succeeded and what helps, in lines */
+  /** Why a job failed and what to try, as lines of text */
   'GET /v1/jobs/:job/advice': {
     params: { job: string }
     answer: {
@@ -1554,7 +1554,7 @@ export interface Operations {
   }
   /** State of a job */
   'GET /v1/jobs/:job': { params: { job: string }; answer: JobState }
-  /** How a job was asked for, without the values of variables */
+  /** The submission of a job, without the values of environment variables */
   'GET /v1/jobs/:job/submission': {
     params: { job: string }
     answer: {
@@ -1679,7 +1679,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Bytes of the log from an offset on */
+  /** Bytes of the log, starting at an offset */
   'GET /v1/jobs/:job/logs': {
     params: { job: string }
     query?: { offset?: string | undefined; follow?: 'true' | 'false' | undefined; marks?: 'true' | 'false' | undefined }
@@ -1701,7 +1701,7 @@ export interface Operations {
     }
     answer: JobState
   }
-  /** Let another provider take the place of one, now or once the program has stored something */
+  /** Replace a provider, now or after the program's next checkpoint */
   'POST /v1/jobs/:job/replace': {
     params: { job: string }
     body: {
@@ -1710,7 +1710,7 @@ export interface Operations {
     }
     answer: JobState
   }
-  /** Result of an ended job */
+  /** Result of a finished job */
   'POST /v1/jobs/:job/result': {
     params: { job: string }
     body: {
@@ -1749,7 +1749,7 @@ export interface Operations {
       closed: boolean
     }
   }
-  /** Forward ports of this machine into a running job while this request is open, and say what happens to them */
+  /** Forward local ports to a running job while this request is open, and stream their status */
   'POST /v1/jobs/:job/forward': {
     params: { job: string }
     body: {
@@ -1769,7 +1769,7 @@ export interface Operations {
       page: string
     }
   }
-  /** The story of a job without messages, reports and receipts, which are most of a long one */
+  /** The timeline of a job, without messages, reports and receipts, which make up most of a long one */
   'GET /v1/jobs/:job/road': {
     params: { job: string }
     answer: {
@@ -1881,7 +1881,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** What the program reported over time, in at most 1,000 points */
+  /** Metrics that the program reported over time, in at most 1,000 points */
   'GET /v1/jobs/:job/reports': {
     params: { job: string }
     answer: {
@@ -1893,7 +1893,7 @@ export interface Operations {
       }>
     }
   }
-  /** Submit a job of `swarm run` once more, with other flags if `flags` has any */
+  /** Resubmit a job from `swarm run`, with any changes in `flags` */
   'POST /v1/jobs/:job/again': {
     params: { job: string }
     body: {
@@ -1943,7 +1943,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** The files that came back of a job that has ended, by provider */
+  /** The downloaded files of a finished job, by provider */
   'GET /v1/jobs/:job/files': {
     params: { job: string }
     answer: {
@@ -1980,7 +1980,7 @@ export interface Operations {
       next?: string | undefined
     }
   }
-  /** What this machine gave others and what this node took of others, in all and by day */
+  /** Usage that this node provided and consumed, in total and by day */
   'GET /v1/receipts/sum': {
     query?: { sinceAt?: string | undefined }
     answer: {
@@ -2001,7 +2001,7 @@ export interface Operations {
       }>
     }
   }
-  /** Check a receipt */
+  /** Verify a receipt */
   'POST /v1/receipts/verify': {
     body: {
       envelope: string
@@ -2012,7 +2012,7 @@ export interface Operations {
       receipt?: Receipt | undefined
     }
   }
-  /** Named data sets, and the size of the cache */
+  /** Named datasets, and the size of the cache */
   'GET /v1/data': {
     answer: {
       sets: Array<{
@@ -2030,7 +2030,7 @@ export interface Operations {
       }
     }
   }
-  /** Name a data set and hash it */
+  /** Register a named dataset and hash it */
   'POST /v1/data': {
     body: {
       name: string
@@ -2046,7 +2046,7 @@ export interface Operations {
       state: 'ready' | 'changed' | 'missing'
     }
   }
-  /** Read gated and private models of a hub with this token, for this node's own jobs */
+  /** Set the token for a hub's gated and private models, for this node's own jobs */
   'PUT /v1/data/hub-token': {
     body: {
       token: string
@@ -2056,7 +2056,7 @@ export interface Operations {
       kept: boolean
     }
   }
-  /** Read a private container image with this login, for this node's own jobs */
+  /** Set the login for a private container image, for this node's own jobs */
   'PUT /v1/data/image-login': {
     body: {
       image: string
@@ -2066,7 +2066,7 @@ export interface Operations {
       kept: boolean
     }
   }
-  /** Forget the name of a data set */
+  /** Remove the name of a dataset */
   'DELETE /v1/data/:name': {
     params: { name: string }
     answer: {
@@ -2079,7 +2079,7 @@ export interface Operations {
       studies: Array<StudyState>
     }
   }
-  /** Start a study, or continue one with the same settings */
+  /** Start a study, or resume one with the same settings */
   'POST /v1/studies': {
     body: {
       name: string
@@ -2127,7 +2127,7 @@ export interface Operations {
   }
   /** State of a study */
   'GET /v1/studies/:study': { params: { study: string }; answer: StudyState }
-  /** Forget a study; its output stays */
+  /** Remove a study; its output is kept */
   'DELETE /v1/studies/:study': {
     params: { study: string }
     answer: {
@@ -2136,17 +2136,17 @@ export interface Operations {
   }
   /** Wait until a study changes */
   'GET /v1/studies/:study/wait': { params: { study: string }; query: { since: string }; answer: StudyState }
-  /** Continue a study that was stopped */
+  /** Resume a stopped study */
   'POST /v1/studies/:study/resume': { params: { study: string }; answer: StudyState }
   /** Stop a study and its trials */
   'POST /v1/studies/:study/stop': { params: { study: string }; answer: StudyState }
-  /** Steps of files that this node looks after */
+  /** All pipelines of this node */
   'GET /v1/steps': {
     answer: {
       steps: Array<StepsState>
     }
   }
-  /** Start jobs that depend on each other, or go on with what has failed or changed of them */
+  /** Start a pipeline, or rerun its failed and changed steps */
   'POST /v1/steps': {
     body: {
       name: string
@@ -2236,18 +2236,18 @@ export interface Operations {
     }
     answer: StepsState
   }
-  /** State of steps */
+  /** State of a pipeline */
   'GET /v1/steps/:steps': { params: { steps: string }; answer: StepsState }
-  /** Forget steps that do not run; their results stay */
+  /** Remove a pipeline that is not running; its results are kept */
   'DELETE /v1/steps/:steps': {
     params: { steps: string }
     answer: {
       removed: boolean
     }
   }
-  /** Wait until steps have changed since version `since` */
+  /** Wait until a pipeline has changed since version `since` */
   'GET /v1/steps/:steps/wait': { params: { steps: string }; query: { since: string }; answer: StepsState }
-  /** Stop steps and their jobs */
+  /** Stop a pipeline and its jobs */
   'POST /v1/steps/:steps/stop': { params: { steps: string }; answer: StepsState }
   /** All maps of this node */
   'GET /v1/maps': {
@@ -2255,7 +2255,7 @@ export interface Operations {
       maps: Array<MapState>
     }
   }
-  /** Run a program for many pieces. One with the same name does only what is missing or has changed */
+  /** Run a program over many inputs. A map with the same name runs only missing or changed pieces */
   'POST /v1/maps': {
     body: {
       name: string
@@ -2283,7 +2283,7 @@ export interface Operations {
   }
   /** State of a map */
   'GET /v1/maps/:map': { params: { map: string }; answer: MapState }
-  /** Forget a map; its results stay */
+  /** Remove a map; its results are kept */
   'DELETE /v1/maps/:map': {
     params: { map: string }
     answer: {
@@ -2292,7 +2292,7 @@ export interface Operations {
   }
   /** Wait until a map changes */
   'GET /v1/maps/:map/wait': { params: { map: string }; query: { since: string }; answer: MapState }
-  /** Go on with a map that has ended */
+  /** Resume a map that has ended */
   'POST /v1/maps/:map/resume': { params: { map: string }; answer: MapState }
   /** Stop a map and its jobs */
   'POST /v1/maps/:map/stop': { params: { map: string }; answer: MapState }
@@ -2325,7 +2325,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Start a service, or change the one with this name without a break */
+  /** Start a service, or update the one with this name without downtime */
   'POST /v1/services': {
     body: {
       name: string
@@ -2363,7 +2363,7 @@ export interface Operations {
   }
   /** State of a service */
   'GET /v1/services/:service': { params: { service: string }; answer: ServiceState }
-  /** Change the number of replicas; with 0 the service rests */
+  /** Change the number of replicas; 0 scales the service to zero */
   'PATCH /v1/services/:service': {
     params: { service: string }
     body: {
@@ -2386,9 +2386,9 @@ export interface Operations {
   }
   /** Wait until a service changes */
   'GET /v1/services/:service/wait': { params: { service: string }; query: { since: string }; answer: ServiceState }
-  /** Let the old program end before the changed one runs, if no provider has room for both */
+  /** Stop the old version before the new one starts, if no provider has capacity for both */
   'POST /v1/services/:service/replace': { params: { service: string }; answer: ServiceState }
-  /** Keys and invitations of other people, with what they have used */
+  /** Keys and invitations issued to other people, with their usage */
   'GET /v1/sharing/keys': {
     answer: {
       keys: Array<{
@@ -2410,7 +2410,7 @@ export interface Operations {
       }>
     }
   }
-  /** Make a key for programs of other machines */
+  /** Create an API key for clients on other machines */
   'POST /v1/sharing/keys': {
     body: {
       name: string
@@ -2439,7 +2439,7 @@ export interface Operations {
       key: string
     }
   }
-  /** Withdraw a key or an invitation */
+  /** Revoke a key or an invitation */
   'DELETE /v1/sharing/keys/:name': {
     params: { name: string }
     answer: {
@@ -2475,7 +2475,7 @@ export interface Operations {
       invitation: string
     }
   }
-  /** Accept an invitation of another node */
+  /** Accept an invitation from another node */
   'POST /v1/sharing/joined': {
     body: {
       invitation: string
@@ -2488,14 +2488,14 @@ export interface Operations {
       expiresAt?: number | undefined
     }
   }
-  /** Stop using a service of another node */
+  /** Stop using another node's service */
   'DELETE /v1/sharing/joined/:name': {
     params: { name: string }
     answer: {
       left: boolean
     }
   }
-  /** Let programs of other machines in at this address */
+  /** Expose the services to other machines at this address */
   'PUT /v1/sharing/network': {
     body: {
       host: string
@@ -2510,7 +2510,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Let only programs of this machine and invited nodes in */
+  /** Restrict the services to this machine and invited nodes */
   'DELETE /v1/sharing/network': {
     answer: {
       network?:
@@ -2521,7 +2521,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Talk to a served model; the answer comes in pieces, in the form of OpenAI's API */
+  /** Chat with a served model; the response is streamed in OpenAI's format */
   'POST /v1/services/:service/chat': {
     params: { service: string }
     body: {
@@ -2533,13 +2533,13 @@ export interface Operations {
     }
     answer: AsyncIterable<Uint8Array>
   }
-  /** Begin to upload a folder, for a job that runs in it */
+  /** Start uploading a job's working directory */
   'POST /v1/uploads': {
     answer: {
       upload: string
     }
   }
-  /** Add a file to it; the body is its content */
+  /** Add a file to an upload; the body is its content */
   'PUT /v1/uploads/:upload/file': {
     params: { upload: string }
     query: { path: string }
@@ -2548,7 +2548,7 @@ export interface Operations {
       added: boolean
     }
   }
-  /** Run a program in the folder, with flags of `swarm run`. What `swarm run` leaves out is left out */
+  /** Run a program in the uploaded directory, with the flags of `swarm run` and the same file exclusions */
   'POST /v1/uploads/:upload/run': {
     params: { upload: string }
     body: {
@@ -2628,20 +2628,20 @@ export interface Operations {
         | undefined
     }
   }
-  /** Forget an uploaded folder */
+  /** Remove an uploaded directory */
   'DELETE /v1/uploads/:upload': {
     params: { upload: string }
     answer: {
       removed: boolean
     }
   }
-  /** The newest file that the keepers of this node's network have signed */
+  /** The latest network file signed by the maintainers of this node's network */
   'GET /v1/network-file': {
     answer: {
       file: string
     }
   }
-  /** Take a newer network file, and pass it on to others */
+  /** Accept a newer network file and distribute it to other nodes */
   'POST /v1/network-file': {
     body: {
       file: string
@@ -2670,7 +2670,7 @@ export interface Operations {
         | undefined
     }
   }
-  /** Friends, whose jobs may run here, bans, and invitations that nobody has used yet */
+  /** Friends, bans and unused invitations */
   'GET /v1/people': {
     answer: {
       friends: Array<{
@@ -2693,7 +2693,7 @@ export interface Operations {
       }>
     }
   }
-  /** Make an invitation for one machine of a friend */
+  /** Create an invitation for one of a friend's machines */
   'POST /v1/people/invitations': {
     body: {
       name: string
@@ -2703,7 +2703,7 @@ export interface Operations {
       invitation: string
     }
   }
-  /** Accept the invitation of a friend: jobs of both sides may run at the other one */
+  /** Accept a friend's invitation: each side can then run jobs on the other's machine */
   'POST /v1/people/friends': {
     body: {
       invitation: string
@@ -2718,7 +2718,7 @@ export interface Operations {
       sinceAt: number
     }
   }
-  /** Take no more jobs of a friend */
+  /** Stop accepting jobs from a friend */
   'DELETE /v1/people/friends/:who': {
     params: { who: string }
     answer: {
@@ -2730,7 +2730,7 @@ export interface Operations {
       sinceAt: number
     }
   }
-  /** Projects of which fresh machines use those of friends */
+  /** Projects whose ephemeral machines can use friends' machines */
   'GET /v1/people/projects': {
     answer: {
       projects: Array<{
@@ -2747,7 +2747,7 @@ export interface Operations {
       }>
     }
   }
-  /** Make a key with which fresh machines of a project use those of friends, within limits */
+  /** Create a key that lets a project's ephemeral machines use friends' machines, within limits */
   'POST /v1/people/projects': {
     body: {
       name: string
@@ -2758,7 +2758,7 @@ export interface Operations {
       key: string
     }
   }
-  /** Withdraw the key of a project */
+  /** Revoke a project's key */
   'DELETE /v1/people/projects/:who': {
     params: { who: string }
     answer: {
@@ -2777,7 +2777,7 @@ export interface Operations {
       untold: Array<string>
     }
   }
-  /** Take no jobs of a person or a peer id, whatever else allows them; `endJobs` also ends those that run */
+  /** Ban a person or a peer id, overriding any allow rule; `endJobs` also stops their running jobs */
   'POST /v1/people/bans': {
     body: {
       who: string
@@ -2793,7 +2793,7 @@ export interface Operations {
       withdrawn: Array<string>
     }
   }
-  /** End a ban */
+  /** Lift a ban */
   'DELETE /v1/people/bans/:who': {
     params: { who: string }
     answer: {

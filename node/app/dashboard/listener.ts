@@ -107,7 +107,7 @@ export class NodeDashboardListener {
       )
     }
     if (!pathname.startsWith(this.#path) || !this.#entrance.hasCookie(req, COOKIE))
-      return refuse(res, 401, `run \`${COMMAND}\` and open the address that it prints; each one works once`)
+      return refuse(res, 401, `run \`${COMMAND}\` and open the URL that it prints; each one works once`)
     const name = pathname.slice(this.#path.length)
     if (name.startsWith('v1/')) {
       if (!mayUse(req.method ?? '', `/${name}`)) return refuse(res, 403, 'the dashboard is not allowed to do that')

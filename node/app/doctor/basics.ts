@@ -26,7 +26,7 @@ export const nodeVersion = checkOf('node-version', 'Node', 'requester', async ()
   if (major >= OLDEST_NODE) return fine(process.version)
   return fail(
     `${process.version} is too old: ${OLDEST_NODE} or newer is needed`,
-    `${TYPED.swarm} …   (it runs on a Node of its own)`
+    `${TYPED.swarm} …   (it uses its bundled Node.js)`
   )
 })
 
@@ -34,7 +34,7 @@ export const dataFolder = checkOf('data-folder', 'data folder', 'requester', asy
   const stats = await lstat(dataDir).catch(() => undefined)
   if (stats === undefined) return await checkParent(dataDir)
   if (!stats.isDirectory())
-    return fail(`${dataDir} is not a folder`, 'choose another with --data-dir or SWARM_DATA_DIR')
+    return fail(`${dataDir} is not a directory`, 'choose another with --data-dir or SWARM_DATA_DIR')
   const findings = []
   const uid = process.getuid?.() ?? stats.uid
   if (stats.uid !== uid && uid !== 0)
@@ -45,9 +45,9 @@ export const dataFolder = checkOf('data-folder', 'data folder', 'requester', asy
   const freeBytes = bavail * bsize
   if (freeBytes < LEAST_FREE_BYTES) {
     const text = `${dataDir} has ${Math.round(freeBytes / 2 ** 20)} MiB free`
-    const fix = `du -xh --max-depth=2 ${dataDir} | sort -h   (shows what takes the space; or choose another folder with --data-dir)`
+    const fix = `du -xh --max-depth=2 ${dataDir} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`
     findings.push(
-      ...(freeBytes < FULL_BYTES ? fail(`${text}: a node cannot store what it promises there`, fix) : warn(text, fix))
+      ...(freeBytes < FULL_BYTES ? fail(`${text}: too little for the node to save its state`, fix) : warn(text, fix))
     )
   }
   return findings.length > 0 ? findings : fine(dataDir)
@@ -65,10 +65,10 @@ async function checkParent(folder: string): ReturnType<Check['run']> {
   const parent = await nearestFolder(folder)
   try {
     await access(parent, constants.W_OK)
-    return fine(`${folder} (will be made at the first start)`)
+    return fine(`${folder} (will be created on first start)`)
   } catch {
     return fail(
-      `${folder} cannot be made: ${parent} is not writable`,
+      `${folder} cannot be created: ${parent} is not writable`,
       'choose another with --data-dir or SWARM_DATA_DIR'
     )
   }
@@ -94,13 +94,11 @@ export const clock = checkOf('clock', 'clock', 'requester', async ({ config: { d
   const synchronised = await ntpState()
   if (synchronised === false) {
     return warn(
-      `${now} UTC, not synchronised; other nodes ignore this one if its clock is off by more than ${ALLOWED_SKEW_SECONDS} s`,
+      `${now} UTC, not synchronized; other nodes ignore this one if its clock is off by more than ${ALLOWED_SKEW_SECONDS} s`,
       'sudo timedatectl set-ntp true'
     )
   }
-  return fine(
-    `${now} UTC${synchronised === true ? ', synchronised' : ' (whether it is synchronised cannot be seen from here)'}`
-  )
+  return fine(`${now} UTC${synchronised === true ? ', synchronized' : ' (synchronization status unknown)'}`)
 })
 
 /** Whether systemd synchronises the clock. Undefined if there is no systemd to ask, as in containers and on macOS. */

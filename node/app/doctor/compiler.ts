@@ -6,7 +6,7 @@ import { checkOf, fine, type Finding, warn } from './check.ts'
 export const compiler = checkOf('compiler', 'C compiler', 'provider', async ({ config }) => {
   const environment = await environmentOfNode(config)
   return environment === undefined
-    ? fine('checked once Python with Ray is there')
+    ? fine('checked once Python and Ray are installed')
     : compilerFindings(await checkCompiler(environment))
 })
 

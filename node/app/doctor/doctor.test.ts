@@ -64,14 +64,14 @@ test('a data folder that others can write or that is a file is an error; a missi
   t.like((await dataFolder.run(context({ dataDir: dir })))[0], { severity: 'error', fix: `chmod go-w ${dir}` })
   writeFileSync(join(dir, 'file'), '')
   t.like((await dataFolder.run(context({ dataDir: join(dir, 'file') })))[0], { severity: 'error' })
-  t.regex((await dataFolder.run(context({ dataDir: join(dir, 'a', 'b') })))[0]?.text ?? '', /will be made/)
+  t.regex((await dataFolder.run(context({ dataDir: join(dir, 'a', 'b') })))[0]?.text ?? '', /will be created/)
 })
 
 test('a listen port that another program uses is an error with a command that avoids it', async (t) => {
   const listen = `/ip4/127.0.0.1/tcp/${await takenPort(t)}`
   const [finding] = await listenPort.run(context({ listen }))
   t.is(finding?.severity, 'error')
-  t.regex(finding?.text ?? '', /is taken/)
+  t.regex(finding?.text ?? '', /is in use/)
   t.regex(finding?.fix ?? '', /^swarm start --listen \/ip4\/127\.0\.0\.1\/tcp\/0 /)
   t.is((await listenPort.run(context({ listen }, true)))[0]?.severity, 'ok')
   t.is((await listenPort.run(context({ listen: '/ip4/127.0.0.1/tcp/0' })))[0]?.severity, 'ok')
@@ -133,6 +133,6 @@ test('a machine behind a router is told what to switch on there, or which ports 
 
 test('a firewall is named as that, and a machine that all can reach gets no advice', (t) => {
   t.regex(adviceFor({ ...HOME, udp: 'hard' }).fix, /^open TCP 4101 and UDP 51820-51899/)
-  t.regex(adviceFor({ ...ROUTER, udp: 'none' }).fix, /^let UDP out/)
+  t.regex(adviceFor({ ...ROUTER, udp: 'none' }).fix, /^allow outbound UDP/)
   t.like(adviceFor({ ...HOME, isPublic: true, udp: 'open' }), { severity: 'ok', fix: '' })
 })

@@ -5,15 +5,15 @@ import { whyNoBuilds } from '../../jobs/running/host/environments.ts'
 import { checkOf, fine, warn } from './check.ts'
 
 export const environments = checkOf('environments', 'environments', 'provider', async ({ config }) => {
-  if (!config.build) return fine('none; jobs with requirements are refused, as the settings say (--no-build)')
+  if (!config.build) return fine('none; jobs with requirements are refused, as configured (--no-build)')
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    return warn('not checked: only root on Linux can install what jobs need (--requirements)', asRoot('doctor'))
+    return warn('not checked: only root on Linux can install job requirements (--requirements)', asRoot('doctor'))
   const { environmentOfNode } = await import('../../lease/environment/environment.ts')
   const { attachProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const environment = await environmentOfNode(config)
   const attachMissing = await attachProblem()
   const why = whyNoBuilds(config, { environment, missing: [], ...given({ attachMissing }) })
-  if (why === undefined) return fine(`what jobs need is installed on demand, up to ${config.maxEnvironmentsGib} GiB`)
+  if (why === undefined) return fine(`job requirements are installed on demand, up to ${config.maxEnvironmentsGib} GiB`)
   const install = why.includes('apt-get') ? why.split(': ')[1] : undefined
   const fix = install ?? (why === attachMissing ? 'update the kernel, or start with --no-build' : TYPED.setup)
   return warn(`jobs with requirements are refused: ${why}`, fix)

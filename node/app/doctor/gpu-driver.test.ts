@@ -24,7 +24,7 @@ test('an NVIDIA GPU without its driver is found, and other devices are left alon
   t.deepEqual(
     findings.map(({ text }) => text),
     [
-      'the NVIDIA GPU at 0000:02:00.0 has the driver nouveau, with which CUDA does not work',
+      'the NVIDIA GPU at 0000:02:00.0 has the driver nouveau, which does not support CUDA',
       'the NVIDIA GPU at 0000:03:00.0 has no driver'
     ]
   )

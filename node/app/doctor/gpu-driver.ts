@@ -23,7 +23,7 @@ export async function driverFindings(
   if (devices.size > 0) return [...fine(`${notes['driver'] ?? 'loaded'}; ${notes['gpu'] ?? ''}`), ...faults, ...others]
   if (faults.length > 0) return faults
   const { remarks } = await detectGpus()
-  return warn(['no GPU can be offered, so the rest is checked without one', ...remarks].join('; '), '')
+  return warn(['no GPU can be offered, so the remaining checks run without one', ...remarks].join('; '), '')
 }
 
 /**
@@ -42,9 +42,9 @@ async function findingOf(device: string): Promise<Finding[]> {
   if ((await read('vendor')) !== NVIDIA || !DISPLAY.test(await read('class'))) return []
   const driver = await readlink(join(device, 'driver')).then(basename, () => undefined)
   if (driver !== undefined && GOOD_DRIVERS.has(driver)) return []
-  const state = driver === undefined ? 'no driver' : `the driver ${driver}, with which CUDA does not work`
+  const state = driver === undefined ? 'no driver' : `the driver ${driver}, which does not support CUDA`
   return fail(
     `the NVIDIA GPU at ${basename(device)} has ${state}`,
-    'install NVIDIA’s driver and restart   (Ubuntu: ubuntu-drivers install, Debian: apt-get install nvidia-driver)'
+    'install NVIDIA’s driver and reboot   (Ubuntu: ubuntu-drivers install, Debian: apt-get install nvidia-driver)'
   )
 }

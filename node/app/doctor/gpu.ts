@@ -56,7 +56,7 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   const environment = await environmentOfNode(config)
   if (process.getuid?.() !== 0) {
     const fix = asRoot('doctor --gpu')
-    await check('gpu-sandbox', 'sandbox', async () => fail('only root can make one and test GPUs in it', fix))
+    await check('gpu-sandbox', 'sandbox', async () => fail('only root can create a sandbox and test GPUs in it', fix))
   } else if (environment !== undefined && process.platform === 'linux') {
     await withSandboxes(environment, async (sandboxes) => {
       await examineSandbox(sandboxes, cards, check)
@@ -78,7 +78,7 @@ async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], ch
         if (problem === undefined) usable.push(card)
         else findings.push(...fail(`${card.name}: ${problem}`, ''))
       }
-      return findings.length > 0 ? findings : fine(`a job can open those of ${named(cards)}`)
+      return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(cards)}`)
     })
   }
   let compiler: CompilerReport | undefined
@@ -86,9 +86,9 @@ async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], ch
   await check('gpu-sandbox', 'sandbox', async () => {
     const devices = usable.map(({ device }) => device)
     const view = await lookInside(sandboxes, devices).catch((error: Error) => error)
-    if (view instanceof Error) return fail(`none can be made: ${view.message}`, '')
+    if (view instanceof Error) return fail(`cannot be created: ${view.message}`, '')
     ;({ compiler, listed } = view)
-    return fine(usable.length === 0 ? 'made, without a GPU' : `made, with ${named(usable)}`)
+    return fine(usable.length === 0 ? 'created, without a GPU' : `created, with ${named(usable)}`)
   })
   await check('compiler', 'C compiler', async () =>
     compilerFindings(compiler ?? (await checkCompiler(sandboxes.environment)))
@@ -101,8 +101,8 @@ async function examineSandbox(sandboxes: GpuSandboxes, cards: readonly Gpu[], ch
       const { works, problem, fix, cuda, ms } = await testGpu(sandboxes, device)
       if (!works) return fail(problem, fix)
       // ROCm's libraries come with a job, so nothing here could compute.
-      if (!isNvidia(card)) return fine('its driver answers; whether it computes is not tested')
-      return fine(`computes right; CUDA ${cuda}, ${(ms / 1000).toFixed(1)} s`)
+      if (!isNvidia(card)) return fine('its driver responds; computation was not tested')
+      return fine(`computes correctly; CUDA ${cuda}, ${(ms / 1000).toFixed(1)} s`)
     })
   }
 }
@@ -125,13 +125,13 @@ async function libraryFindings(): Promise<Finding[]> {
   if (missing.length === 0) return fine(libraries.find((path) => path.endsWith('libcuda.so.1')) ?? '')
   return fail(
     `${missing.join(' and ')} cannot be found`,
-    'install the libraries of the driver (Debian: libcuda1, Ubuntu: libnvidia-compute-VERSION), then run ldconfig'
+    'install the driver libraries (Debian: libcuda1, Ubuntu: libnvidia-compute-VERSION), then run ldconfig'
   )
 }
 
 function listFindings(listed: string[] | undefined, cards: readonly Gpu[]): Finding[] {
   if (listed === undefined)
-    return warn('jobs do not find this program', 'install it below /usr, or link it to /usr/local/bin')
+    return warn('jobs cannot find this program', 'install it under /usr, or link it to /usr/local/bin')
   // Several slices are on one GPU.
   const expected = new Set(cards.map(({ device }) => device.minor)).size
   const text = `lists ${listed.length} of ${expected}`

@@ -8,8 +8,7 @@ import { checkOf, fine, warn } from './check.ts'
 
 export const images = checkOf('images', 'container images', 'provider', async ({ config }) => {
   const { images: allowed, imageMib, dataDir } = config
-  if (allowed.includes(NO_IMAGE))
-    return fine('none; jobs with an image are refused, as the settings say (--images off)')
+  if (allowed.includes(NO_IMAGE)) return fine('none; jobs with an image are refused, as configured (--images off)')
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return warn('not checked: only root on Linux can run jobs in images', asRoot('doctor'))
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
@@ -18,14 +17,14 @@ export const images = checkOf('images', 'container images', 'provider', async ({
     const fix = why.includes('apt-get') ? why.split(': ')[1] : undefined
     return warn(
       `jobs with an image are refused: ${why}`,
-      fix ?? 'keep the data folder on ext4, xfs or btrfs, with Linux 5.19 or newer'
+      fix ?? 'keep the data directory on ext4, xfs or btrfs, with Linux 5.19 or newer'
     )
   }
-  const from = allowed.includes(ANY_IMAGE) ? 'from everywhere' : `from ${allowed.join(', ')}`
+  const from = allowed.includes(ANY_IMAGE) ? 'from any registry' : `from ${allowed.join(', ')}`
   const { libcForPackages } = await import('../../machine/privileged/capabilities.ts')
   const libc = await libcForPackages(await nearestFolder(dataDir)).catch(() => undefined)
   const packages = reaches(libc, RELEASE.libc)
-    ? `packages of ${RELEASE.title} can be added`
-    : `jobs with --apt are refused, since this system is older than ${RELEASE.title} or of another kind`
-  return fine(`images ${from} run here, and may take ${Math.round(imageMib / 1024)} GiB; ${packages}`)
+    ? `${RELEASE.title} packages can be installed`
+    : `jobs with --apt are refused because this OS is older than ${RELEASE.title} or a different distribution`
+  return fine(`images ${from} can run here and use up to ${Math.round(imageMib / 1024)} GiB; ${packages}`)
 })

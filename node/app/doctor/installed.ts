@@ -3,11 +3,11 @@ import { TYPED } from '../../core/installation.ts'
 import { checkOf, fine, warn } from './check.ts'
 
 export const installed = checkOf('running-version', 'version that runs', 'requester', async ({ status }) => {
-  if (status === undefined) return fine('known once the node runs')
+  if (status === undefined) return fine('unknown until the node is running')
   const { version, installed: view } = status
   if (view === undefined)
     return warn(
-      `${version}, without a copy of its files: a change of them can end the node`,
+      `${version}, without a private copy of its files: changing them can crash the node`,
       `${TYPED.swarm} stop   (before you update Swarm)`
     )
   if (view.newer === undefined) return fine(view.running)

@@ -38,7 +38,7 @@ test('a process that holds the store and does not answer is named', async (t) =>
   const store = await openStore({ dir: dataDir })
   const [finding] = await lastRun.run(context)
   await store.close()
-  t.like(finding, { severity: 'error', fix: `kill ${process.pid}   (if it stays: kill -9 ${process.pid})` })
+  t.like(finding, { severity: 'error', fix: `kill ${process.pid}   (if that fails: kill -9 ${process.pid})` })
 })
 
 test('a machine that shall be offered and is not gets the reason and a command', async (t) => {

@@ -26,13 +26,13 @@ export const lastRun = checkOf('last-run', 'this node', 'requester', async ({ co
   const holder = holderOf(dataDir)
   if (holder !== undefined)
     return fail(
-      `process ${holder} holds the data folder ${dataDir} and does not answer`,
-      `kill ${holder}   (if it stays: kill -9 ${holder})`
+      `process ${holder} holds the data directory ${dataDir} and is not responding`,
+      `kill ${holder}   (if that fails: kill -9 ${holder})`
     )
-  if (!existsSync(join(dataDir, 'store.pid'))) return fine('does not run')
+  if (!existsSync(join(dataDir, 'store.pid'))) return fine('not running')
   const left = countIn(join(dataDir, 'host', 'records')) === 0 ? '' : ' and left processes and networks behind'
   return warn(
-    `the last node was killed${left}; the next start removes what is left, and goes on with its jobs`,
+    `the last node was killed${left}; the next start cleans up and resumes its jobs`,
     `${TYPED.swarm} start --detach`
   )
 })
@@ -40,24 +40,33 @@ export const lastRun = checkOf('last-run', 'this node', 'requester', async ({ co
 function hangs(dataDir: string): Finding[] {
   const pid = holderOf(dataDir)
   const fix =
-    pid === undefined ? `${TYPED.swarm} stop --force` : `${TYPED.swarm} stop --force   (if it stays: kill -9 ${pid})`
-  return fail('the node runs and does not answer', fix)
+    pid === undefined ? `${TYPED.swarm} stop --force` : `${TYPED.swarm} stop --force   (if that fails: kill -9 ${pid})`
+  return fail('the node is running but not responding', fix)
 }
 
 export const offer = checkOf('offer', 'offered to others', 'provider', async ({ config, status }) => {
-  if (!config.offer) return fine('no, as the settings say (--no-offer)')
+  if (!config.offer) return fine('no, as configured (--no-offer)')
   if (status !== undefined) {
     const { notOffered, settings, closed } = status.provider
     const reason = notOffered ?? settings.runtimeMissing
     if (reason === '' && settings.offering) return fine('yes')
     if (closed !== undefined) return fine(`not now: ${reason}`)
-    return warn(`no, although it shall be: ${reason}`, `${TYPED.swarm} provider set --offer   (looks again at once)`)
+    return warn(
+      `no, although it is enabled: ${reason}`,
+      `${TYPED.swarm} provider set --offer   (checks again immediately)`
+    )
   }
   const service = new Service(config.dataDir)
   if (existsSync(service.file))
-    return warn('no: its service is installed and no node runs', `${service.typed.start}   (log: ${service.typed.log})`)
-  if (!existsSync(join(config.dataDir, 'identity.key'))) return fine('once a node runs')
-  return warn('no: no node runs', `${TYPED.swarm} start --detach   (at each boot: ${TYPED.swarm} service install)`)
+    return warn(
+      'no: its service is installed, but no node is running',
+      `${service.typed.start}   (log: ${service.typed.log})`
+    )
+  if (!existsSync(join(config.dataDir, 'identity.key'))) return fine('once a node is running')
+  return warn(
+    'no: no node is running',
+    `${TYPED.swarm} start --detach   (to start at boot: ${TYPED.swarm} service install)`
+  )
 })
 
 export const powerLimits = checkOf('power-limits', 'power limits', 'provider', async ({ config, nodeRuns }) => {
@@ -66,7 +75,7 @@ export const powerLimits = checkOf('power-limits', 'power limits', 'provider', a
   if (left.length > 0)
     return left.flatMap(([gpu, { earlierW, setW }]) =>
       warn(
-        `${gpu} still has the limit of a job, ${setW} W; the next start of the node gives back ${earlierW} W`,
+        `${gpu} still has a job's power limit, ${setW} W; the next start of the node restores ${earlierW} W`,
         `sudo nvidia-smi -i ${gpu} -pl ${earlierW}`
       )
     )
@@ -78,7 +87,7 @@ export const logs = checkOf('logs', 'logs', 'requester', async ({ config: { data
   const files = [join(dataDir, 'node.log'), events].map((file) => ({ file, size: sizeOf(file) }))
   const large = files.filter(({ size }) => size > MAX_LOG_BYTES)
   if (large.length > 0)
-    return large.flatMap(({ file, size }) => warn(`${file} takes ${mib(size)}`, `truncate -s 0 ${file}`))
+    return large.flatMap(({ file, size }) => warn(`${file} uses ${mib(size)}`, `truncate -s 0 ${file}`))
   return fine(mib(files.reduce((sum, { size }) => sum + size, 0)))
 })
 

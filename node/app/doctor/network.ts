@@ -25,7 +25,7 @@ async function tryAddress(address: string): Promise<Finding[]> {
   const free = address.replace(/\/tcp\/\d+/, '/tcp/0')
   if (error === 'EADDRINUSE')
     return fail(
-      `${address}: port ${port} is taken by another program`,
+      `${address}: port ${port} is in use by another program`,
       `swarm start --listen ${free}   (or find it: ss -ltnp 'sport = :${port}')`
     )
   if (error === 'EACCES')
@@ -33,7 +33,7 @@ async function tryAddress(address: string): Promise<Finding[]> {
       `${address}: only root may use port ${port}`,
       `swarm start --listen ${address.replace(/\/tcp\/\d+/, '/tcp/4101')}`
     )
-  return fail(`${address}: ${error}`, 'name an address of this machine: swarm start --listen /ip4/0.0.0.0/tcp/4101')
+  return fail(`${address}: ${error}`, 'specify an address of this machine: swarm start --listen /ip4/0.0.0.0/tcp/4101')
 }
 
 async function listenOnce(server: Server, host: string, port: number): Promise<string | undefined> {
@@ -51,7 +51,7 @@ export const meshPorts = checkOf('mesh-ports', 'mesh ports', 'provider', async (
   const next = meshPorts.last + 1
   const other = `${next}-${Math.min(65_535, next + meshPorts.last - meshPorts.first)}`
   return warn(
-    `${range}: ${taken.join(', ')} taken, by jobs that run here or by another program`,
+    `${range}: ${taken.join(', ')} in use by hosted jobs or another program`,
     `if it is another program: swarm start --mesh-ports ${other}`
   )
 })
@@ -70,9 +70,9 @@ async function takenPort(port: number): Promise<number | undefined> {
 }
 
 export const bootstrap = checkOf('bootstrap', 'bootstrap', 'requester', async ({ config }) => {
-  if (config.bootstrap.length === 0) return fine('none set: the node joins through remembered peers and mDNS')
+  if (config.bootstrap.length === 0) return fine('none set: the node joins through known peers and mDNS')
   const findings = (await Promise.all(config.bootstrap.map(tryBootstrap))).flat()
-  return findings.length > 0 ? findings : fine(`${config.bootstrap.length} answer`)
+  return findings.length > 0 ? findings : fine(`${config.bootstrap.length} responding`)
 })
 
 /** Empty if it answers. */
@@ -82,14 +82,14 @@ async function tryBootstrap(address: string): Promise<Finding[]> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>()
   const socket = connect({ host, port, timeout: DIAL_TIMEOUT_MS })
   socket.on('connect', () => resolve(undefined))
-  socket.on('timeout', () => resolve(`no answer within ${DIAL_TIMEOUT_MS / 1000} s`))
+  socket.on('timeout', () => resolve(`no response within ${DIAL_TIMEOUT_MS / 1000} s`))
   socket.on('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message))
   const error = await promise.finally(() => socket.destroy())
   return error === undefined
     ? []
     : warn(
         `${address}: ${error}`,
-        'ask its owner whether it runs, and for the address that `swarm start` prints there; this node starts without it'
+        'ask its owner whether it is running, and for the address that `swarm start` prints there; this node starts without it'
       )
 }
 
@@ -98,8 +98,8 @@ async function tryList(address: string): Promise<Finding[]> {
   const listed = await resolveList(multiaddr(address)).catch(() => [])
   const findings = await Promise.all(listed.map(async (one) => await tryBootstrap(one.toString())))
   if (findings.some(({ length }) => length === 0)) return []
-  const text = listed.length === 0 ? 'the name has no list of nodes' : `none of its ${listed.length} nodes answers`
-  return warn(`${address}: ${text}`, 'ask its owner; the TXT records are in docs/networks.md')
+  const text = listed.length === 0 ? 'the DNS name lists no nodes' : `none of its ${listed.length} nodes responds`
+  return warn(`${address}: ${text}`, 'ask its owner; the TXT records are described in docs/networks.md')
 }
 
 /** `/ip4/127.0.0.1/tcp/4101/p2p/…` → host and port. */

@@ -34,13 +34,16 @@ async function whyCopied(dataDir: string): Promise<string> {
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   // Before the first start there is no data folder.
   const problem = await mountProblem('overlay', dataDir).catch(() => undefined)
-  return problem === undefined ? '' : `; each job copies its files, since there are no overlays here (${problem})`
+  return problem === undefined ? '' : `; each job copies its files, because overlayfs is unavailable (${problem})`
 }
 
 export const python = checkOf('python-environment', 'Python with Ray', 'provider', async ({ config }) => {
   const found = await environmentOfNode(config)
   if (found !== undefined && !isCurrent(found))
-    return warn(`the packages beside Ray are not those of this version of Swarm, and jobs wait longer`, TYPED.setup)
+    return warn(
+      `the packages installed with Ray do not match this version of Swarm, so jobs start more slowly`,
+      TYPED.setup
+    )
   if (found !== undefined) return fine(`Ray ${found.rayVersion}, Python ${found.pythonVersion} in ${found.path}`)
   try {
     const { version } = await findPython(config.python)
@@ -61,7 +64,7 @@ export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status 
   const found = gpus.length === 0 ? `none; the CPU is offered${claimed}${others}` : names
   return [
     ...(gpus.length > 0 || problems.length === 0 ? fine(found) : []),
-    ...problems.flatMap((problem) => warn(problem, 'nvidia-smi   (shows what the driver says)')),
+    ...problems.flatMap((problem) => warn(problem, "nvidia-smi   (shows the driver's status)")),
     // A GPU that its owner uses needs no repair.
     ...(status?.provider.settings.withheld ?? [])
       .filter(({ ownUse }) => ownUse === undefined)
@@ -72,13 +75,14 @@ export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status 
 })
 
 export const internet = checkOf('egress', 'internet for jobs', 'provider', async ({ config }) => {
-  if (config.egress === 'none') return fine('none; jobs reach only each other (--egress internet changes that)')
+  if (config.egress === 'none')
+    return fine('none; jobs reach only each other (--egress internet allows internet access)')
   if (process.getuid?.() !== 0)
     return warn('jobs may reach the internet; only root can check whether that works', asRoot('doctor'))
   const { canCountConnections, egressProblem } = await import('../../machine/privileged/egress/egress.ts')
   const missing = await egressProblem()
   if (missing !== undefined)
-    return fail(`jobs cannot reach the internet from here: ${missing}`, 'mend this, or start with --egress none')
-  if (await canCountConnections()) return fine('jobs that ask for it reach public addresses through the default route')
+    return fail(`jobs cannot reach the internet from here: ${missing}`, 'fix this, or start with --egress none')
+  if (await canCountConnections()) return fine('jobs that request it reach public addresses through the default route')
   return warn('jobs may reach the internet, but their open connections cannot be limited', 'modprobe nft_connlimit')
 })

@@ -6,7 +6,7 @@ import { ReachKind, type ReachView } from '../../network/reach.ts'
 import { checkOf, type Finding, fine, warn } from './check.ts'
 
 export const reach = checkOf('reach', 'reached by others', 'provider', async ({ config, status }) => {
-  if (status?.reach === undefined) return fine('known once the node runs: start it, and run this again')
+  if (status?.reach === undefined) return fine('unknown until the node is running: start it and run this again')
   return reachFindings(status.reach, config, ownAddress())
 })
 
@@ -16,7 +16,7 @@ export function reachFindings(view: ReachView, config: Config, host: string): Fi
   const udp = `${config.meshPorts.first}-${config.meshPorts.last}`
   switch (kind) {
     case ReachKind.noUdp:
-      return warn(text, `let UDP out and its answers in at your network's firewall, for ports ${udp} of ${host}`)
+      return warn(text, `allow outbound UDP and its replies in your network's firewall, for ports ${udp} of ${host}`)
     case ReachKind.unknown:
       return warn(text, 'join through another node: SWARM_BOOTSTRAP=<the address that its `swarm start` prints>')
     case ReachKind.local:
@@ -37,13 +37,13 @@ export function reachFindings(view: ReachView, config: Config, host: string): Fi
 /** How the ports of a router are opened, by what it said when it was asked to forward one. */
 function openPorts({ router, seenAs = '' }: ReachView, config: Config, host: string): string {
   if (router?.state === 'behind-another')
-    return `ask your internet provider for a public IPv4 address: that of your router, ${router.externalAddress}, is none, so forwarded ports lead nowhere`
+    return `ask your ISP for a public IPv4 address: your router's address, ${router.externalAddress}, is not public, so port forwarding has no effect`
   const port = tcpPort(config)
   const { first, last } = config.meshPorts
   const byHand = `forward TCP ${port} and UDP ${first}-${last} to ${host} in the router's settings, and start with --announce /ip4/${seenAs}/tcp/${port}`
   if (!config.mapPorts)
     return `start without --no-map-ports, so that the router is asked to forward ports; or ${byHand}`
-  return `switch on UPnP or NAT-PMP in the router's settings; or ${byHand}`
+  return `enable UPnP or NAT-PMP in the router's settings; or ${byHand}`
 }
 
 function tcpPort({ listen }: Config): string {

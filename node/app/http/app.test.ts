@@ -397,7 +397,7 @@ test('a program runs with the fields of a job file, and a mistake in them is nam
   t.like(node.calls.at(-1), ['submit', { command: SUBMISSION.command }])
   t.deepEqual(await (await send('GET', `/v1/jobs/${JOB}/advice`)).json(), { lines: [`${JOB} was unlucky`] })
   for (const [job, problem] of [
-    [{ gpu: 1 }, /job: there is no field gpu; did you mean gpus\?/],
+    [{ gpu: 1 }, /job: unknown field gpu; did you mean gpus\?/],
     [{ maxTime: '3' }, /job\.maxTime: must be a number with a unit/]
   ] as const) {
     const refused = await run(job)

@@ -89,14 +89,14 @@ export async function listenForDashboard(
         .end('<!doctype html><title>Swarm</title><meta http-equiv="refresh" content="0;url=/">\n')
     }
     if (!entrance.hasCookie(req, cookieName))
-      return refuse(res, 401, `run \`${command}\` and open the address that it prints; each one works once`)
+      return refuse(res, 401, `run \`${command}\` and open the URL that it prints; each one works once`)
     try {
       await forward(tunnel, policy, req, res)
     } catch (error) {
       if (res.headersSent) res.destroy()
       // While a job goes on elsewhere its page does not answer, so the browser asks again until it does.
       else
-        refuse(res, 502, `the job does not answer yet, and this page asks again: ${(error as Error).message}`, {
+        refuse(res, 502, `the job is not responding yet; this page will retry: ${(error as Error).message}`, {
           refresh: '3'
         })
     }
@@ -149,9 +149,7 @@ async function forward(
     answer.on('error', reject).on('close', () => connection.destroy())
   })
   // Without a listener for it, Node would close the connection on an unexpected upgrade and emit no error.
-  asked
-    .on('error', reject)
-    .on('upgrade', () => reject(new Error('it switched protocols although nothing asked for it')))
+  asked.on('error', reject).on('upgrade', () => reject(new Error('it switched protocols without an upgrade request')))
   req.pipe(asked)
   await promise.finally(() => connection.destroy())
 }

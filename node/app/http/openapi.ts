@@ -55,7 +55,7 @@ export function openApi(version: string, routes: Hono['routes']): Json {
     info: {
       title: 'Swarm node',
       version,
-      description: 'The local API of a Swarm node, served on the unix socket in its data folder.',
+      description: 'The local API of a Swarm node, served on the unix socket in its data directory.',
       license: { name: 'Apache 2.0', identifier: 'Apache-2.0' }
     },
     servers: [{ url: 'http://localhost' }],

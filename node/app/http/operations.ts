@@ -30,49 +30,49 @@ const done = (what: string): z.ZodType => z.object({ [what]: z.boolean() })
 /** By `METHOD path`, with parameters in the path as hono writes them. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /v1/settings': [
-    'The settings with which this node was started, and where each comes from',
+    'The settings this node was started with, and the source of each',
     z.object({ settings: z.array(ConfigRowSchema) })
   ],
   'GET /v1/status': ['Identity, addresses and reachability of this node, and what it offers', node.StatusSchema],
   'GET /v1/peers': ['Known and connected peers', node.PeersSchema],
   'GET /v1/metrics': ['Prometheus metrics', Text, 200, 'text/plain'],
   'GET /v1/events': ['Live events, as server-sent events', jobs.EventSchema, 200, 'text/event-stream'],
-  'POST /v1/dashboard': ["Open this node's page on loopback; the address works once", node.NodeDashboardSchema],
+  'POST /v1/dashboard': ["Open this node's dashboard on loopback; the URL works once", node.NodeDashboardSchema],
   'PUT /v1/dashboard/network': [
-    'Open the page for phones and other machines at this address, with TLS; they may look, pause and stop',
+    'Expose the dashboard to phones and other machines at this address, with TLS; they can view, pause and stop',
     node.NetworkDashboardSchema
   ],
-  'DELETE /v1/dashboard/network': ['Close it for other machines', done('closed')],
+  'DELETE /v1/dashboard/network': ['Stop exposing the dashboard to other machines', done('closed')],
   'POST /v1/shutdown': ['Stop this node', done('stopping')],
-  'POST /v1/drain': ['Take no new jobs of others, and let those that run here end', node.ProviderSchema],
+  'POST /v1/drain': ['Stop accepting new jobs and let hosted jobs finish', node.ProviderSchema],
   'POST /v1/providers/search': ['Search the network for providers', ProvidersSchema],
   'GET /v1/provider': ['What this node offers, and its leases', node.ProviderSchema],
   'GET /v1/provider/usage': [
-    "How busy this machine's GPUs, cores and memory are and were in the last day, whoever uses them",
+    "Current and last-day utilization of this machine's GPUs, CPU cores and memory, by any process",
     node.MachineUsageSchema
   ],
   'PATCH /v1/provider': ['Change what this node offers', node.ProviderSchema],
-  'POST /v1/provider/pause': ['Take no new jobs of others for some time', node.ProviderSchema],
+  'POST /v1/provider/pause': ['Pause accepting new jobs for some time', node.ProviderSchema],
   'GET /v1/provider/history': [
-    'What has run on this machine from `fromAt` to `toAt`: whose it was, and how much it took',
+    'Jobs hosted on this machine from `fromAt` to `toAt`, with their requesters and usage',
     z.object({ jobs: z.array(node.HostedSchema) })
   ],
   'GET /v1/provider/missed': [
-    'Jobs of the last `days` that this machine could have run, had it cost less',
+    'Jobs in the last `days` that this machine could have run at a lower price',
     node.MissedSchema
   ],
   'POST /v1/provider/end': [
-    'End one job of somebody else that runs here; it may save its work first',
+    'Stop one hosted job; it can save a checkpoint first',
     z.object({ ending: z.array(z.string()) })
   ],
-  'POST /v1/provider/resume': ['Take jobs again, after a pause or a drain', node.ProviderSchema],
+  'POST /v1/provider/resume': ['Resume accepting jobs after a pause or a drain', node.ProviderSchema],
   'POST /v1/run/job': [
     'Run a program, with the fields of a job file; paths in it are relative to `folder`',
     RunningSchema,
     201
   ],
   'POST /v1/run/map': [
-    'Run a program for many pieces, with the fields of a job file; paths are relative to `folder`',
+    'Run a program over many inputs, with the fields of a job file; paths are relative to `folder`',
     MapSchema,
     201
   ],
@@ -86,31 +86,28 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     ServiceSchema,
     201
   ],
-  'GET /v1/jobs': ['Jobs that this node requested, the newest first', jobs.JobsSchema],
+  'GET /v1/jobs': ['Jobs that this node requested, newest first', jobs.JobsSchema],
   'POST /v1/jobs': ['Pack, journal and offer a job', jobs.SubmittedSchema, 201],
   'POST /v1/jobs/forecast': [
-    'How long a program will probably run and how soon it begins, by earlier runs; nobody is asked',
+    "Estimate a program's run time and start delay from earlier runs, without contacting providers",
     jobs.ForecastSchema
   ],
   'GET /v1/jobs/:job/advice': [
-    'Why a job has not succeeded and what helps, in lines',
+    'Why a job failed and what to try, as lines of text',
     z.object({ lines: z.array(z.string()) })
   ],
   'GET /v1/jobs/:job': ['State of a job', jobs.JobSchema],
   'GET /v1/jobs/:job/submission': [
-    'How a job was asked for, without the values of variables',
+    'The submission of a job, without the values of environment variables',
     jobs.EarlierSubmissionSchema
   ],
   'GET /v1/jobs/:job/story': ['Events, spans and receipts of a job', jobs.EventHistorySchema],
-  'GET /v1/jobs/:job/logs': ['Bytes of the log from an offset on', Text, 200, 'application/octet-stream'],
+  'GET /v1/jobs/:job/logs': ['Bytes of the log, starting at an offset', Text, 200, 'application/octet-stream'],
   'GET /v1/jobs/:job/wait': ['Wait until a job reaches a phase', jobs.JobSchema],
   'POST /v1/jobs/:job/stop': ['Stop a job', jobs.JobSchema],
   'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', jobs.JobSchema],
-  'POST /v1/jobs/:job/replace': [
-    'Let another provider take the place of one, now or once the program has stored something',
-    jobs.JobSchema
-  ],
-  'POST /v1/jobs/:job/result': ['Result of an ended job', jobs.ResultSchema],
+  'POST /v1/jobs/:job/replace': ["Replace a provider, now or after the program's next checkpoint", jobs.JobSchema],
+  'POST /v1/jobs/:job/result': ['Result of a finished job', jobs.ResultSchema],
   'GET /v1/jobs/:job/attach': [
     'Connect to a shell or the SSH server in a running job, with the header `Upgrade: swarm-attach`',
     Text,
@@ -120,149 +117,143 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /v1/jobs/:job/dashboard': ["Open the job's Ray dashboard on loopback", jobs.DashboardSchema],
   'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", done('closed')],
   'POST /v1/jobs/:job/forward': [
-    'Forward ports of this machine into a running job while this request is open, and say what happens to them',
+    'Forward local ports to a running job while this request is open, and stream their status',
     jobs.ForwardEventSchema,
     200,
     'text/event-stream'
   ],
   'POST /v1/jobs/:job/notebook': ['Open the JupyterLab of a `swarm notebook` on loopback', jobs.DashboardSchema],
   'GET /v1/jobs/:job/road': [
-    'The story of a job without messages, reports and receipts, which are most of a long one',
+    'The timeline of a job, without messages, reports and receipts, which make up most of a long one',
     jobs.TimelineSchema
   ],
-  'GET /v1/jobs/:job/reports': ['What the program reported over time, in at most 1,000 points', jobs.ReportsSchema],
+  'GET /v1/jobs/:job/reports': [
+    'Metrics that the program reported over time, in at most 1,000 points',
+    jobs.ReportsSchema
+  ],
   'POST /v1/jobs/:job/again': [
-    'Submit a job of `swarm run` once more, with other flags if `flags` has any',
+    'Resubmit a job from `swarm run`, with any changes in `flags`',
     jobs.SubmittedSchema,
     201
   ],
-  'GET /v1/jobs/:job/files': ['The files that came back of a job that has ended, by provider', jobs.FilesSchema],
+  'GET /v1/jobs/:job/files': ['The downloaded files of a finished job, by provider', jobs.FilesSchema],
   'GET /v1/jobs/:job/file': ['One of these files, or its first `limit` bytes', Text, 200, 'application/octet-stream'],
   'GET /v1/receipts': ['Receipts of this node', ReceiptsSchema],
-  'GET /v1/receipts/sum': [
-    'What this machine gave others and what this node took of others, in all and by day',
-    GivenTakenSchema
-  ],
-  'POST /v1/receipts/verify': ['Check a receipt', VerdictSchema],
-  'GET /v1/data': ['Named data sets, and the size of the cache', DataListSchema],
-  'POST /v1/data': ['Name a data set and hash it', DataSchema, 201],
+  'GET /v1/receipts/sum': ['Usage that this node provided and consumed, in total and by day', GivenTakenSchema],
+  'POST /v1/receipts/verify': ['Verify a receipt', VerdictSchema],
+  'GET /v1/data': ['Named datasets, and the size of the cache', DataListSchema],
+  'POST /v1/data': ['Register a named dataset and hash it', DataSchema, 201],
   'PUT /v1/data/hub-token': [
-    "Read gated and private models of a hub with this token, for this node's own jobs",
+    "Set the token for a hub's gated and private models, for this node's own jobs",
     done('kept')
   ],
-  'PUT /v1/data/image-login': [
-    "Read a private container image with this login, for this node's own jobs",
-    done('kept')
-  ],
-  'DELETE /v1/data/:name': ['Forget the name of a data set', done('removed')],
+  'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
+  'DELETE /v1/data/:name': ['Remove the name of a dataset', done('removed')],
   'GET /v1/studies': ['All studies of this node', StudiesSchema],
-  'POST /v1/studies': ['Start a study, or continue one with the same settings', StudySchema, 201],
+  'POST /v1/studies': ['Start a study, or resume one with the same settings', StudySchema, 201],
   'GET /v1/studies/:study': ['State of a study', StudySchema],
   'GET /v1/studies/:study/wait': ['Wait until a study changes', StudySchema],
-  'POST /v1/studies/:study/resume': ['Continue a study that was stopped', StudySchema],
+  'POST /v1/studies/:study/resume': ['Resume a stopped study', StudySchema],
   'POST /v1/studies/:study/stop': ['Stop a study and its trials', StudySchema],
-  'DELETE /v1/studies/:study': ['Forget a study; its output stays', done('removed')],
-  'GET /v1/steps': ['Steps of files that this node looks after', StepsListSchema],
-  'POST /v1/steps': [
-    'Start jobs that depend on each other, or go on with what has failed or changed of them',
-    StepsSchema,
-    201
-  ],
-  'GET /v1/steps/:steps': ['State of steps', StepsSchema],
-  'GET /v1/steps/:steps/wait': ['Wait until steps have changed since version `since`', StepsSchema],
-  'POST /v1/steps/:steps/stop': ['Stop steps and their jobs', StepsSchema],
-  'DELETE /v1/steps/:steps': ['Forget steps that do not run; their results stay', done('removed')],
+  'DELETE /v1/studies/:study': ['Remove a study; its output is kept', done('removed')],
+  'GET /v1/steps': ['All pipelines of this node', StepsListSchema],
+  'POST /v1/steps': ['Start a pipeline, or rerun its failed and changed steps', StepsSchema, 201],
+  'GET /v1/steps/:steps': ['State of a pipeline', StepsSchema],
+  'GET /v1/steps/:steps/wait': ['Wait until a pipeline has changed since version `since`', StepsSchema],
+  'POST /v1/steps/:steps/stop': ['Stop a pipeline and its jobs', StepsSchema],
+  'DELETE /v1/steps/:steps': ['Remove a pipeline that is not running; its results are kept', done('removed')],
   'GET /v1/maps': ['All maps of this node', MapsSchema],
   'POST /v1/maps': [
-    'Run a program for many pieces. One with the same name does only what is missing or has changed',
+    'Run a program over many inputs. A map with the same name runs only missing or changed pieces',
     MapSchema,
     201
   ],
   'GET /v1/maps/:map': ['State of a map', MapSchema],
   'GET /v1/maps/:map/wait': ['Wait until a map changes', MapSchema],
-  'POST /v1/maps/:map/resume': ['Go on with a map that has ended', MapSchema],
+  'POST /v1/maps/:map/resume': ['Resume a map that has ended', MapSchema],
   'POST /v1/maps/:map/stop': ['Stop a map and its jobs', MapSchema],
-  'DELETE /v1/maps/:map': ['Forget a map; its results stay', done('removed')],
+  'DELETE /v1/maps/:map': ['Remove a map; its results are kept', done('removed')],
   'GET /v1/services': ['All services of this node, with their address and key', ServicesSchema],
-  'POST /v1/services': ['Start a service, or change the one with this name without a break', ServiceSchema, 201],
+  'POST /v1/services': ['Start a service, or update the one with this name without downtime', ServiceSchema, 201],
   'GET /v1/services/:service': ['State of a service', ServiceSchema],
   'GET /v1/services/:service/wait': ['Wait until a service changes', ServiceSchema],
-  'PATCH /v1/services/:service': ['Change the number of replicas; with 0 the service rests', ServiceSchema],
+  'PATCH /v1/services/:service': ['Change the number of replicas; 0 scales the service to zero', ServiceSchema],
   'POST /v1/services/:service/replace': [
-    'Let the old program end before the changed one runs, if no provider has room for both',
+    'Stop the old version before the new one starts, if no provider has capacity for both',
     ServiceSchema
   ],
   'DELETE /v1/services/:service': ['Stop a service and its replicas', done('stopped')],
   'GET /v1/sharing/keys': [
-    'Keys and invitations of other people, with what they have used',
+    'Keys and invitations issued to other people, with their usage',
     z.object({ keys: z.array(sharing.KeySchema) })
   ],
   'POST /v1/sharing/keys': [
-    'Make a key for programs of other machines',
+    'Create an API key for clients on other machines',
     sharing.KeySchema.and(z.object({ key: z.string() })),
     201
   ],
-  'DELETE /v1/sharing/keys/:name': ['Withdraw a key or an invitation', done('removed')],
+  'DELETE /v1/sharing/keys/:name': ['Revoke a key or an invitation', done('removed')],
   'POST /v1/sharing/invitations': [
     'Invite another node to a service',
     sharing.KeySchema.and(z.object({ invitation: z.string() })),
     201
   ],
-  'POST /v1/sharing/joined': ['Accept an invitation of another node', sharing.JoinedSchema, 201],
-  'DELETE /v1/sharing/joined/:name': ['Stop using a service of another node', done('left')],
-  'PUT /v1/sharing/network': ['Let programs of other machines in at this address', sharing.NetworkSchema],
-  'DELETE /v1/sharing/network': ['Let only programs of this machine and invited nodes in', sharing.NetworkSchema],
+  'POST /v1/sharing/joined': ['Accept an invitation from another node', sharing.JoinedSchema, 201],
+  'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", done('left')],
+  'PUT /v1/sharing/network': ['Expose the services to other machines at this address', sharing.NetworkSchema],
+  'DELETE /v1/sharing/network': ['Restrict the services to this machine and invited nodes', sharing.NetworkSchema],
   'POST /v1/services/:service/chat': [
-    "Talk to a served model; the answer comes in pieces, in the form of OpenAI's API",
+    "Chat with a served model; the response is streamed in OpenAI's format",
     Text,
     200,
     'text/event-stream'
   ],
-  'POST /v1/uploads': ['Begin to upload a folder, for a job that runs in it', z.object({ upload: z.string() }), 201],
-  'PUT /v1/uploads/:upload/file': ['Add a file to it; the body is its content', done('added'), 201],
+  'POST /v1/uploads': ["Start uploading a job's working directory", z.object({ upload: z.string() }), 201],
+  'PUT /v1/uploads/:upload/file': ['Add a file to an upload; the body is its content', done('added'), 201],
   'POST /v1/uploads/:upload/run': [
-    'Run a program in the folder, with flags of `swarm run`. What `swarm run` leaves out is left out',
+    'Run a program in the uploaded directory, with the flags of `swarm run` and the same file exclusions',
     jobs.SubmittedSchema,
     201
   ],
   'POST /v1/notebooks': ['Start JupyterLab on a leased machine', jobs.SubmittedSchema, 201],
-  'DELETE /v1/uploads/:upload': ['Forget an uploaded folder', done('removed')],
+  'DELETE /v1/uploads/:upload': ['Remove an uploaded directory', done('removed')],
   'GET /v1/network-file': [
-    "The newest file that the keepers of this node's network have signed",
+    "The latest network file signed by the maintainers of this node's network",
     node.PackedFileSchema
   ],
-  'POST /v1/network-file': ['Take a newer network file, and pass it on to others', node.NetworkFileSchema, 201],
-  'GET /v1/people': [
-    'Friends, whose jobs may run here, bans, and invitations that nobody has used yet',
-    people.PeopleSchema
+  'POST /v1/network-file': [
+    'Accept a newer network file and distribute it to other nodes',
+    node.NetworkFileSchema,
+    201
   ],
+  'GET /v1/people': ['Friends, bans and unused invitations', people.PeopleSchema],
   'POST /v1/people/invitations': [
-    'Make an invitation for one machine of a friend',
+    "Create an invitation for one of a friend's machines",
     z.object({ invitation: z.string() }),
     201
   ],
   'POST /v1/people/friends': [
-    'Accept the invitation of a friend: jobs of both sides may run at the other one',
+    "Accept a friend's invitation: each side can then run jobs on the other's machine",
     people.FriendSchema,
     201
   ],
-  'DELETE /v1/people/friends/:who': ['Take no more jobs of a friend', people.FriendSchema],
+  'DELETE /v1/people/friends/:who': ['Stop accepting jobs from a friend', people.FriendSchema],
   'GET /v1/people/projects': [
-    'Projects of which fresh machines use those of friends',
+    "Projects whose ephemeral machines can use friends' machines",
     z.object({ projects: z.array(people.ProjectSchema) })
   ],
   'POST /v1/people/projects': [
-    'Make a key with which fresh machines of a project use those of friends, within limits',
+    "Create a key that lets a project's ephemeral machines use friends' machines, within limits",
     z.object({ key: z.string() }),
     201
   ],
-  'DELETE /v1/people/projects/:who': ['Withdraw the key of a project', people.ProjectRemovedSchema],
+  'DELETE /v1/people/projects/:who': ["Revoke a project's key", people.ProjectRemovedSchema],
   'POST /v1/people/bans': [
-    'Take no jobs of a person or a peer id, whatever else allows them; `endJobs` also ends those that run',
+    'Ban a person or a peer id, overriding any allow rule; `endJobs` also stops their running jobs',
     people.BannedSchema,
     201
   ],
-  'DELETE /v1/people/bans/:who': ['End a ban', people.BanViewSchema],
+  'DELETE /v1/people/bans/:who': ['Lift a ban', people.BanViewSchema],
   'GET /openapi.json': ['This document']
 }
 
@@ -271,25 +262,25 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
  * or get it. A schema stands after those that it has in it.
  */
 export const NAMED_SCHEMAS: ReadonlyArray<readonly [string, string, z.ZodType, 'input' | 'output']> = [
-  ['JobFields', 'What a program is and needs: the fields of a job file.', jobSchema(), 'input'],
-  ['TrialJob', 'What a trial of a study is and needs.', jobSchema('study'), 'input'],
-  ['ReplicaJob', 'What a replica of a service is and needs.', jobSchema('service'), 'input'],
+  ['JobFields', 'A program and its requirements: the fields of a job file.', jobSchema(), 'input'],
+  ['TrialJob', "The program and requirements of a study's trial.", jobSchema('study'), 'input'],
+  ['ReplicaJob', "The program and requirements of a service's replica.", jobSchema('service'), 'input'],
   [
     'ProgramJob',
-    'What the jobs of a map, a study or a service have in common, as a node takes it.',
+    'The settings shared by the jobs of a map, a study or a service, in the form that the node accepts.',
     jobs.ProgramJobSchema,
     'input'
   ],
-  ['EndCause', 'Why a job has ended.', EndCauseSchema, 'output'],
-  ['Outcome', 'How a job has ended.', OutcomeSchema, 'output'],
-  ['Unit', 'A GPU, or the part of a machine without one that a job gets.', Unit, 'output'],
-  ['JobState', 'Where a job stands.', jobs.JobSchema, 'output'],
-  ['Receipt', 'What both sides have signed of a lease.', ReceiptSchema, 'output'],
-  ['NodeEvent', 'Something that has happened. Most events have more fields of their own.', jobs.EventSchema, 'output'],
-  ['MapState', 'Where a map stands.', MapSchema, 'output'],
-  ['StepsState', 'Where the steps of a file stand.', StepsSchema, 'output'],
-  ['StudyState', 'Where a study stands.', StudySchema, 'output'],
-  ['ServiceState', 'Where a service stands.', ServiceSchema, 'output'],
+  ['EndCause', 'Why a job ended.', EndCauseSchema, 'output'],
+  ['Outcome', 'How a job ended.', OutcomeSchema, 'output'],
+  ['Unit', 'A GPU, or the share of a CPU-only machine that a job gets.', Unit, 'output'],
+  ['JobState', 'The state of a job.', jobs.JobSchema, 'output'],
+  ['Receipt', 'The usage record of a lease, signed by both sides.', ReceiptSchema, 'output'],
+  ['NodeEvent', 'An event. Most events have additional fields.', jobs.EventSchema, 'output'],
+  ['MapState', 'The state of a map.', MapSchema, 'output'],
+  ['StepsState', 'The state of a pipeline.', StepsSchema, 'output'],
+  ['StudyState', 'The state of a study.', StudySchema, 'output'],
+  ['ServiceState', 'The state of a service.', ServiceSchema, 'output'],
   ['ProviderState', 'What a node offers, and its leases.', node.ProviderSchema, 'output'],
   ['NodeStatus', 'Identity, addresses and reachability of a node, and what it offers.', node.StatusSchema, 'output']
 ]

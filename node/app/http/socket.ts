@@ -64,7 +64,7 @@ export async function isAlive(path: string): Promise<boolean> {
  */
 export async function listenOn(server: Server, path: string): Promise<void> {
   await makeOwnFolder(dirname(path))
-  if (await isAlive(path)) throw new SocketTakenError(`a node is running already and answers at ${path}`)
+  if (await isAlive(path)) throw new SocketTakenError(`a node is already running at ${path}`)
   const fresh = `${path}.${process.pid}`
   await rm(fresh, { force: true })
   const listening = Promise.withResolvers<void>()
@@ -87,6 +87,6 @@ async function checkOwner(folder: string): Promise<void> {
   const stats = await lstat(folder).catch(() => undefined)
   if (self === undefined || stats === undefined || stats.uid === self) return
   throw new SocketFolderError(
-    `${folder} belongs to user ${stats.uid} and not to you (${self}): choose another folder with --data-dir`
+    `${folder} belongs to user ${stats.uid} and not to you (${self}): choose another directory with --data-dir`
   )
 }

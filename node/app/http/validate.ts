@@ -70,7 +70,7 @@ function problemText(schema: z.ZodType, error: z.ZodError): string {
 function unknownText(schema: z.ZodType, { path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKeys): string {
   const known = keysAt(schema, path as FieldPath)
   const nearest = nearestName(key, known)
-  return `there is no field ${key}; ${nearest === undefined ? `accepted are ${known.join(', ')}` : `did you mean ${nearest}?`}`
+  return `unknown field ${key}; ${nearest === undefined ? `accepted fields: ${known.join(', ')}` : `did you mean ${nearest}?`}`
 }
 
 /** Messages of fields that people also write into files say only what is accepted, such as `true or false`. */

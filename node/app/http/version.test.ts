@@ -39,6 +39,6 @@ test('a command notes once that the node has another version', async (t) => {
   const lines: string[] = []
   for (let answer = 0; answer < 3; answer++) noteOtherVersion(response, (text) => void lines.push(text))
   t.deepEqual(lines, [
-    `note: the running node is swarm 99.0.0, and this command is ${swarmVersion()}; to bring both together: scripts/swarm update\n`
+    `note: the running node is swarm 99.0.0, and this command is ${swarmVersion()}; to use the same version: scripts/swarm update\n`
   ])
 })

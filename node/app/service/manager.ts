@@ -88,7 +88,7 @@ export class Service {
   get typed(): { log: string; start: string; restart: string } {
     if (this.#isMac)
       return {
-        log: 'the file node.log in the data folder',
+        log: 'node.log in the data directory',
         start: `launchctl bootstrap gui/${this.#machine.uid} ${this.file} || launchctl kickstart ${this.#target}`,
         restart: `launchctl kickstart -k ${this.#target}`
       }
@@ -169,8 +169,8 @@ export class Service {
   #throwWithoutManager({ swarm, dataDir }: ServiceOptions): void {
     if (this.#isMac || (this.#machine.platform === 'linux' && this.#machine.hasSystemd())) return
     throw new ServiceError(
-      'this machine has no systemd, which starts services at boot',
-      `start the node now: ${swarm} start --detach --data-dir ${dataDir}   (and at each boot: add "@reboot" and this command to \`crontab -e\`)`
+      'systemd is needed to start services at boot, and this machine does not have it',
+      `start the node now: ${swarm} start --detach --data-dir ${dataDir}   (to start at boot: add "@reboot" and this command to \`crontab -e\`)`
     )
   }
 }

@@ -70,7 +70,7 @@ export function quietly(command, args, options = {}) {
       if (code === 0) return resolve()
       reject(
         new SetupError(
-          `${bothEnds(output)}\n\n${command} ${args.join(' ')} ended with ${signal ?? code}; see its output above`
+          `${bothEnds(output)}\n\n${command} ${args.join(' ')} exited with ${signal ?? code}; see its output above`
         )
       )
     })

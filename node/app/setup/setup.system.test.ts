@@ -39,7 +39,7 @@ asRoot(
     // The second time no package is left to remove. `--data` removes only files of Swarm, even an invalid identity.
     const all = await swarm(['setup', '--remove', '--data', '--json'], { cwd: workDir, env })
     t.is(dpkgCalls().split('\n').length, 3)
-    t.regex(all.stderr, /what jobs left on this host was not removed: .*identity\.key is not a node's key/)
+    t.regex(all.stderr, /could not clean up after jobs on this host: .*identity\.key is not a node's key/)
     t.is(all.code, 0)
     t.false(existsSync(join(dataDir, 'identity.key')))
     t.false(existsSync(join(dataDir, 'config.json')))
@@ -52,6 +52,6 @@ test('--data without --remove is refused and removes nothing', async (t) => {
   writeFileSync(join(dataDir, 'config.json'), '{}')
   const { code, stderr } = await swarm(['setup', '--data'], { cwd: workDir, env })
   t.is(code, 2)
-  t.regex(stderr, /--data goes with --remove/)
+  t.regex(stderr, /--data requires --remove/)
   t.true(existsSync(join(dataDir, 'config.json')))
 })

@@ -41,9 +41,7 @@ const installedPackages = (): string[] => readLists(noteFile(), { packages: [] a
  */
 export async function setUp(python?: string): Promise<SetUp> {
   if (process.platform !== 'linux')
-    throw new SetupError(
-      `only Linux can run jobs of others: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`
-    )
+    throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
   const problems: string[] = []
   const note = (error: unknown): undefined => {
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
@@ -70,7 +68,7 @@ export async function setUp(python?: string): Promise<SetUp> {
 export async function removeSetUp(): Promise<Removed> {
   const packages = installedPackages()
   if (packages.length > 0 && process.getuid?.() !== 0)
-    throw new SetupError(`${packages.join(', ')} were installed by the set-up, and only root can remove them`)
+    throw new SetupError(`${packages.join(', ')} were installed by swarm setup, and only root can remove them`)
   const staying = await removeSystem(packages)
   const environments = join(defaultDataDir(), 'environments')
   const paths = existsSync(environments) ? [environments] : []

@@ -67,12 +67,13 @@ function family(): Family | undefined {
 /** Says which command installs the missing programs, or which packages to look for on an unknown system. */
 function advice(missing: readonly string[]): string {
   const kind = family()
-  if (kind === undefined) return `install what your system calls ${missing.join(', ')}, then run the same command again`
+  if (kind === undefined)
+    return `install your system's packages for ${missing.join(', ')}, then run the same command again`
   const { command, rename } = INSTALLERS[kind]
   const names = [...new Set(missing.map((name) => rename[name] ?? name))].filter((name) => name !== '').join(' ')
   const sudo = process.getuid?.() === 0 ? '' : 'sudo '
   const update = kind === 'debian' ? `${sudo}apt-get update && ` : ''
-  return `type this, then run the same command again:\n\n  ${update}${sudo}${command} ${names}\n`
+  return `run this, then repeat the command:\n\n  ${update}${sudo}${command} ${names}\n`
 }
 
 /** With recommended packages, wireguard-tools would also install a kernel. */
@@ -105,7 +106,7 @@ export async function installSystem(): Promise<string[]> {
   if (missing.length === 0) return []
   try {
     if (family() !== 'debian' || process.getuid?.() !== 0)
-      throw new SetupError(`missing here: ${missing.join(', ')}; ${advice(missing)}`)
+      throw new SetupError(`missing packages: ${missing.join(', ')}; ${advice(missing)}`)
     await aptInstall(missing)
     return missing
   } catch (error) {

@@ -241,9 +241,9 @@ def check(source, target):
         for child in os.listdir(source):
             check(os.path.join(source, child), os.path.join(target, child))
     elif is_old_one:
-        sys.exit(f"{target} is a folder, but that of the copy is none; nothing was changed")
+        sys.exit(f"{target} is a directory, but the source is not; nothing was changed")
     elif is_new_one and not os.path.isdir(target):
-        sys.exit(f"{target} is no folder, but that of the copy is one; nothing was changed")
+        sys.exit(f"{target} is not a directory, but the source is; nothing was changed")
 
 
 def move(source, target):

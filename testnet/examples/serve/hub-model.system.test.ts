@@ -67,7 +67,10 @@ real(`${NEEDS}${away} a model of the hub answers as in transformers, also when a
   const complete = async (): Promise<string> => await ask('/completions', { prompt: 'The sea is', stream: true })
   t.true(isWhole(await complete()))
   t.log(`the first answer came ${((performance.now() - startedAt) / 1000).toFixed(1)} s after the command`)
-  t.regex(await ask('/chat/completions', { messages: [{ role: 'user', content: 'Hello' }] }), /only completes texts/)
+  t.regex(
+    await ask('/chat/completions', { messages: [{ role: 'user', content: 'Hello' }] }),
+    /only completes text: use/
+  )
 
   const answers: string[] = []
   let wanted = ANSWERS

@@ -6,7 +6,7 @@ export function rankQuery(rank: string | undefined): { rank?: string } {
   if (!/^\d{1,4}$/.test(rank))
     throw new UsageError(
       `--rank: '${rank}' is not a rank`,
-      'the ranks of a job are 0, 1, 2, …, in the order of `swarm job show`'
+      'ranks are 0, 1, 2, …, in the order shown by `swarm job show`'
     )
   return { rank }
 }

@@ -57,10 +57,10 @@ export async function startInBackground(
 ): Promise<BackgroundNode> {
   const logFile = backgroundLog(dataDir)
   const fail = (what: string, cause: Error): never => {
-    const message = `the data folder ${dataDir} cannot be ${what} (${cause.message})`
+    const message = `the data directory ${dataDir} cannot be ${what} (${cause.message})`
     throw internalError('ERR_NODE_START', message, 'choose another with --data-dir', { cause })
   }
-  await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('made', cause))
+  await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('created', cause))
   const log = await open(logFile, 'a', 0o600).catch((cause: Error) => fail('written', cause))
   const child = spawn(program, [...words, 'start', '--data-dir', dataDir, ...flags], {
     detached: true,
@@ -82,11 +82,11 @@ export async function startInBackground(
 function startError(logFile: string, end: string | number | null): CliError {
   const lines = readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-SHOWN_LINES)
   if (lines.join('') === '') {
-    const message = `the node did not start and ended with ${end}, and its log is empty`
+    const message = `the node failed to start and exited with ${end}, and its log is empty`
     return internalError('ERR_NODE_START', message, `is the disk full? See: df -h ${logFile}`)
   }
-  const message = `the node did not start and ended with ${end}; the end of its log:\n${lines.map((line) => `  ${line}`).join('\n')}`
-  return internalError('ERR_NODE_START', message, `the whole log is ${logFile}`)
+  const message = `the node failed to start and exited with ${end}; the end of its log:\n${lines.map((line) => `  ${line}`).join('\n')}`
+  return internalError('ERR_NODE_START', message, `full log: ${logFile}`)
 }
 
 /** Tells the process that started this one that the node is ready, if it waits for that. Any message means it. */
@@ -116,7 +116,7 @@ export async function ensureNode(
     .catch(async (error: unknown) => {
       // Another command may have started a node at the same moment, or one is just ending: it holds the data folder.
       const holder = holderOf(place.dataDir)
-      if (holder !== undefined) steps.now(`waiting for the node with pid ${holder}, which is starting or ending`)
+      if (holder !== undefined) steps.now(`waiting for the node with pid ${holder}, which is starting or stopping`)
       const isFree = (): boolean => holderOf(place.dataDir) === undefined
       const waitMs = holder === undefined ? UNSEEN_START_MS : OTHER_START_MS
       await until(async () => (holder !== undefined && isFree()) || (await isAlive(place.socket)), waitMs, POLL_MS)

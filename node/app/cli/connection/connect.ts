@@ -81,7 +81,7 @@ export function notRunning({ dataDir }: Pick<NodePlace, 'dataDir'>, flags: Commo
   const where = placeFlags(flags)
   return internalError(
     'ERR_NODE_UNREACHABLE',
-    `no node runs with the data folder ${dataDir}`,
+    `no node is running with the data directory ${dataDir}`,
     `start one: \`swarm start${where}\` (in this terminal) or \`swarm start --detach${where}\` (in the background)`
   )
 }

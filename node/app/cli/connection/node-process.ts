@@ -22,8 +22,8 @@ export async function newStatus(client: ApiClient, before: NodeStatus, log: stri
   }
   throw internalError(
     'ERR_NODE_START',
-    isRunning(before.pid) ? `the node (pid ${before.pid}) does not answer` : 'the node has ended and not started again',
-    `its log says why: ${log}`
+    isRunning(before.pid) ? `the node (pid ${before.pid}) is not responding` : 'the node stopped and did not restart',
+    `see its log: ${log}`
   )
 }
 

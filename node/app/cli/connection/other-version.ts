@@ -12,7 +12,7 @@ export function noteOtherVersion(response: Pick<Response, 'headers'>, write = wr
   const own = swarmVersion()
   if (node !== own)
     write(
-      `note: the running node is swarm ${node}, and this command is ${own}; to bring both together: ${TYPED.swarm} update\n`
+      `note: the running node is swarm ${node}, and this command is ${own}; to use the same version: ${TYPED.swarm} update\n`
     )
 }
 

@@ -139,10 +139,10 @@ test('a file does not replace a folder, nor a folder a file, and then nothing is
   ] as const)
     for (const name of names) await mkdir(join(folder, name))
   for (const file of [join(job, 'run', 'b'), join(here, 'run', 'a')]) await writeFile(file, 'old')
-  await t.throwsAsync(get('run', here), { message: /run\/a is no folder, but that of the copy is one/ })
+  await t.throwsAsync(get('run', here), { message: /run\/a is not a directory, but the source is/ })
   t.deepEqual((await readdir(join(here, 'run'))).sort(), ['a', 'z'])
   await t.throwsAsync(put(join(here, 'run'), '.', 'run'), {
-    message: /run\/a is a folder, but that of the copy is none/
+    message: /run\/a is a directory, but the source is not/
   })
   t.deepEqual((await readdir(join(job, 'run'))).sort(), ['a', 'b', 'z'])
 })
@@ -248,7 +248,7 @@ test('a file with a colon in its name is one of this machine', (t) => {
     t.deepEqual(parsePlaces(local, 'train:/tmp', isHere), { ...up, local })
   t.deepEqual(parsePlaces('train:/tmp', '12:30.csv', isHere), { ...up, local: '12:30.csv', isDownload: true })
   t.deepEqual(parsePlaces('12:30.csv', '.', isHere), { job: '12', remote: '30.csv', local: '.', isDownload: true })
-  t.throws(() => parsePlaces('12:31.csv', 'train:/tmp', isHere), { message: /there is no file 12:31.csv here/ })
+  t.throws(() => parsePlaces('12:31.csv', 'train:/tmp', isHere), { message: /there is no local file 12:31.csv/ })
 })
 
 test('a colon before the first slash names a job, and the name of a copy is what was typed', (t) => {

@@ -51,7 +51,12 @@ export async function download(start: StartSending, options: DownloadOptions): P
     }
     await readEntries(measured(), Number.MAX_SAFE_INTEGER, async (entry) => {
       if (position === 0 && entryOf(entry)?.type !== 'folder' && !isFolder && local.endsWith('/'))
-        throw new CliError(ExitCode.usage, 'ERR_COPY', `${local} is no folder`, 'make it first; nothing was changed')
+        throw new CliError(
+          ExitCode.usage,
+          'ERR_COPY',
+          `${local} is not a directory`,
+          'create it first; nothing was changed'
+        )
       scan.add(entry)
       if (scan.contents.positions.has(position++)) await writer.add(entry)
     })

@@ -94,5 +94,5 @@ async function readHead({ pipes, ended }: RemoteProgram): Promise<{ head: Head; 
     if (read.length > MAX_HEAD_BYTES) break
   }
   await ended
-  throw new CliError(ExitCode.badResult, 'ERR_COPY', 'the job sent something that is not a copy')
+  throw new CliError(ExitCode.badResult, 'ERR_COPY', 'the job sent invalid copy data')
 }

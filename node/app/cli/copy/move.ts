@@ -23,8 +23,13 @@ async function check(from: string, name: string, to: string, as: string): Promis
   if ((await lstat(target).catch(() => undefined)) === undefined) return
   const [isNewOne, isOldOne] = [await isFolder(pathIn(from, name)), await isFolder(target)]
   if (isNewOne !== isOldOne) {
-    const problem = isOldOne ? 'is a folder, but that of the copy is none' : 'is no folder, but that of the copy is one'
-    throw new CliError(ExitCode.usage, 'ERR_COPY', `${shownName(as)} ${problem}`, 'move it away; nothing was changed')
+    const problem = isOldOne ? 'is a directory, but the source is not' : 'is not a directory, but the source is'
+    throw new CliError(
+      ExitCode.usage,
+      'ERR_COPY',
+      `${shownName(as)} ${problem}`,
+      'move or remove it; nothing was changed'
+    )
   }
   if (isNewOne)
     await forChildren(from, name, async (child) => await check(from, `${name}/${child}`, to, `${as}/${child}`))

@@ -15,7 +15,8 @@ export interface CopyPlaces {
   isDownload: boolean
 }
 
-const HINT = 'write `swarm job copy JOB:PATH HERE` or `swarm job copy HERE JOB:PATH`; a file with a colon is ./a:b'
+const HINT =
+  'use `swarm job copy JOB:PATH LOCAL` or `swarm job copy LOCAL JOB:PATH`; write a local file name that contains a colon as ./a:b'
 
 /**
  * As with `scp`, a colon before the first slash ends the name of the job. A name that no job can have is a part of a file's name,
@@ -26,9 +27,9 @@ export function parsePlaces(from: string, to: string, isHere: (path: string) => 
   const [source, dest] = [splitJob(from), splitJob(to)]
   if (dest !== undefined && (source === undefined || isHere(from))) return { ...dest, local: from, isDownload: false }
   if (source !== undefined && (dest === undefined || isHere(to))) return { ...source, local: to, isDownload: true }
-  if (source === undefined) throw new UsageError('neither of the two places is in a job', HINT)
+  if (source === undefined) throw new UsageError('neither path is in a job', HINT)
   throw new UsageError(
-    `there is no file ${from} here, and files are not copied from one job to another`,
+    `there is no local file ${from}, and files cannot be copied between jobs`,
     'copy them to this machine first'
   )
 }

@@ -24,7 +24,7 @@ export async function openUpload(local: string): Promise<Upload> {
     throw new UsageError(`'${local}' does not exist or cannot be read`, '', { cause })
   })
   const problem = await nodeFolderProblem(path)
-  if (problem !== undefined) throw new UsageError(problem, 'copy a file or folder outside of it')
+  if (problem !== undefined) throw new UsageError(problem, 'copy a file or directory outside it')
   const [folder, name] = [dirname(path), basename(path)]
   const entries: SelectedEntry[] = []
   const notes: string[] = []
@@ -32,7 +32,7 @@ export async function openUpload(local: string): Promise<Upload> {
   const add = async (own: string): Promise<void> => {
     const info = await lstat(pathIn(folder, own))
     const type = info.isFile() ? 'file' : info.isDirectory() ? 'folder' : info.isSymbolicLink() ? 'link' : undefined
-    if (type === undefined) return void notes.push(`${shownName(own)}: neither a file, a folder nor a link`)
+    if (type === undefined) return void notes.push(`${shownName(own)}: not a file, directory or symlink`)
     if (type !== 'folder' && own !== name && (await filter.leavesOut(own.slice(name.length + 1)))) return
     const children = type === 'folder' ? await readdir(pathIn(folder, own), { encoding: 'buffer' }) : []
     if (children.some((child) => nameOf(child) === KEY_FILE) && (await isNodeFolder(join(folder, own))))

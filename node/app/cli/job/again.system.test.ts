@@ -32,7 +32,7 @@ test('a job is run again with the same program and flags, and what changed meanw
 
   const bare = await run('job', 'again', JOB, '--nodes', '3', '--name', 'my run', '--', 'python', 'new.py')
   t.is(bare.code, 2)
-  t.regex(bare.stderr, /not kept: USER_KEY, LR\n/)
+  t.regex(bare.stderr, /not stored: USER_KEY, LR\n/)
   t.regex(
     bare.stderr,
     /swarm job again j-\w+ -e USER_KEY=… -e LR=… --nodes 3 --name 'my run' -- python new\.py/,
@@ -55,13 +55,13 @@ test('a job is run again with the same program and flags, and what changed meanw
   node.state.earlier = { ...earlier, archive: 'b'.repeat(64) }
   const more = ['-e', 'LR=1', '-e', 'USER_KEY=x', '--detach']
   const changed = await run('job', 'again', JOB, ...more, '--', 'python', 'train.py', '--lr', '3')
-  t.regex(changed.stderr, /work has changed since j-\w+; its files are sent as they are now/)
+  t.regex(changed.stderr, /work has changed since j-\w+; its current files are uploaded/)
   t.deepEqual(submitted().command, ['python', 'train.py', '--lr', '3'])
   node.state.earlier = { ...earlier, flags: { ...earlier.flags, notify: ['https://'] } }
-  t.regex((await run('job', 'again', JOB, ...more)).stderr, /web address .* is not kept/)
+  t.regex((await run('job', 'again', JOB, ...more)).stderr, /webhook URL .* is not stored/)
   t.is(submitted().notify, undefined, 'the setting of the node counts again')
   rmSync(envFile)
-  t.regex((await run('job', 'again', JOB, ...more)).stderr, /not kept: TOKEN; .*secrets\.env is no longer there/)
+  t.regex((await run('job', 'again', JOB, ...more)).stderr, /not stored: TOKEN; .*secrets\.env no longer exists/)
   rmSync(workDir, { recursive: true })
   const gone = await swarm(['job', 'again', JOB, ...more, '-e', 'TOKEN=1'], elsewhere)
   t.is(gone.code, 2)

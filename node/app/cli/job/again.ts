@@ -24,11 +24,11 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
   if (earlier.variables.includes(NOTEBOOK_TOKEN))
     throw new UsageError(
       `${job} is a notebook, and \`swarm job again\` repeats only programs`,
-      'start another one with `swarm notebook` and the same flags'
+      'start a new one with `swarm notebook` and the same flags'
     )
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)
-    output.err.line(`the web address that was told of the end of ${job} is not kept; give it again with --notify`)
+    output.err.line(`the webhook URL of ${job} is not stored; pass it again with --notify`)
   const label: LabelOf = (key) => `${flagLabel(key)} of ${job}`
   const merged = withFlags({ flags: before, label }, typed)
   const variables = variablesAgain(earlier, typed, invocation.env)
@@ -50,8 +50,8 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
         const dir = resolve(merged.flags.workingDir ?? '.')
         err.line(
           dir === before.workingDir
-            ? `${dir} has changed since ${job}; its files are sent as they are now`
-            : `${job} had the files of ${before.workingDir}; this job has those of ${dir}`
+            ? `${dir} has changed since ${job}; its current files are uploaded`
+            : `${job} used the files in ${before.workingDir}; this job uses those in ${dir}`
         )
       }
     }
@@ -102,8 +102,8 @@ export function lostVariables(
   command: string
 ): UsageError {
   return new UsageError(
-    `the values of these variables of ${job} are not kept: ${missing.join(', ')}${lost.length === 0 ? '' : `; ${lost.join(' and ')} is no longer there`}`,
-    `give them again: ${command}`
+    `the values of these environment variables of ${job} are not stored: ${missing.join(', ')}${lost.length === 0 ? '' : `; ${lost.join(' and ')} no longer exists`}`,
+    `pass them again: ${command}`
   )
 }
 

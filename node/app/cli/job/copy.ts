@@ -50,7 +50,7 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
   const start: StartSending = async (...position) => {
     const send = async (): Promise<RemoteProgram> => await run('send', places.remote, ...position)
     if (position.length === 0) return await send()
-    steps.now('the connection was lost; connecting again')
+    steps.now('connection lost; reconnecting')
     return await retry(send, signal)
   }
   const show: ShowProgress = (done, total) => steps.now(`${bytes(done)} of ${bytes(Math.max(done, total))}`)
@@ -68,7 +68,7 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
     if (!signal.aborted) throw sending.isComplete && isLost(error) ? unknownEnd(error) : error
     output.err.line(
       sending.isComplete
-        ? 'stopped; the job has all files and may have put them in place'
+        ? 'stopped; the job received all files and may already have put them in place'
         : 'stopped; nothing was changed'
     )
     return INTERRUPT_EXIT_CODE
@@ -98,7 +98,7 @@ function unknownEnd(cause: unknown): CliError {
     ExitCode.lost,
     'ERR_COPY',
     'the connection to the job was lost after everything was sent, so the files are probably in place',
-    'look with `swarm job exec`, or copy again: that does no harm',
+    'check with `swarm job exec`, or repeat the copy, which is safe',
     { cause }
   )
 }

@@ -77,15 +77,12 @@ test('if the connection is lost, the session ends, and is told apart from the en
   cut()
   const end = await lost.ended
   t.is(end.code, 123)
-  t.regex(
-    end.stderr,
-    /connection to amber-newt was lost.* job j-\w+ itself goes on\n.*connect again: swarm job exec j-\w+/
-  )
+  t.regex(end.stderr, /connection to amber-newt was lost.* job j-\w+ keeps running\n.*reconnect: swarm job exec j-\w+/)
   await ended[0]
 
   for (const [phase, reason] of [
-    ['ended', /^job j-\w+ has ended, and the session with it\n$/],
-    ['waiting', /^job j-\w+ starts again on other providers/]
+    ['ended', /^job j-\w+ has ended, which closed the session\n$/],
+    ['waiting', /^job j-\w+ is restarting on other providers/]
   ] as const) {
     const over = exec(wait)
     await over.printed('stdout', /ready/)

@@ -20,7 +20,7 @@ export async function execInJob(invocation: Invocation<{ rank?: string }>): Prom
   const end = await runSession(socket, { argv, env, place: `job@${place}` })
   if ('exitCode' in end) return end.exitCode
   if ('left' in end) {
-    output.err.line(`left ${place}; job ${job} goes on`)
+    output.err.line(`disconnected from ${place}; job ${job} keeps running`)
     return ExitCode.ok
   }
   const rank = flags.rank === undefined ? '' : ` --rank ${flags.rank}`
@@ -30,12 +30,13 @@ export async function execInJob(invocation: Invocation<{ rank?: string }>): Prom
 
 async function explainLoss(err: Sink, client: ApiClient, job: string, place: string, again: string): Promise<void> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
-  if (view === undefined)
-    return err.line(`the node on this machine has ended, and the session with it; job ${job} goes on`)
+  if (view === undefined) return err.line(`the local node stopped, which closed the session; job ${job} keeps running`)
   if (view.phase === 'finishing' || view.phase === 'ended')
-    return err.line(`job ${job} has ended, and the session with it`)
+    return err.line(`job ${job} has ended, which closed the session`)
   if (view.phase !== 'running')
-    return err.line(`job ${job} starts again on other providers, and the session has ended; connect again when it runs`)
-  err.line(`the connection to ${place} was lost, and what ran in the session has ended; job ${job} itself goes on`)
-  err.line(`${err.colors.dim('→')} connect again: ${again}`)
+    return err.line(
+      `job ${job} is restarting on other providers, which closed the session; reconnect when it is running`
+    )
+  err.line(`the connection to ${place} was lost, and the session's processes were stopped; job ${job} keeps running`)
+  err.line(`${err.colors.dim('→')} reconnect: ${again}`)
 }

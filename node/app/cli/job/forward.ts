@@ -44,8 +44,7 @@ function printerTo({ out, err }: Output): (event: ForwardEvent) => void {
   return (event) => {
     switch (event.type) {
       case 'listening': {
-        if (event.wanted !== undefined)
-          err.line(`port ${event.wanted} of this machine is taken, so this is another one:`)
+        if (event.wanted !== undefined) err.line(`local port ${event.wanted} is in use, so another one was chosen:`)
         return out.line(`127.0.0.1:${event.local} → port ${event.port} ${placeOf(event.rank)}`)
       }
       case 'running': {
@@ -64,8 +63,8 @@ function printerTo({ out, err }: Output): (event: ForwardEvent) => void {
       case 'waiting':
         return err.line(
           hasRun
-            ? 'the job starts again; connections wait until it runs'
-            : 'the job does not run yet; connections wait until it does'
+            ? 'the job is restarting; connections wait until it is running'
+            : 'the job is not running yet; connections wait until it is'
         )
       case 'refused':
         return err.line(`${yellow(`port ${event.port}:`)} ${plain(event.reason)}`)

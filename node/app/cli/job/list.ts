@@ -39,7 +39,7 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
   if (page.jobs.length === 0)
     return err.line(
       isFiltered
-        ? 'no job fits; `swarm job list` shows all'
+        ? 'no jobs match; `swarm job list` shows all jobs'
         : 'no jobs yet; run one: swarm run --nodes 2 -- python train.py'
     )
   printTable(out, page.jobs, [
@@ -73,7 +73,7 @@ function queryOf({ state, since, name, grep }: ListFlags): JobQuery {
   const states = state === undefined ? undefined : commaList(state)
   const unknown = states?.length === 0 ? state : states?.find((word) => !JOB_STATES.includes(word))
   if (unknown !== undefined)
-    throw new UsageError(`--state: no job is ever '${unknown}'`, `use one or more of ${JOB_STATES.join(', ')}`)
+    throw new UsageError(`--state: unknown state '${unknown}'`, `use one or more of ${JOB_STATES.join(', ')}`)
   return { states, sinceAt: ifGiven(since, (term) => Date.now() - time('--since', term)), name, text: grep }
 }
 

@@ -15,7 +15,7 @@ export interface LogsFlags {
 export async function showLogs(invocation: Invocation<LogsFlags>): Promise<void> {
   const { flags, output } = invocation
   if (output.json && flags.raw === true)
-    throw new UsageError('--raw and --json exclude each other: leave one of them out')
+    throw new UsageError('--raw cannot be combined with --json: remove one of them')
   const { client, job } = await connectToJob(invocation)
   const form = output.json ? 'json' : flags.raw === true ? 'raw' : 'labelled'
   await printLog(client, output.out, job, { form, follow: flags.follow === true })

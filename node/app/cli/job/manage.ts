@@ -44,7 +44,7 @@ async function stopJob(client: ApiClient, job: string, waits: boolean, { err }: 
   }
   let view = await answer(client.jobs[':job'].stop.$post({ param }))
   if (waits) {
-    err.line(`stopping ${job}: its program may save its work first, then its output is packed …`)
+    err.line(`stopping ${job}: its program can save a checkpoint first, then its output is packed …`)
     view = await answer(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
   }
   if (view.phase !== 'ended') {
@@ -68,8 +68,8 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   if (output.json) return printJson(output, view)
   output.err.line(
     now
-      ? `the program stops and saves its work; then it starts again without ${provider}`
-      : `once the program has stored something, it starts again without ${provider}; --now does not wait for that`
+      ? `the program saves a checkpoint and stops, then restarts without ${provider}`
+      : `the program restarts without ${provider} after its next checkpoint; use --now to skip the wait`
   )
 }
 
@@ -127,7 +127,7 @@ export async function openDashboard(invocation: Invocation<{ close?: true }>): P
   output.out.line(printed(output.out, address))
   const { dim } = output.err.colors
   output.err.line(
-    dim('the address works in one browser on this machine until the job ends; run the command again for another one')
+    dim('the URL works in one browser on this machine until the job ends; run the command again for a new one')
   )
-  output.err.line(dim("CPU and memory of the providers appear half a minute after Ray's start"))
+  output.err.line(dim("the providers' CPU and memory metrics appear 30 seconds after Ray starts"))
 }

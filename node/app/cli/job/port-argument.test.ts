@@ -23,5 +23,5 @@ test('anything else is refused with an example', (t) => {
     '-1',
     '9000:8888:2000'
   ])
-    t.throws(() => parseForward(text), { code: 'ERR_USAGE', message: `'${text}' does not name a port` }, text)
+    t.throws(() => parseForward(text), { code: 'ERR_USAGE', message: `'${text}' is not a valid port` }, text)
 })

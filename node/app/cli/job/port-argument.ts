@@ -6,7 +6,8 @@ import { UsageError } from '../command/errors.ts'
 const LOWEST_PORT = 1024
 const MAX_PORT = 65_535
 const MAX_RANK = 255
-const HINT = 'write 8888, LOCAL:8888, or 8888:1 for the provider with rank 1; programs in jobs listen at 1024 or above'
+const HINT =
+  'use 8888, LOCAL:8888, or 8888:1 for the provider with rank 1; programs in jobs listen on port 1024 or above'
 
 /** @throws UsageError */
 export function parseForward(text: string): Forward {
@@ -20,6 +21,6 @@ export function parseForward(text: string): Forward {
     port <= MAX_PORT &&
     (local === undefined || local <= MAX_PORT) &&
     (rank === undefined || rank <= MAX_RANK)
-  if (!isValid) throw new UsageError(`'${text}' does not name a port`, HINT)
+  if (!isValid) throw new UsageError(`'${text}' is not a valid port`, HINT)
   return { port, ...(rank === undefined ? {} : { rank }), ...(local === undefined ? {} : { local }) }
 }

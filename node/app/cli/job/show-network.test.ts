@@ -24,11 +24,11 @@ test('each pair of providers has the addresses that were tried, and which one is
   t.is(
     networkText(out, 1, [{ attempt: 1, peer: 'a', pair }], nameOf),
     `
-     WAY                 ADDRESS             ROUND TRIP  LOSS   MTU
+     WAY                ADDRESS             ROUND TRIP  LOSS   MTU
 amber-newt → navy-finch  direct, punched in 21 ms  the shortest round trip  tunnel MTU 1420
-  ●  through its router  203.0.113.7:40112      12.0 ms   0 %  1420
-     relay kelp-puffin   198.51.100.4:40001     31.0 ms  10 %
-     local network       192.168.1.5:51820    no answer`.slice(1)
+  ●  through NAT        203.0.113.7:40112      12.0 ms   0 %  1420
+     relay kelp-puffin  198.51.100.4:40001     31.0 ms  10 %
+     local network      192.168.1.5:51820    no answer`.slice(1)
   )
 })
 

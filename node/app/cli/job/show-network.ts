@@ -14,12 +14,12 @@ export function printNetwork({ out, err }: Output, { view, network }: { view: Jo
     plain(view.members.find((each) => each.peer === peer)?.name ?? shortPeer(peer))
   if (paths.length > 0) out.line(networkText(out, view.attempt, paths, nameOf))
   for (const { peer, reason } of untold.filter(({ attempt }) => attempt === view.attempt))
-    err.line(`${nameOf(peer)} does not say how it reaches the others: ${plain(reason)}`)
+    err.line(`${nameOf(peer)} did not report its connections: ${plain(reason)}`)
   if (paths.length > 0 || untold.length > 0) return
   err.line(
     view.nodes === 1
-      ? 'this job runs on one provider, which has nobody to reach'
-      : 'no provider has said yet how it reaches the others'
+      ? 'this job runs on one provider, so there are no connections between providers'
+      : 'no provider has reported its connections yet'
   )
 }
 
@@ -85,7 +85,7 @@ function headingOf(
 const WAYS: Readonly<Record<Exclude<CandidateView['kind'], 'relay'>, string>> = {
   lan: 'local network',
   public: 'public',
-  mapped: 'through its router'
+  mapped: 'through NAT'
 }
 
 function figures(candidate: CandidateView, isUsed: boolean, nameOf: (peer: string) => string): string[] {

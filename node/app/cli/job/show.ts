@@ -63,7 +63,7 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   if (failure.length > 0) out.line(`\n${failure.join('\n')}`)
   output.err.line(
     output.err.colors.dim(
-      `\nmore: --timing shows where the time went, --network how the providers reached each other, --events shows all events; swarm job logs ${job}`
+      `\nmore: --timing shows where the time went, --network how the providers were connected, --events shows all events; swarm job logs ${job}`
     )
   )
 }
@@ -88,17 +88,20 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     packages: plain(view.apt ?? ''),
     flags: flags,
     submitted: dateTime(view.submittedAt),
-    started: startedAt === undefined ? '' : `${dateTime(startedAt)}  (${duration(startedAt - view.submittedAt)} after)`,
+    started:
+      startedAt === undefined
+        ? ''
+        : `${dateTime(startedAt)}  (${duration(startedAt - view.submittedAt)} after submission)`,
     ended:
       endedAt === undefined
         ? ''
         : `${dateTime(endedAt)}${startedAt === undefined ? '' : `  (ran ${duration(endedAt - startedAt)})`}`,
     attempt: `${view.attempt}${restarts(events)}`,
-    'waits for': view.waiting === undefined ? '' : waitingText(view.waiting, Date.now()),
+    'waiting for': view.waiting === undefined ? '' : waitingText(view.waiting, Date.now()),
     reported: lastReport(view, events),
     attached: attachments(view, events),
     waits: idle === undefined ? '' : sink.colors.yellow(idleText(idle, (peer) => nameOf(view, peer))),
-    'held up': heldUp(sink, view, events),
+    straggler: heldUp(sink, view, events),
     search: funnelLine(view.funnel),
     output: view.output,
     receipts: receiptLines(receipts, view),
@@ -117,7 +120,7 @@ function restarts(events: readonly LogEvent[]): string {
   const losses = events
     .filter(({ event, restart }) => event === 'job:attempt-failed' && restart === true)
     .map(({ attempt, failedName, detail }) => `${attempt} lost ${plain(String(failedName))}: ${plain(String(detail))}`)
-  return losses.length === 0 ? '' : `  (started again: attempt ${losses.join('; attempt ')})`
+  return losses.length === 0 ? '' : `  (restarted: attempt ${losses.join('; attempt ')})`
 }
 
 /** The program's last report. If the node was restarted since, it comes from the event log. */
@@ -160,13 +163,11 @@ function members(sink: Sink, { members }: JobView): string {
 }
 
 function printTiming({ out, err }: Output, { view, spans }: Story): void {
-  if (spans.length === 0) return err.line('no step has ended yet')
+  if (spans.length === 0) return err.line('no step has finished yet')
   out.line(timingTable(out, spans, (node) => nameOf(view, node)))
   const { unownedMs, totalMs } = uncoveredTime(spans)
   const percent = totalMs === 0 ? 0 : (unownedMs / totalMs) * 100
   err.line(
-    err.colors.dim(
-      `${duration(totalMs)} in all; ${duration(unownedMs)} (${percent.toFixed(1)} %) outside of these steps`
-    )
+    err.colors.dim(`${duration(totalMs)} total; ${duration(unownedMs)} (${percent.toFixed(1)} %) outside these steps`)
   )
 }

@@ -20,7 +20,7 @@ test('paths of a described job are relative to its folder, which also gets the r
   t.deepEqual(imports.command, ['python', '-m', 'other'])
   t.regex(imports.packages?.text ?? '', /^pandas$/m)
   t.is((await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['os'])).packages, undefined)
-  await t.throwsAsync(jobDescribed({}, folder), { message: /command: it names the program/ })
+  await t.throwsAsync(jobDescribed({}, folder), { message: /command: the program to run is missing/ })
   await t.throwsAsync(jobDescribed({ command: 'true', env: { NOT_GIVEN: null } }, folder), {
     message: /env\.NOT_GIVEN/
   })

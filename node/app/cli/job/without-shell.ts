@@ -59,7 +59,7 @@ export async function jobIn(
  */
 export async function jobDescribed(job: JobFile, folder: string, imports?: readonly string[]): Promise<Submission> {
   if (job.command === undefined && job.image === undefined)
-    throw new UsageError('command: it names the program, and is missing', 'add one, like "command": "python train.py"')
+    throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
   const { command, env, secretFiles, label, flags } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
   // The first one is the job file, and here is none.
   const [, ...envFiles] = secretFiles

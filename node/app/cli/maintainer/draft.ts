@@ -40,8 +40,8 @@ export async function newFile(invocation: Invocation<DecisionFlags>): Promise<vo
   const network = args[0] ?? ''
   if ((flags.keeper ?? []).length === 0)
     throw new UsageError(
-      'a network needs keepers',
-      'each of them types `swarm keeper key`; add the lines with --keeper'
+      'a network needs maintainers',
+      'each of them runs `swarm maintainer key`; add the printed keys with --keeper'
     )
   finish(invocation, makeFile(decided(EMPTY_DRAFT, flags), dates(flags), { network }))
 }
@@ -74,7 +74,10 @@ function without<T extends PeerId | { peer: PeerId }>(
   const idOf = (one: T): PeerId => (typeof one === 'string' ? one : one.peer)
   const unknown = names.find((name) => !all.some((one) => idOf(one) === name))
   if (unknown !== undefined)
-    throw new UsageError(`${flag}: ${unknown} is not there`, `there are: ${all.map(idOf).join(', ') || 'none'}`)
+    throw new UsageError(
+      `${flag}: ${unknown} is not in the list`,
+      `current entries: ${all.map(idOf).join(', ') || 'none'}`
+    )
   return all.filter((one) => !names.includes(idOf(one)))
 }
 
@@ -107,7 +110,7 @@ function peerId(flag: string, written: string): PeerId {
   if (keyOfPeer(written) !== undefined) return written
   throw new UsageError(
     `${flag}: '${written}' is not a key`,
-    'use a line like 12D3KooW…, as `swarm keeper key` prints it'
+    'use a key like 12D3KooW…, as printed by `swarm maintainer key`'
   )
 }
 
@@ -119,7 +122,7 @@ function seedOf(written: string): Seed {
   if (kind === undefined || keyOfPeer(peer) === undefined)
     throw new UsageError(
       `--seed: '${written}' is not the address of a node`,
-      'use one like /ip4/203.0.113.7/tcp/4101/p2p/12D3KooW…, as `swarm status` prints it there'
+      'use one like /ip4/203.0.113.7/tcp/4101/p2p/12D3KooW…, as printed by `swarm status` on that node'
     )
   return { peer, address: `${kind === 'ip6' ? `[${host}]` : host.toLowerCase()}:${port}` }
 }
@@ -131,7 +134,7 @@ function excluded(
 ): Exclusion[] {
   if (exclude === undefined) return []
   if (why === undefined)
-    throw new UsageError('--exclude needs --why', 'everybody can read it: say what this peer has done')
+    throw new UsageError('--exclude needs --why', 'the reason is public: describe what this peer did')
   const longest = proof === undefined ? '90d' : '365d'
   const peer = peerId('--exclude', exclude)
   return [
@@ -151,9 +154,9 @@ function proofAgainst(peer: PeerId, path: string, network: string): Uint8Array {
   const text = given.toString('latin1').trim()
   const bytes = new Uint8Array(/^[A-Za-z0-9+/]+=*$/.test(text) ? Buffer.from(text, 'base64') : given)
   const read = readProof(bytes, { network, verify: createVerify() })
-  const hint = "save the text that `swarm providers --json` has under 'broken.proof'"
+  const hint = "save the value of 'broken.proof' from `swarm providers --json`"
   if (!read.ok)
-    throw new UsageError(`--proof: ${path} proves nothing in ${network}: ${read.field}: ${read.reason}`, hint)
+    throw new UsageError(`--proof: ${path} is not a valid proof in ${network}: ${read.field}: ${read.reason}`, hint)
   if (read.promise.peer === peer) return bytes
   throw new UsageError(`--proof: ${path} is about ${read.promise.peer}, not about ${peer}`, hint)
 }
@@ -163,6 +166,6 @@ function finish({ flags, output }: Invocation<DecisionFlags>, parcel: FileParcel
   if (output.json) return printJson(output, { ...fileJson(parcel), output: path })
   showFile(output, parcel)
   output.err.line(
-    `written to ${path}; send it to the keepers, who type: swarm keeper sign ${shellWord(path.split('/').at(-1) ?? path)}`
+    `written to ${path}; send it to the maintainers, who run: swarm maintainer sign ${shellWord(path.split('/').at(-1) ?? path)}`
   )
 }

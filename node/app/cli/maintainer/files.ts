@@ -25,7 +25,7 @@ export function writeNew(parcel: FileParcel, output: string | undefined): string
   const { network, version } = parcel.file
   const path = resolve(output ?? `${network}-${version}.network`)
   if (existsSync(path))
-    throw new UsageError(`${path} exists already`, 'choose another name with --output, or remove it')
+    throw new UsageError(`${path} already exists`, 'choose another name with --output, or remove it')
   write(parcel, path)
   return path
 }

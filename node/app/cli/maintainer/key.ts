@@ -15,8 +15,8 @@ export async function maintainerKey({ args, output }: Invocation<object>): Promi
   closeKeyFile(file)
   if (output.json) return printJson(output, { keeper: peer, file, isNew })
   output.out.line(peer)
-  output.err.line(`${isNew ? 'this is a new key; its secret part is' : 'the secret part is'} in ${shellWord(file)}`)
+  output.err.line(`${isNew ? 'created a new key; the private key is' : 'the private key is'} in ${shellWord(file)}`)
   if (!isNew) return
-  output.err.line('send the line above to the other keepers, and the file to nobody')
-  output.err.line('keep a copy of the file in a safe place: if it is lost, the other keepers have to replace your key')
+  output.err.line('send the line above to the other maintainers; never share the file')
+  output.err.line('back up the file in a safe place: if it is lost, the other maintainers must replace your key')
 }

@@ -99,7 +99,7 @@ test('one keeper alone can do nothing, and an expired file still leads on', asyn
   for (const key of ['x', 'y']) await run('mallory', 'sign', 'ours-2.network', '--key', key)
   const published = await run('mallory', 'publish', 'ours-2.network')
   t.is(published.code, 2)
-  t.regex(published.stderr, /not finished.* 1 so far, and 2 of the 3 keepers of version 1/)
+  t.regex(published.stderr, /incomplete.* 1 so far, and 2 of the 3 keepers of version 1/)
   t.not(node.take([readNetworkFile(fileOf('mallory', 'ours-2.network'))]), undefined)
 
   await json('anna', 'draft', fileOf('ben', 'ours-1.network'), '--without-keeper', mallory, ...added.slice(0, 2))
@@ -139,7 +139,7 @@ test('who leased a GPU twice is excluded for a year, with the proof that nodes h
   for (const [peer, proof, said] of [
     [honest.peer, 'proof', /is about 12D3KooW\w+, not about/],
     [cheat.peer, 'same', /do not contradict each other/],
-    [cheat.peer, 'elsewhere', /proves nothing in ours/]
+    [cheat.peer, 'elsewhere', /is not a valid proof in ours/]
   ] as const) {
     const { code, stderr } = await run('anna', ...draft(peer, proof))
     t.is(code, 2)
@@ -161,7 +161,7 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
   send('ours-1.network', 'anna', 'stranger')
   t.is((await run('anna', 'sign', 'ours-1.network')).code, 0)
   const wrong: Array<readonly [who: string, args: string[], said: RegExp]> = [
-    ['anna', ['new', 'ours', ...all], /exists already/],
+    ['anna', ['new', 'ours', ...all], /already exists/],
     ['anna', ['new', 'ours', ...all, '--strangers', '50'], /--strangers.*from 1 to 20/],
     ['anna', ['new', 'ours', ...all, '--threshold', '1'], /more than half have to sign/],
     ['anna', ['new', 'ours', ...all, '--seed', '203.0.113.7:4101'], /is not the address of a node/],
@@ -171,7 +171,7 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
     ['anna', ['check', 'swarm-keeper.key'], /is not a network file/],
     ['anna', ['check', 'nothing'], /cannot be read/],
     ['anna', ['sign', 'ours-1.network', '--key', 'nothing'], /there is no key/],
-    ['anna', ['sign', 'other'], /you have signed another version 1/],
+    ['anna', ['sign', 'other'], /you have already signed a different version 1/],
     ['stranger', ['sign', 'ours-1.network'], /is not a keeper of the network ours/]
   ]
   for (const [who, args, said] of wrong) {

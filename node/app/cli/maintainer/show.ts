@@ -46,8 +46,7 @@ function exclusionsOf({ list, file }: FileParcel) {
 export function showFile({ out, err }: Output, parcel: FileParcel): void {
   const { file, before } = parcel
   const signed = new Set(signersOf(parcel))
-  const keeperLine = (keeper: PeerId): string =>
-    `${keeper}${signed.has(keeper) ? out.colors.green('  has signed') : ''}`
+  const keeperLine = (keeper: PeerId): string => `${keeper}${signed.has(keeper) ? out.colors.green('  signed') : ''}`
   const leaving = before?.file.keepers.filter((keeper) => !file.keepers.includes(keeper)) ?? []
   const exclusions = exclusionsOf(parcel).map(({ peer, why, untilMs, proof }) => {
     const ground = proof === undefined ? 'without a proof' : 'with a proof'
@@ -55,33 +54,33 @@ export function showFile({ out, err }: Output, parcel: FileParcel): void {
   })
   printFields(out, {
     network: `${file.network}, version ${file.version} of ${day(file.madeAt)}; the next one is due on ${day(file.endsAt)}`,
-    keepers: file.keepers.map(keeperLine).join('\n'),
+    maintainers: file.keepers.map(keeperLine).join('\n'),
     leaving: leaving.map(keeperLine).join('\n'),
-    'have to sign': `${file.threshold} of ${file.keepers.length}`,
-    seeds: file.seeds.map(seedText).join('\n') || 'none: newcomers need another way in',
+    'signatures needed': `${file.threshold} of ${file.keepers.length}`,
+    'bootstrap nodes': file.seeds.map(seedText).join('\n') || 'none: new nodes need another way to join',
     strangers: `get ${file.rules.strangersPercent} % of the time while others wait`,
     excluded: exclusions.join('\n'),
     changes: before === undefined ? '' : changes(before.file, file).join('\n')
   })
   const problem = unfinished(parcel, createVerify())
-  if (problem === undefined) err.line('enough keepers have signed: it can be published')
-  else err.line(`not finished: ${problemText(problem)}`)
+  if (problem === undefined) err.line('enough maintainers have signed: it can be published')
+  else err.line(`incomplete: ${problemText(problem)}`)
 }
 
 /** What a keeper should look at before signing. */
 function changes(before: NetworkFile, file: NetworkFile): string[] {
   const differences = (name: string, old: readonly string[], now: readonly string[]): string[] => [
     ...now.filter((one) => !old.includes(one)).map((one) => `new ${name}: ${one}`),
-    ...old.filter((one) => !now.includes(one)).map((one) => `${name} is gone: ${one}`)
+    ...old.filter((one) => !now.includes(one)).map((one) => `removed ${name}: ${one}`)
   ]
   const rows = [
-    ...differences('keeper', before.keepers, file.keepers),
-    ...differences('seed', before.seeds.map(seedText), file.seeds.map(seedText)),
-    ...(before.threshold === file.threshold ? [] : [`${file.threshold} have to sign, not ${before.threshold}`]),
+    ...differences('maintainer', before.keepers, file.keepers),
+    ...differences('bootstrap node', before.seeds.map(seedText), file.seeds.map(seedText)),
+    ...(before.threshold === file.threshold ? [] : [`${file.threshold} signatures needed, was ${before.threshold}`]),
     ...(before.rules.strangersPercent === file.rules.strangersPercent
       ? []
-      : [`strangers get ${file.rules.strangersPercent} %, not ${before.rules.strangersPercent} %`]),
-    ...(Buffer.from(before.exclusions ?? []).equals(file.exclusions ?? new Uint8Array()) ? [] : ['who is excluded'])
+      : [`strangers get ${file.rules.strangersPercent} %, was ${before.rules.strangersPercent} %`]),
+    ...(Buffer.from(before.exclusions ?? []).equals(file.exclusions ?? new Uint8Array()) ? [] : ['the exclusion list'])
   ]
   return rows.length === 0 ? ['only the dates'] : rows
 }
@@ -92,5 +91,5 @@ function seedText({ peer, address }: Seed): string {
 
 function day(at: number): string {
   const date = new Date(at)
-  return Number.isNaN(date.getTime()) ? 'an impossible day' : date.toISOString().slice(0, 10)
+  return Number.isNaN(date.getTime()) ? 'an invalid date' : date.toISOString().slice(0, 10)
 }

@@ -24,7 +24,7 @@ export async function signNetworkFile(
   const { args, flags, output } = invocation
   const path = resolve(args[0] ?? '')
   const key = resolve(flags.key ?? KEY_FILE)
-  if (!existsSync(key)) throw new UsageError(`there is no key in ${key}`, 'name its file with --key')
+  if (!existsSync(key)) throw new UsageError(`there is no key in ${key}`, 'specify the key file with --key')
   const parcel = readNetworkFile(path)
   const signed = signFile(parcel, loadOrCreateIdentity(key))
   if (flags.replace !== true) checkSignedBefore(key, parcel)
@@ -44,10 +44,10 @@ export async function signNetworkFile(
 function next(parcel: FileParcel, path: string): string {
   const { network, version } = parcel.file
   if (unfinished(parcel, createVerify()) !== undefined)
-    return `your signature is in ${path}; send it to the next keeper, or back to who collects them`
+    return `your signature is in ${path}; send it to the next maintainer, or back to whoever collects the signatures`
   return version === 1
-    ? `the network can begin, on each machine with: swarm start --network ${network} --network-file ${shellWord(path)}`
-    : `next, where a node of the network runs: swarm keeper publish ${shellWord(path)}`
+    ? `to start the network, run on each machine: swarm start --network ${network} --network-file ${shellWord(path)}`
+    : `next, on a machine with a node in the network: swarm maintainer publish ${shellWord(path)}`
 }
 
 export async function combineFiles({ args, flags, output }: Invocation<{ output?: string }>): Promise<void> {
@@ -70,5 +70,5 @@ export async function publishFile(invocation: Invocation<object>): Promise<void>
   const file = Buffer.from(packFile(parcel)).toString('base64')
   const view = await answer(client['network-file'].$post({ json: { file } }))
   if (output.json) return printJson(output, view)
-  output.err.line(`version ${view.version} is on its way to all nodes of the network ${parcel.file.network}`)
+  output.err.line(`version ${view.version} is being distributed to all nodes of the network ${parcel.file.network}`)
 }

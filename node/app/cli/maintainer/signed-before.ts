@@ -18,8 +18,8 @@ export function checkSignedBefore(key: string, signed: SignedFile): void {
   if (before === undefined || before === hash('sha256', signed.bytes)) return
   const { network, version } = signed.file
   throw new UsageError(
-    `you have signed another version ${version} of the network ${network}, and two of them would split it`,
-    'if nobody has published that one, and all of you throw it away: repeat the command with --replace'
+    `you have already signed a different version ${version} of the network ${network}, and two would split the network`,
+    'if that version was never published and all maintainers discard it, repeat the command with --replace'
   )
 }
 

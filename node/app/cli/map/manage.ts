@@ -23,10 +23,10 @@ export const showMap = asking((client, map) => client.maps[':map'].$get({ param:
 export const stopMap = asking((client, map) => client.maps[':map'].stop.$post({ param: { map } })).telling(
   (view, { out, err }) => {
     out.line(summary(out, view))
-    err.line(`\`swarm map resume ${view.name}\` goes on with it`)
+    err.line(`resume it with \`swarm map resume ${view.name}\``)
   }
 )
 
 export const removeMap = asking((client, map) => client.maps[':map'].$delete({ param: { map } })).telling(
-  (_removed, { err }, map) => err.line(`forgot the map ${map}; its results stay`)
+  (_removed, { err }, map) => err.line(`removed the map ${map}; its results were kept`)
 )

@@ -66,7 +66,7 @@ function readCheck({ check, tolerance, compare }: MapFlags): { check?: CheckPlan
   if (check === undefined) {
     const unused = [tolerance, compare].findIndex((flag) => flag !== undefined)
     if (unused < 0) return {}
-    throw new UsageError(`${['--tolerance', '--compare'][unused]} compares results`, 'add --check, like --check 5%')
+    throw new UsageError(`${['--tolerance', '--compare'][unused]} compares results`, 'add --check, such as --check 5%')
   }
   const program = compare === undefined ? {} : { program: commandWords(compare, '--compare') }
   return {
@@ -82,7 +82,7 @@ function readCheck({ check, tolerance, compare }: MapFlags): { check?: CheckPlan
 function readShare(flag: string, text: string): number {
   const share = Number(text.replace(/%$/, '')) / (text.endsWith('%') ? 100 : 1)
   if (text.trim() !== '' && share >= 0 && share <= 1) return share
-  throw new UsageError(`${flag}: '${text}' is not accepted; use a share from 0 to 1, or like 5%`)
+  throw new UsageError(`${flag}: '${text}' is not accepted; use a fraction from 0 to 1, or a percentage such as 5%`)
 }
 
 /** Goes on with a map that has ended. */
@@ -118,9 +118,9 @@ async function follow(client: ApiClient, output: Output, first: MapView, isDetac
     isDetached,
     goesOn: 'the map continues in the background',
     commands: {
-      'map watch': 'follow it to its end',
-      'map show': 'show how far it is',
-      'map stop': 'stop it; what is done stays'
+      'map watch': 'follow it until it finishes',
+      'map show': 'show its progress',
+      'map stop': 'stop it; finished pieces are kept'
     },
     next: async ({ name, version }, signal) => {
       const asked = { param: { map: name }, query: { since: String(version) } }

@@ -28,9 +28,9 @@ export function progressText({
 }
 
 function checksText({ checked, redone, wrongProviders }: MapView): string {
-  const fine = `${count(checked, 'result')} compared with those of other providers`
+  const fine = `${count(checked, 'result')} cross-checked on other providers`
   if (wrongProviders.length === 0) return fine
-  return `${fine}; those of ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} went elsewhere`
+  return `${fine}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
 function costText({ spentMicro, leftMicro }: { spentMicro: number; leftMicro: number }): string {
@@ -44,8 +44,8 @@ function rounded(micro: number): number {
 }
 
 function startText(workers: MapView['workers']): string {
-  if (workers.some(({ state }) => state === 'waiting')) return 'all providers are busy, and are asked again'
-  return workers.some(({ state }) => state === 'loading') ? 'starting at providers' : 'looking for providers'
+  if (workers.some(({ state }) => state === 'waiting')) return 'all providers are busy; retrying'
+  return workers.some(({ state }) => state === 'loading') ? 'starting on providers' : 'looking for providers'
 }
 
 export function summary(sink: Sink, view: MapView): string {
@@ -78,10 +78,10 @@ export function summary(sink: Sink, view: MapView): string {
       tableOf(sink, failures, [
         { head: 'PIECE', right: true, cell: ({ piece }) => piece },
         { head: 'INPUT', least: 12, cell: ({ input }) => plain(input) },
-        { head: 'FAILED WITH', least: 20, cell: (failure) => plain(failure.reason) }
+        { head: 'ERROR', least: 20, cell: (failure) => plain(failure.reason) }
       ])
     )
   if (failures.length > 0 && failed > failures.length)
-    lines.push(`and ${failed - failures.length} more; pieces.csv has all`)
+    lines.push(`and ${failed - failures.length} more; pieces.csv lists all`)
   return lines.join('\n')
 }

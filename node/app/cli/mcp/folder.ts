@@ -18,7 +18,7 @@ export function agentFolder(asked: string | undefined, env: NodeJS.ProcessEnv, c
   if (!HOMES.test(real) && !`${withoutLinks(homeFolder(env))}/`.startsWith(`${real}/`)) return folder
   throw new UsageError(
     `folder: ${folder} is a home directory or contains one, and all of it would be uploaded`,
-    'set folder to the absolute path of the folder with the program'
+    "set folder to the absolute path of the program's directory"
   )
 }
 

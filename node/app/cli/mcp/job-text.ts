@@ -37,14 +37,14 @@ function stateText(view: JobView): string {
   const where = listed(members.map(({ name }) => nameText(name)))
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
-  if (phase === JobPhase.finishing) return `has ended at ${where}, and its files are on the way`
+  if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`
   if (phase === JobPhase.running) {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
     return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}`
   }
-  if (waiting !== undefined) return `waits for a free provider: ${nameText(waiting.why)}`
+  if (waiting !== undefined) return `is queued for a free provider: ${nameText(waiting.why)}`
   if (preparing !== undefined) return `is being prepared on ${where}: ${nameText(preparing)}`
-  return where === '' ? 'looks for providers' : `starts on ${where}`
+  return where === '' ? 'is looking for providers' : `is starting on ${where}`
 }
 
 /** A job with the end of its log. */
@@ -61,7 +61,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     ...log,
     ...(advice === undefined ? [] : [`advice: ${advice}`]),
     await costText(client, job),
-    `next: files of ${job} lists what came back (in ${view.output}); logs shows more of its output`
+    `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
   ].join('\n')
 }
 
@@ -81,7 +81,7 @@ async function whyNone(client: ApiClient, view: JobView): Promise<string> {
     ...quoted('why they refused', refusalLines(view.funnel, peer).map(inToolWords)),
     ...(advice === '' ? [] : [`advice: ${inToolWords(advice)}`]),
     isPrice
-      ? 'next: ask for fewer minutes or name a higher max_cost, so that the job may pay more for an hour'
-      : 'next: ask for what the tool providers shows'
+      ? 'next: request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'
+      : 'next: request hardware that the providers tool lists'
   ].join('\n')
 }

@@ -29,7 +29,7 @@ export const MachineShape = {
   gpus: z
     .string()
     .optional()
-    .describe('GPUs of each provider, like 1, A100, 24GB.. or A100:80GB:2. Without it the program has only the CPU'),
+    .describe('GPUs per provider, such as 1, A100, 24GB.. or A100:80GB:2. Without it the program runs on the CPU only'),
   ...fileShape({ cpus: MACHINE_FIELDS.cpus, memory: MACHINE_FIELDS.memory })
 }
 
@@ -39,20 +39,20 @@ export const CostShape = {
     .number()
     .nonnegative()
     .optional()
-    .describe('most credits that it may cost (default: half of what is left)')
+    .describe('maximum cost in credits (default: half of the remaining budget)')
 }
 
 export const RunShape = z.object({
   command: z
     .union([z.string(), z.array(z.string()).min(1)])
     .describe(
-      'the program and its arguments, like "python train.py". No shell reads it: for one, use ["bash", "-c", "…"]'
+      'the program and its arguments, like "python train.py". It does not run in a shell: for that, use ["bash", "-c", "…"]'
     ),
   folder: z
     .string()
     .optional()
     .describe(
-      'folder with the program, as an absolute path. All of it is sent to strangers, without credential files and what .gitignore and .swarmignore name. Its requirements.txt or pyproject.toml is installed'
+      "absolute path of the program's directory. All of it is uploaded to untrusted providers, except credential files and files matched by .gitignore or .swarmignore. Its requirements.txt or pyproject.toml is installed"
     ),
   ...MachineShape,
   ...fileShape(reworded({ nodes: 'number of providers, which become one Ray cluster (default: 1)' })),
@@ -60,9 +60,12 @@ export const RunShape = z.object({
     .record(z.string(), z.string())
     .optional()
     .describe(
-      'files, folders, models (hf:OWNER/MODEL) or results of earlier jobs (job:ID) by name; the program finds them in $SWARM_DATA/NAME'
+      'files, directories, models (hf:OWNER/MODEL) or results of earlier jobs (job:ID) by name; the program finds them in $SWARM_DATA/NAME'
     ),
-  env: z.record(z.string(), z.string()).optional().describe('variables for the program, which the providers can read'),
+  env: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe('environment variables for the program, which the providers can read'),
   internet: z.boolean().optional().describe('whether the program may reach the internet (default: false)'),
   minutes: z.number().positive().max(1440).default(60).describe('the job is stopped after this time'),
   ...CostShape,
@@ -93,7 +96,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
     return { name, archive }
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
-  const sent = `sent ${count(archive.files, 'file')} of ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
+  const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
   const leftOut = archive.leftOut.map((reason) => `left out ${plain(reason)}`)
   return [await jobText(client, job, 10), sent, ...leftOut].join('\n')
 }

@@ -15,12 +15,12 @@ import { nameText } from './program-output.ts'
 import type { Session } from './session.ts'
 
 export const ServeShape = z.object({
-  model: z.string().describe('a model of Hugging Face, like Qwen/Qwen3-0.6B'),
+  model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
   gpus: MachineShape.gpus,
   memory: MachineShape.memory,
-  minutes: z.number().positive().max(1440).default(60).describe('the service ends after this time'),
+  minutes: z.number().positive().max(1440).default(60).describe('the service stops after this time'),
   ...CostShape,
-  name: z.string().optional().describe('name of the service (default: that of the model)')
+  name: z.string().optional().describe("name of the service (default: the model's name)")
 })
 
 export async function serve(session: Session, asked: z.output<typeof ServeShape>): Promise<string> {
@@ -33,7 +33,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   const client = await session.client()
   const known = (await servicesOf(client)).services.find((service) => service.name === read.name)
   if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
-    return `there is a service ${read.name} already:\n${await serviceText(client, read.name)}`
+    return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
   await waitForProviders(client, place, read.job.needs, output.err)
   const units = read.job.needs.nodes * unitsPerNode(read.job.needs)
   const forMs = minutes * 60_000
@@ -58,8 +58,8 @@ export async function servicesOf(
 export function serviceLine(view: ServiceView): string {
   const { name, state, endsAt, budget } = view
   const now = nowText(view, Date.now())
-  const end = endsAt === undefined ? '' : `; it ends at ${dateTime(endsAt)}`
-  const cost = budget === undefined ? '' : `; costs ${credits(budget.spentMicroPerHour)} credits an hour at most`
+  const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
+  const cost = budget === undefined ? '' : `; costs ${credits(budget.spentMicroPerHour)} credits per hour at most`
   return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}`
 }
 
@@ -67,10 +67,10 @@ export async function serviceText(client: ApiClient, name: string): Promise<stri
   const { address, key, services } = await servicesOf(client)
   const view = services.find((service) => service.name === name)
   if (view === undefined) return `there is no service ${name}`
-  if (view.state !== 'ready') return `${serviceLine(view)}\nnext: wait for ${name}; logs shows what its program says`
+  if (view.state !== 'ready') return `${serviceLine(view)}\nnext: wait for ${name}; logs shows its output`
   return [
     serviceLine(view),
-    `it speaks OpenAI's API at ${address} with the key ${key}; its model is called ${name}`,
-    `next: ask it from any program of this machine, and stop ${name} when it is not needed any more`
+    `it serves an OpenAI-compatible API at ${address} with the key ${key}; the model name is ${name}`,
+    `next: call it from any program on this machine, and stop ${name} when it is no longer needed`
   ].join('\n')
 }

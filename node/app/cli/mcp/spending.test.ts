@@ -42,7 +42,7 @@ test('the limit holds for all servers together, also after a restart, and what w
   await spend('j-1', 3 * CREDIT)
   await t.throwsAsync(spend('j-2', 2 * CREDIT, open()), {
     code: 'ERR_AGENT_LIMIT',
-    message: /are left of 4 for agents/
+    message: /left of the agents' 24-hour budget of 4/
   })
   costs.set('j-1', { micro: CREDIT / 2, isOver: true })
   t.is(await open().leftMicro(), 3.5 * CREDIT)

@@ -93,9 +93,9 @@ export class Spending {
   }
 
   #tooMuch(wishMicro: number, leftMicro: number): CliError {
-    const message = `${credits(wishMicro)} credits are more than the ${credits(leftMicro)} that are left of ${credits(this.limitMicro)} for agents in 24 hours`
+    const message = `${credits(wishMicro)} credits exceed the ${credits(leftMicro)} left of the agents' 24-hour budget of ${credits(this.limitMicro)}`
     const hint =
-      'ask for less, stop what is not needed any more, or let the user start `swarm mcp` with a higher --max-cost'
+      'request less, stop what is no longer needed, or ask the user to start `swarm mcp` with a higher --max-cost'
     return new CliError(ExitCode.usage, 'ERR_AGENT_LIMIT', message, hint)
   }
 

@@ -41,7 +41,8 @@ function tool<Shape extends z.ZodObject>(made: Tool<Shape>): Tool<Shape> {
 
 const TOOLS = {
   status: tool({
-    description: 'What runs now, with ids, and what agents may still spend. Call it first, and after a restart.',
+    description:
+      'Lists what is running, with ids, and the remaining budget for agents. Call it first, and after a restart.',
     shape: z.object({}),
     isReadOnly: true,
     async call({ client: connect, spending }) {
@@ -54,16 +55,16 @@ const TOOLS = {
       const left = await spending.leftMicro()
       const running = [...services.map(serviceLine), ...active.jobs.map(jobLine)]
       return [
-        `connected with ${count(connectedPeers, 'machine')} of the network ${nameText(network)}`,
-        `agents may still spend ${credits(left)} of ${credits(spending.limitMicro)} credits in 24 hours; machines that ask nothing are always free to use`,
-        ...(running.length === 0 ? ['nothing runs'] : running),
+        `connected to ${count(connectedPeers, 'machine')} in the network ${nameText(network)}`,
+        `agents may still spend ${credits(left)} of ${credits(spending.limitMicro)} credits in 24 hours; free machines can always be used`,
+        ...(running.length === 0 ? ['nothing is running'] : running),
         ...ended.map(jobLine),
-        'next: providers shows what machines there are, and run starts a program'
+        'next: providers shows the available machines, and run starts a program'
       ].join('\n')
     }
   }),
   providers: tool({
-    description: 'Machines that would run a program with these needs now, with their GPUs and prices.',
+    description: 'Lists machines that can run a program with these requirements now, with their GPUs and prices.',
     shape: z.object({ ...MachineShape }),
     isReadOnly: true,
     async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
@@ -78,32 +79,32 @@ const TOOLS = {
           units(offered),
           `${freeUnits} of ${offered.length} free`,
           coresAndMemory(offered),
-          `${credits(price)} credits an hour`,
+          `${credits(price)} credits per hour`,
           ...(region === '' ? [] : [region]),
-          ...(friend === undefined ? [] : [`of ${friend}`])
+          ...(friend === undefined ? [] : [`owned by ${friend}`])
         ]
         return `${name}: ${parts.join(', ')}`
       })
       return [
         searchLine(found, connectedPeers),
-        ...quoted('what they say of themselves', lines),
-        ...quoted('why others do not fit', refusalLines({ refusals: found.unfit }, '').map(inToolWords))
+        ...quoted('self-reported by the providers', lines),
+        ...quoted('why others do not match', refusalLines({ refusals: found.unfit }, '').map(inToolWords))
       ].join('\n')
     }
   }),
   run: tool({
     description:
-      'Runs a program on machines of other people. Answers within seconds with the id of the job, which goes on by itself; use wait for its end. Everything that the program writes into its folder comes back.',
+      "Runs a program on other people's machines. Returns a job id within seconds, and the job continues in the background; use wait to wait for it. Everything that the program writes to its working directory is downloaded.",
     shape: RunShape,
     isReadOnly: false,
     call: run
   }),
   wait: tool({
     description:
-      'Waits until a job has ended or a service answers, at most for some seconds, and says how far it is. Call it again if it is not done.',
+      'Waits up to a timeout until a job has ended or a service is ready, and reports its progress. Call it again if it is not done.',
     shape: z.object({
       id: Id,
-      seconds: z.number().min(0).default(30).describe(`how long to wait at most, up to ${MAX_WAIT_SECONDS}`)
+      seconds: z.number().min(0).default(30).describe(`timeout in seconds, up to ${MAX_WAIT_SECONDS}`)
     }),
     isReadOnly: true,
     async call({ client: connect }, { id, seconds }, signal, tell) {
@@ -128,8 +129,8 @@ const TOOLS = {
     }
   }),
   logs: tool({
-    description: 'The last lines that a program has written.',
-    shape: z.object({ id: Id, lines: z.number().int().min(1).max(1000).default(100).describe('how many lines') }),
+    description: "Returns the last lines of a program's output.",
+    shape: z.object({ id: Id, lines: z.number().int().min(1).max(1000).default(100).describe('number of lines') }),
     isReadOnly: true,
     async call({ client: connect }, { id, lines }) {
       const client = await connect()
@@ -143,10 +144,10 @@ const TOOLS = {
     }
   }),
   files: tool({
-    description: 'Lists the files that came back of a job that has ended, or shows the beginning of one of them.',
+    description: 'Lists the downloaded files of a finished job, or shows the beginning of one of them.',
     shape: z.object({
       id: z.string().min(1).describe('id of a job (j-…)'),
-      file: z.string().optional().describe('a file of the list, to read it')
+      file: z.string().optional().describe('a file from the list to read')
     }),
     isReadOnly: true,
     async call({ client: connect }, { id, file }) {
@@ -160,13 +161,13 @@ const TOOLS = {
           'files',
           files.slice(0, MAX_LISTED).map(({ path, sizeBytes }) => `${path} (${bytes(sizeBytes)})`)
         ),
-        ...(isCut || files.length > MAX_LISTED ? [`and more, ${files.length} or more in all`] : [])
+        ...(isCut || files.length > MAX_LISTED ? [`and more, ${files.length} or more in total`] : [])
       ])
       return [...lists, `next: read them there, or name one as file`].join('\n')
     }
   }),
   stop: tool({
-    description: 'Stops a job or a service. What a job has written until then comes back.',
+    description: 'Stops a job or a service. The files that a job has written so far are downloaded.',
     shape: z.object({ id: Id }),
     isReadOnly: false,
     async call({ client: connect }, { id }, signal) {
@@ -184,7 +185,7 @@ const TOOLS = {
   }),
   serve: tool({
     description:
-      "Serves a language model on machines of other people, with OpenAI's API at an address of this machine. Use wait until it answers, and stop when it is not needed any more.",
+      "Serves an LLM on other people's machines, with an OpenAI-compatible API at a local address. Use wait until it is ready, and stop when it is no longer needed.",
     shape: ServeShape,
     isReadOnly: false,
     call: serve
@@ -249,7 +250,7 @@ async function fileText(
   const query = { peer: place.peer, path, limit: String(MAX_FILE_BYTES) }
   const response = await client.jobs[':job'].file.$get({ param: { job }, query })
   const content = Buffer.from(await response.arrayBuffer())
-  if (content.includes(0)) return `it is no text; next: read it in ${place.folder}`
+  if (content.includes(0)) return `it is not a text file; next: read it in ${place.folder}`
   const whole = place.files.find((file) => file.path === path)?.sizeBytes ?? 0
   const cut =
     whole > content.length

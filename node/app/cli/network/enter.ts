@@ -34,8 +34,8 @@ export async function enterNetwork(invocation: Invocation<object>, target: Targe
   const place = await findNode(flags, env)
   if (place.config.network !== name && place.sources.network === 'environment')
     throw new UsageError(
-      `the variable SWARM_NETWORK names another network: ${place.config.network}`,
-      'type `unset SWARM_NETWORK`, then repeat the command'
+      `SWARM_NETWORK is set to another network: ${place.config.network}`,
+      'run `unset SWARM_NETWORK`, then repeat the command'
     )
   if (!(await isAlive(place.socket))) {
     keep(place.dataDir, target, output.err)
@@ -52,7 +52,7 @@ export async function enterNetwork(invocation: Invocation<object>, target: Targe
   }
   await checkFree(client, status, name, placeFlags(flags))
   const restore = keep(place.dataDir, target, output.err)
-  output.err.line(`the node starts again, in the network ${name}`)
+  output.err.line(`restarting the node in the network ${name}`)
   try {
     await answer(client.shutdown.$post({ json: { force: false, restart: true } }))
   } catch (error) {
@@ -81,7 +81,9 @@ function keep(dataDir: string, { name, closed }: Target, err: Sink): () => void 
     throw error
   }
   if (kept?.replaced !== undefined)
-    err.line(`this node knew another secret for ${name}, and keeps it; to return to that: swarm join ${kept.replaced}`)
+    err.line(
+      `this node had a different secret for ${name} and has kept it; to switch back: swarm join ${kept.replaced}`
+    )
   return () => {
     kept?.undo()
     chooseNetwork(dataDir, network)
@@ -98,14 +100,14 @@ async function checkFree(client: ApiClient, status: NodeStatus, name: string, wh
   if (isFixed || installed === undefined)
     throw internalError(
       'ERR_NETWORK_FIXED',
-      `the running node ${isFixed ? `was started for the network ${network} (${given.source === 'flag' ? '--network' : 'SWARM_NETWORK'})` : 'cannot start again by itself'}, and stays there`,
-      `stop it (swarm stop${where}), then repeat this command, which starts it anew`
+      `the running node ${isFixed ? `was started for the network ${network} (${given.source === 'flag' ? '--network' : 'SWARM_NETWORK'})` : 'cannot restart itself'}, so it stays in that network`,
+      `stop it (swarm stop${where}), then repeat this command, which restarts it`
     )
   const jobs = [...new Set([...provider.leases.map(({ job }) => job), ...activeJobs])]
   if (jobs.length > 0)
     throw internalError(
       'ERR_NETWORK_BUSY',
-      `jobs run that need the network ${network}: ${listed(jobs)}; the node stays there`,
-      'repeat this command when they have ended'
+      `running jobs need the network ${network}: ${listed(jobs)}; the node stays in it`,
+      'repeat this command when they have finished'
     )
 }

@@ -43,15 +43,15 @@ export async function joinNetwork(invocation: Invocation<object>, typed: string)
   const kind = kindOf(name, knownNetwork(dataDir, name) !== undefined)
   if (output.json) return printJson(output, { network: name, kind, connectedPeers, joinFailures })
   const company =
-    connectedPeers === 0 ? 'alone so far, and goes on trying' : `with ${count(connectedPeers, 'other node')} connected`
+    connectedPeers === 0 ? 'with no peers yet; still trying' : `with ${count(connectedPeers, 'other node')} connected`
   err.line(
-    `this node is in the network ${name} now, ${company}${name === USUAL_NETWORK ? '' : '; to go back: swarm network leave'}`
+    `this node is now in the network ${name}, ${company}${name === USUAL_NETWORK ? '' : '; to go back: swarm network leave'}`
   )
   if (connectedPeers === 0 && name !== USUAL_NETWORK) err.line(howToMeet(status))
   const { offering, allow } = status.provider.settings
   if (name === OPEN_NETWORK && offering && allow.includes(EVERYBODY))
     err.line(
-      'this machine serves everyone, so jobs of strangers run here now; to end that: swarm provider set --disallow everyone'
+      'this machine accepts jobs from everyone, so strangers can now run jobs here; to stop that: swarm provider set --disallow everyone'
     )
 }
 
@@ -66,6 +66,6 @@ function byName(name: string, dataDir: string): Target {
   if (known.includes(name)) return { name: withoutMark(name), closed: knownNetwork(dataDir, name) }
   throw new UsageError(
     `this node has no invitation to a network ${name}; it knows ${known.join(', ')}`,
-    `ask a member for the text that \`swarm network\` prints there. A network without a secret is entered with: swarm start --network ${withoutMark(name)}`
+    `ask a member for the invitation that \`swarm network\` prints. To join a network without a secret: swarm start --network ${withoutMark(name)}`
   )
 }

@@ -55,7 +55,7 @@ test('joining another network of the same name says so, and one command leads ba
   const { invitation: own } = await ben.json('network', 'new', 'lab')
   const { invitation } = await anna.json('network', 'show')
   const { stderr } = await ben.run('join', String(invitation))
-  const [, back = ''] = /knew another secret for lab.* swarm join (lab@\w+)/.exec(stderr) ?? []
+  const [, back = ''] = /had a different secret for lab.* swarm join (lab@\w+)/.exec(stderr) ?? []
   t.like(await ben.json('network'), { network: 'lab', connectedPeers: 1, others: [back] }, stderr)
   t.like(await ben.json('join', back), { network: 'lab', connectedPeers: 0 })
   const [before, after] = [String(own), String((await ben.json('network'))['invitation'])]
@@ -83,7 +83,7 @@ test('a node with jobs stays in its network, and nothing has changed', async (t)
   ]) {
     const { code, stderr } = await run(...words)
     t.is(code, 120)
-    t.regex(stderr, new RegExp(`${JOB}; the node stays there\\n→ repeat this command when they have ended`))
+    t.regex(stderr, new RegExp(`${JOB}; the node stays in it\\n→ repeat this command when they have finished`))
   }
   t.false(existsSync(join(dataDir, 'networks.json')))
   t.false(existsSync(join(dataDir, 'config.json')))
@@ -94,7 +94,7 @@ test('names and texts that lead nowhere are refused with what to do', async (t) 
   const wrong: Array<[string[], RegExp]> = [
     [['network', 'new', 'open'], /choose another name/],
     [['network', 'new', 'My Lab'], /use 1 to 32 lower-case letters/],
-    [['network', 'renew'], /has no secret\n→ make a closed network: swarm network new NAME/],
+    [['network', 'renew'], /has no secret\n→ create a private network: swarm network new NAME/],
     [['join', 'swarm://join/lab#abc'], /copy all of the text/],
     [['join', '/ip4/127.0.0.1/tcp/4101'], /this is an address.*\n→ .*--bootstrap/],
     [['join', 'nowhere'], /no invitation to a network nowhere; it knows open, swarm\n→ ask a member/]

@@ -26,10 +26,10 @@ import { howToMeet } from './open.ts'
 export type NetworkKind = 'usual' | 'open' | 'closed' | 'named'
 
 const KINDS: Readonly<Record<NetworkKind, string>> = {
-  usual: 'the usual network: who knows an address of a node gets in',
-  open: 'the open network of strangers, which everybody can enter',
-  closed: 'closed: who has the invitation gets in',
-  named: 'without a secret: who knows its name and an address gets in'
+  usual: "the default network: anyone who knows a node's address can join",
+  open: 'the open network: anyone can join',
+  closed: 'private: anyone with the invitation can join',
+  named: "no secret: anyone who knows its name and a node's address can join"
 }
 
 export async function showNetwork(invocation: Invocation<object>): Promise<void> {
@@ -53,13 +53,13 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
     network: `${network}, ${KINDS[kind]}`,
     node:
       status === undefined
-        ? `does not run; start it: swarm start${where}`
+        ? `not running; start it with: swarm start${where}`
         : `${count(status.connectedPeers, 'other node')} connected`,
-    'also known': others.map((name) => `${name}; enter it: swarm join ${name}${where}`).join('\n')
+    'also known': others.map((name) => `${name}; join it: swarm join ${name}${where}`).join('\n')
   })
   if (isOutdated)
     err.line(
-      `the running node still has the earlier secret of ${network}; take it along: swarm join ${network}${where}`
+      `the running node still uses the previous secret of ${network}; update it with: swarm join ${network}${where}`
     )
   if (kind === 'open' && status?.connectedPeers === 0) err.line(howToMeet(status))
   if (invitation === undefined) return
@@ -74,12 +74,12 @@ export async function newNetwork(invocation: Invocation<object>): Promise<void> 
   const { dataDir } = await findNode(flags, env)
   if (knownNetwork(dataDir, name) !== undefined)
     throw new UsageError(
-      `this node knows a closed network ${name} already`,
-      `enter it with \`swarm join ${name}\`, give it a new secret with \`swarm network renew\`, or choose another name`
+      `this node already knows a private network named ${name}`,
+      `join it with \`swarm join ${name}\`, give it a new secret with \`swarm network renew\`, or choose another name`
     )
   await enterWithNewSecret(invocation, name, [
-    `this node is in the closed network ${name} now. Others type: swarm join INVITATION`,
-    'whoever has this text is in: send it only to those who are meant to be'
+    `this node is now in the private network ${name}. Others join with: swarm join INVITATION`,
+    'anyone with this invitation can join: send it only to people you want in the network'
   ])
 }
 
@@ -89,12 +89,12 @@ export async function renewNetwork(invocation: Invocation<object>): Promise<void
   const name = (await isAlive(socket)) ? (await answer(apiClient(socket).status.$get())).network : config.network
   if (knownNetwork(dataDir, name) === undefined)
     throw new UsageError(
-      `the network ${name}, in which this node is, has no secret`,
-      'make a closed network: swarm network new NAME'
+      `this node's network, ${name}, has no secret`,
+      'create a private network: swarm network new NAME'
     )
   await enterWithNewSecret(invocation, name, [
-    `${name} has a new secret, and this node is alone there until others type: swarm join INVITATION`,
-    'send the new text to all who are to stay; whoever does not get it is out'
+    `${name} has a new secret, and this node has no peers in it until others run: swarm join INVITATION`,
+    'send the new invitation to everyone who should stay; nodes without it lose access'
   ])
 }
 
@@ -126,7 +126,7 @@ export async function leaveNetwork(invocation: Invocation<object>): Promise<void
   if (left === USUAL_NETWORK) return output.err.line(`this node is in ${KINDS.usual}`)
   const isKnown = left === OPEN_NETWORK || knownNetwork(dataDir, left) !== undefined
   output.err.line(
-    `this node has left ${left} and is in the usual network again${isKnown ? `; to return: swarm join ${left}` : ''}`
+    `this node has left ${left} and is back in the default network${isKnown ? `; to return: swarm join ${left}` : ''}`
   )
 }
 
@@ -145,6 +145,6 @@ function hasPublicNode(status: NodeStatus | undefined): boolean {
 function printMeeting({ line, colors }: Sink, status: NodeStatus): void {
   if (hasPublicNode(status)) return
   line(
-    `${colors.yellow('note:')} only machines in one local network find each other in ${status.network} so far. For others, let a machine join that has a public address or a forwarded port, and send them the text that \`swarm network\` prints there.`
+    `${colors.yellow('note:')} so far, only machines on the same LAN can find each other in ${status.network}. To connect others, add a machine with a public address or a forwarded port, and send them the invitation that \`swarm network\` prints on it.`
   )
 }

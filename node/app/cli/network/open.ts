@@ -5,19 +5,19 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 
 /** Said before a node enters. */
 export const OPEN_MEANS = [
-  "The open network belongs to nobody, and everybody can enter it. Strangers there see this machine's address and its name.",
-  'Whom this machine serves stays your decision: `swarm provider` shows it.'
+  "The open network has no owner, and anyone can join it. Strangers there can see this machine's address and name.",
+  'You still decide who can run jobs on this machine: see `swarm provider`.'
 ]
 
 /** What somebody can do whose node is alone in its network. */
 export function howToMeet({ network, networkMark, networkFile, reach }: NodeStatus): string {
   if (networkMark !== undefined && reach?.isPublic === true)
-    return `others can reach this node: send them the text that \`${TYPED.swarm} network\` prints here, also if they have joined ${network} already`
+    return `this node is reachable: send others the invitation that \`${TYPED.swarm} network\` prints here, even if they have already joined ${network}`
   if (networkMark !== undefined)
-    return `ask a member for the text that \`${TYPED.swarm} network\` prints there, and join with it: ${network} may have a new secret, or be found elsewhere now`
+    return `ask a member for the invitation that \`${TYPED.swarm} network\` prints, and join with it: ${network} may have a new secret, or new addresses`
   if (network !== OPEN_NETWORK)
-    return `start again with the line "join through" that \`${TYPED.swarm} status\` prints at somebody in this network`
+    return `restart with the "join through" line that \`${TYPED.swarm} status\` prints on another node in this network`
   return (networkFile?.seeds.length ?? 0) > 0
-    ? 'the entrances (seeds) of the open network do not answer; this node goes on trying'
-    : "nobody runs entrances (seeds) to the open network yet. Until then its nodes find each other in BitTorrent's public DHT, through an address that somebody gives you (--bootstrap), or by a friend's invitation (swarm invite)"
+    ? 'the bootstrap nodes of the open network are not responding; still retrying'
+    : "the open network has no bootstrap nodes yet. For now, its nodes find each other through BitTorrent's public DHT, an address that someone gives you (--bootstrap), or a friend's invitation (swarm invite)"
 }

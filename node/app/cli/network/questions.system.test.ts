@@ -25,7 +25,7 @@ async function startAt(t: ExecutionContext, replies: ReadonlyArray<readonly [str
 test('lines that were pasted behind the command are no answer', async (t) => {
   const { code, stdout, network } = await startAt(t, [END], 'y\nyes\n')
   t.is(code, 0, stdout)
-  t.regex(stdout, /not asked now/)
+  t.regex(stdout, /skipping the question/)
   t.is(network, undefined)
 })
 

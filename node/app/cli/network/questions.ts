@@ -70,30 +70,30 @@ function wasNeverTold({ config, sources }: Pick<LoadedConfig, 'config' | 'source
 }
 
 async function askWhom(err: Sink, ask: typeof askConsent): Promise<string | undefined> {
-  err.line(err.colors.bold('Whose jobs may run on this machine? Your own always may.'))
-  err.line("  1  nobody else's")
-  err.line('  2  those of friends, whom you invite with `swarm invite NAME`')
-  err.line('  3  those of everyone in the network of this node; each runs in a sandbox, apart from your files')
+  err.line(err.colors.bold('Who can run jobs on this machine? You always can.'))
+  err.line('  1  only me')
+  err.line('  2  friends, whom you invite with `swarm invite NAME`')
+  err.line("  3  everyone in this node's network; each job runs in a sandbox, isolated from your files")
   const words = { 1: ME, 2: FRIENDS, 3: EVERYBODY, me: ME, friends: FRIENDS, everyone: EVERYBODY }
   const whom = await ask(err, '1, 2 or 3? [2]', words, FRIENDS, AbortSignal.timeout(PATIENCE_MS))
   const toChange = 'to change that later: swarm provider set --allow me, friends or everyone'
-  err.line(whom === undefined ? `no answer: friends may, as always; ${toChange}` : toChange)
+  err.line(whom === undefined ? `no answer: using the default, friends; ${toChange}` : toChange)
   return whom
 }
 
 /** Returns the network that was chosen. */
 async function askOpen(err: Sink, ask: typeof askConsent, servesEverybody: boolean): Promise<string | undefined> {
   err.line()
-  err.line(err.colors.bold('Shall this node enter the open network?'))
+  err.line(err.colors.bold('Join the open network?'))
   for (const line of OPEN_MEANS) err.line(`  ${line}`)
-  if (servesEverybody) err.line('  It serves everyone now, so jobs of strangers would run here.')
+  if (servesEverybody) err.line('  This machine now accepts jobs from everyone, so strangers could run jobs here.')
   err.line(
-    '  Without it, this node meets machines of the local network, and those whose invitation or address you have.'
+    '  Otherwise, this node connects to machines on the local network and to those whose invitation or address you have.'
   )
   const over = AbortSignal.timeout(PATIENCE_MS)
   const isWanted = await ask(err, 'Yes or no? [y/N]', YES_NO, false, over)
   const toChange = `to change that later: ${isWanted === true ? 'swarm network leave' : 'swarm join open'}`
-  err.line(isWanted === undefined ? `no answer: this node stays where it is; ${toChange}` : toChange)
+  err.line(isWanted === undefined ? `no answer: this node stays in its current network; ${toChange}` : toChange)
   if (isWanted === undefined) return undefined
   return isWanted ? OPEN_NETWORK : USUAL_NETWORK
 }

@@ -50,7 +50,7 @@ export async function notebookIn(dir: string, gpus: string): Promise<Submission>
 export async function openNotebook(invocation: Invocation<NotebookFlags>): Promise<number> {
   const { flags, args, output } = invocation
   if (args.length > 1)
-    throw new UsageError(`one notebook can be opened at a time, not '${args.join(' ')}'`, 'swarm notebook JOB')
+    throw new UsageError(`only one notebook can be opened at a time, not '${args.join(' ')}'`, 'swarm notebook JOB')
   if (args.length === 1) {
     const { client, job } = await connectToJob(invocation)
     await showPage(client, output, job, flags.browser)

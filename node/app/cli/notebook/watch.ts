@@ -39,17 +39,17 @@ export async function watchNotebook(options: WatchOptions, { browser, leaves }: 
       const { phase, attempt } = await answer(client.jobs[':job'].$get({ param }))
       // The end of the job says more. If only its provider was lost, the next attempt gets the page.
       if (phase !== 'running' || attempt !== view.attempt || left.aborted) return
-      steps.note(err.colors.red(`no way to the notebook, so it is stopped: ${plain((error as Error).message)}`))
+      steps.note(
+        err.colors.red(`cannot connect to the notebook, so it is being stopped: ${plain((error as Error).message)}`)
+      )
       await answer(client.jobs[':job'].stop.$post({ param }))
       return
     }
     isShown = true
     if (leaves) return shown.abort()
-    steps.note(
-      err.colors.dim(`the address works once, in a browser on this machine; for another one: swarm notebook ${job}`)
-    )
-    steps.note(err.colors.dim(`what you write comes back to ${plain(view.output)}; Ctrl+C asks whether to stop`))
-    steps.now('the notebook runs')
+    steps.note(err.colors.dim(`the URL works once, in a browser on this machine; for a new one: swarm notebook ${job}`))
+    steps.note(err.colors.dim(`your files will be downloaded to ${plain(view.output)}; Ctrl+C asks whether to stop`))
+    steps.now('the notebook is running')
   }
 
   return await watchJob({
@@ -60,7 +60,7 @@ export async function watchNotebook(options: WatchOptions, { browser, leaves }: 
       if (event !== 'job:started') return
       if (isShown)
         return steps.note(
-          `the notebook goes on there with your files (attempt ${attempt}); its kernels start anew, so reload the page`
+          `the notebook resumed there with your files (attempt ${attempt}); its kernels were restarted, so reload the page`
         )
       opening.run(async () => await open(view)).catch(() => {})
     },
@@ -73,9 +73,9 @@ export async function watchNotebook(options: WatchOptions, { browser, leaves }: 
         await answer(client.jobs[':job'].stop.$post({ param }))
         return await watchJob({ ...options, left: interrupt.signal, sinceAt, showsLog: false })
       }
-      printHowToReturn(err, 'the notebook goes on until nobody uses it', job, {
-        notebook: 'return to it',
-        'job stop': 'stop it; what you wrote comes back'
+      printHowToReturn(err, 'the notebook keeps running until it is idle', job, {
+        notebook: 'reopen it',
+        'job stop': 'stop it and download your files'
       })
       return INTERRUPT_EXIT_CODE
     }

@@ -22,11 +22,11 @@ export async function showConfig({ flags, env, output }: Invocation<unknown>): P
     { head: 'VALUE', least: 14, cell: ({ source, value }) => (source === 'default' ? value : bold(value)) },
     { head: 'FROM', leaveOut: 2, cell: ({ source }) => (source === 'default' ? dim(source) : source) },
     { head: 'VARIABLE', leaveOut: 3, cell: ({ variable }) => variable },
-    { head: 'FLAG OF start', leaveOut: 1, cell: ({ flag }) => flag }
+    { head: 'START FLAG', leaveOut: 1, cell: ({ flag }) => flag }
   ])
   err.line(
     err.colors.dim(
-      `flags take precedence over variables, these over ${file}, and that over defaults; \`swarm start --help\` explains each setting`
+      `order of precedence: flags, environment variables, ${file}, defaults; \`swarm start --help\` explains each setting`
     )
   )
   for (const warning of loaded.warnings) warn(err, warning)

@@ -19,14 +19,14 @@ export async function openDashboard(invocation: Invocation<DashboardFlags>): Pro
   const client = await connect(invocation)
   if (flags.listen === false) {
     await answer(client.dashboard.network.$delete())
-    return output.err.line('only this machine can open the page now')
+    return output.err.line('the dashboard is now accessible only from this machine')
   }
   if (flags.listen !== undefined)
     return await listen(client, output, flags.listen === true ? ownAddress() : flags.listen)
   const { url } = await answer(client.dashboard.$post())
   if (output.json) return printJson(output, { url })
   output.out.line(url)
-  output.err.line(output.err.colors.dim('this address works once; for another one: swarm dashboard'))
+  output.err.line(output.err.colors.dim('this URL works once; for a new one, run: swarm dashboard'))
   if (flags.browser) await openBrowser(url)
 }
 
@@ -36,12 +36,12 @@ async function listen(client: ApiClient, output: Output, host: string): Promise<
   await printInvitation(output, page.url)
   const { err } = output
   err.line(
-    'a phone or another machine in the same network can open this, once; it may look, pause and stop, and run nothing'
+    'a phone or another machine on the same network can open this URL once; it can view, pause and stop, but not run anything'
   )
   err.line(
-    `its browser does not know the certificate, whose SHA-256 fingerprint begins with ${page.fingerprint.slice(0, 23)}`
+    `the browser will warn about the self-signed certificate; its SHA-256 fingerprint starts with ${page.fingerprint.slice(0, 23)}`
   )
-  err.line(err.colors.dim('it stays open until the node ends, or: swarm dashboard --no-listen'))
+  err.line(err.colors.dim('it stays accessible until the node stops, or until you run: swarm dashboard --no-listen'))
 }
 
 /** Where other machines of the same network reach this one. */
@@ -50,7 +50,7 @@ function ownAddress(): string {
   const found = rows.find(({ family, internal }) => family === 'IPv4' && !internal)
   if (found !== undefined) return found.address
   throw new UsageError(
-    '--listen: this machine has no address in a network',
-    'name one: swarm dashboard --listen 192.168.1.5'
+    '--listen: this machine has no network address',
+    'specify one: swarm dashboard --listen 192.168.1.5'
   )
 }

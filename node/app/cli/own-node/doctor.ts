@@ -28,7 +28,7 @@ export async function showDoctor({ flags, env, output }: Invocation<DoctorFlags>
   if (output.json) printJson(output, { can, checks: reports })
   else {
     printReports(output.out, reports)
-    printVerdict(output.out, { 'can request jobs': can.request, 'can run jobs of others': can.provide })
+    printVerdict(output.out, { 'can request jobs': can.request, 'can host jobs': can.provide })
   }
   return can.request ? ExitCode.ok : ExitCode.internal
 }

@@ -26,7 +26,10 @@ async function setUp(t: ExecutionContext, leases: LeaseView[]) {
 test('drain names the jobs that it waits for, and ends with the last one', async (t) => {
   const { node, change, at } = await setUp(t, [LEASE])
   const child = start(['drain', '--deadline', '10m'], at)
-  await child.printed('stderr', new RegExp(`1 job of others runs here:\n +${JOB} +theirs +\\(started\\) of ${OTHER}`))
+  await child.printed(
+    'stderr',
+    new RegExp(`1 hosted job is running here:\n +${JOB} +theirs +\\(started\\) for ${OTHER}`)
+  )
   t.deepEqual(node.calls, [['drain', { deadlineMs: 600_000 }]])
   change({ leases: [] })
   const { code, stderr } = await child.ended
@@ -37,11 +40,11 @@ test('drain names the jobs that it waits for, and ends with the last one', async
 test('Ctrl+C ends the waiting and not the drain, and says how to end the jobs or to take new ones', async (t) => {
   const { at } = await setUp(t, [LEASE])
   const child = start(['stop', '--when-idle'], at)
-  await child.printed('stderr', /stops when these have ended\. Ctrl\+C stops waiting/)
+  await child.printed('stderr', /stops when these have finished\. Ctrl\+C stops waiting/)
   child.kill('SIGINT')
   const { code, stderr } = await child.ended
   t.is(code, 130)
-  t.regex(stderr, /also without this command\n.*swarm drain --deadline 0s\n.*swarm provider resume/)
+  t.regex(stderr, /even after this command exits\n.*swarm drain --deadline 0s\n.*swarm provider resume/)
 })
 
 test('a node with jobs of others is stopped by --when-idle or --force only, and the error says so', async (t) => {

@@ -33,7 +33,7 @@ export async function drainNode(invocation: Invocation<DrainFlags>): Promise<num
   if (output.json) printJson(output, { drained: result === 'idle', jobs })
   if (result === 'interrupted') return interrupted(output.err, where, false)
   output.err.line(
-    `no job of others runs here, and none is accepted until: swarm provider resume${where}   (stop the node: swarm stop${where})`
+    `no hosted jobs are running, and none are accepted until you run: swarm provider resume${where}   (stop the node: swarm stop${where})`
   )
   return ExitCode.ok
 }
@@ -46,16 +46,16 @@ export function deadlineOf({ deadline }: DrainFlags): number | undefined {
 /** What a user who stopped waiting is told. The node goes on by itself. Returns the exit code. */
 export function interrupted({ line }: Sink, where: string, stops: boolean): number {
   line(
-    `the node accepts no new jobs${stops ? ' and stops when the last one has ended' : ''}, also without this command`
+    `the node accepts no new jobs${stops ? ' and stops when the last one has finished' : ''}, even after this command exits`
   )
-  line(`end the jobs now: swarm drain --deadline 0s${where}`)
-  line(`take jobs again:  swarm provider resume${where}`)
+  line(`stop the jobs now: swarm drain --deadline 0s${where}`)
+  line(`accept jobs again: swarm provider resume${where}`)
   return INTERRUPT_EXIT_CODE
 }
 
 /** Somebody told the node to offer again, which ends a drain. */
 export function offersAgain(): CliError {
-  const message = 'the node was told to take jobs again, and goes on'
+  const message = 'the node was resumed and keeps running'
   return new CliError(ExitCode.stopped, 'ERR_DRAIN_CANCELLED', message)
 }
 
@@ -112,21 +112,21 @@ export function ownerOf({ friend, requester }: Pick<LeaseView, 'friend' | 'reque
 
 /** Lists the jobs of others that run on this machine. */
 export function printLeases({ line }: Sink, leases: readonly LeaseView[]): void {
-  line(`${count(leases.length, 'job')} of others ${leases.length === 1 ? 'runs' : 'run'} here:`)
-  for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) of ${ownerOf(lease)}`)
+  line(`${count(leases.length, 'hosted job')} ${leases.length === 1 ? 'is' : 'are'} running here:`)
+  for (const lease of leases) line(`  ${lease.job}  ${plain(lease.name)}  (${lease.phase}) for ${ownerOf(lease)}`)
 }
 
 function printWaiting(err: Sink, leases: readonly LeaseView[], stop: boolean): void {
   printLeases(err, leases)
-  const then = stop ? 'the node accepts no new jobs and stops when these have ended' : 'the node accepts no new jobs'
-  err.line(`${then}. Ctrl+C stops waiting; the node goes on`)
+  const then = stop ? 'the node accepts no new jobs and stops when these have finished' : 'the node accepts no new jobs'
+  err.line(`${then}. Ctrl+C stops waiting; the node keeps running`)
 }
 
 function waitingText({ leases, drainsUntilAt }: ProviderView): string {
   const text = `waiting for ${count(leases.length, 'job')}`
   if (drainsUntilAt === undefined) return text
   const leftMs = drainsUntilAt - Date.now()
-  return leftMs > 0 ? `${text}, to be ended in ${duration(leftMs)}` : `${text}, being ended; files are packed first`
+  return leftMs > 0 ? `${text}, stopping in ${duration(leftMs)}` : `${text}, stopping; files are packed first`
 }
 
 async function pause(signal: AbortSignal): Promise<void> {

@@ -15,7 +15,7 @@ const KEY_FILE = 'identity.key'
 export async function showKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
   const file = join((await findNode(flags, env)).dataDir, KEY_FILE)
   if (!existsSync(file))
-    throw internalError('ERR_NO_KEY', `there is no key in ${file} yet`, 'it is made by: swarm start')
+    throw internalError('ERR_NO_KEY', `there is no key in ${file} yet`, 'create one with: swarm start')
   const { peer } = loadOrCreateIdentity(file)
   if (output.json) return printJson(output, { peer, file })
   output.out.line(`${peer}  ${file}`)
@@ -25,13 +25,17 @@ export async function showKey({ flags, env, output }: Invocation<unknown>): Prom
 export async function newKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
   if (await isAlive(socket))
-    throw internalError('ERR_NODE_RUNNING', 'the node is running and uses its key', `swarm stop${placeFlags(flags)}`)
+    throw internalError(
+      'ERR_NODE_RUNNING',
+      'the node is running and its key is in use',
+      `swarm stop${placeFlags(flags)}`
+    )
   const file = join(dataDir, KEY_FILE)
   const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
   // What jobs left on this host is named after the old key.
   if (before !== undefined && process.platform === 'linux' && process.getuid?.() === 0)
     await sweepHost(dataDir).catch((error: Error) =>
-      output.err.line(`what jobs left on this host was not removed: ${error.message}`)
+      output.err.line(`could not clean up after jobs on this host: ${error.message}`)
     )
   const kept = before === undefined ? undefined : join(dataDir, `identity-${before.slice(-8)}.key`)
   if (kept !== undefined) renameSync(file, kept)
@@ -39,6 +43,6 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   if (output.json) return printJson(output, { peer, before, kept })
   output.out.line(`this node is now ${peer}`)
   if (kept === undefined) return
-  output.out.line(`the key of ${before} is kept in ${kept}; jobs, data sets and settings stay as they are`)
-  output.out.line('providers that run jobs of certain peers only have to allow the new one')
+  output.out.line(`the key of ${before} is kept in ${kept}; jobs, datasets and settings are unchanged`)
+  output.out.line('providers with an allowlist must add the new peer id')
 }

@@ -49,14 +49,16 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   const { line } = output.err
   line(`installed ${service.name} (${service.file}); it starts the node at boot and after a crash`)
   if (Object.keys(kept).length > 0)
-    line(`settings from flags and variables are kept in config.json: ${Object.keys(kept).join(', ')}`)
-  line(`when it is stopped, jobs of others may go on for ${duration(deadlineOf(flags) ?? DEADLINE_MS)} (--deadline)`)
+    line(`settings from flags and environment variables are saved in config.json: ${Object.keys(kept).join(', ')}`)
+  line(
+    `when it is stopped, hosted jobs can keep running for ${duration(deadlineOf(flags) ?? DEADLINE_MS)} (--deadline)`
+  )
   if (runsByHand)
     line(
-      `a node that was started by hand runs; change over: swarm stop --when-idle${placeFlags(flags)} && ${service.typed.start}`
+      `a manually started node is running; switch to the service with: swarm stop --when-idle${placeFlags(flags)} && ${service.typed.start}`
     )
   else if (before.running && (!isSame || Object.keys(kept).length > 0))
-    line(`the running node keeps its settings until: ${service.typed.restart}`)
+    line(`the running node keeps its settings until you run: ${service.typed.restart}`)
   line(`log: ${service.typed.log}`)
 }
 
@@ -67,7 +69,7 @@ export async function removeService({ flags, env, output }: Invocation<unknown>)
   if (output.json) return printJson(output, { removed, file: service.file })
   output.err.line(
     removed
-      ? `stopped and removed ${service.name} (${service.file}); ${dataDir} stays`
+      ? `stopped and removed ${service.name} (${service.file}); ${dataDir} was kept`
       : `no service is installed for ${dataDir}`
   )
 }
@@ -81,8 +83,8 @@ export async function showService({ flags, env, output }: Invocation<unknown>): 
     return output.out.line(`no service is installed for ${dataDir}; install one: ${TYPED.swarm} service install`)
   printFields(output.out, {
     service: `${state.name}  ${state.file}`,
-    'at boot': state.enabled ? 'starts' : `does not start; mend it: ${TYPED.swarm} service install`,
-    now: state.running ? 'runs' : `does not run; start it: ${service.typed.start}`,
+    'at boot': state.enabled ? 'starts' : `fails to start; repair it with: ${TYPED.swarm} service install`,
+    now: state.running ? 'runs' : `not running; start it with: ${service.typed.start}`,
     log: service.typed.log
   })
 }

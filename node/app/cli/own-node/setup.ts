@@ -18,7 +18,7 @@ export interface SetupFlags {
 export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   const { flags, env, output } = invocation
   if (flags.remove === true) return await remove(invocation)
-  if (flags.data === true) throw new UsageError('--data goes with --remove', 'swarm setup --remove --data')
+  if (flags.data === true) throw new UsageError('--data requires --remove', 'swarm setup --remove --data')
   const { config } = await findNode(flags, env)
   const { installed, python } = await setUp(config.python)
   if (output.json) return printJson(output, { installed, python })
@@ -26,12 +26,12 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   const what = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`
   const missing = await stillMissing(config.dataDir)
   output.out.line(missing.length === 0 ? `ready to run jobs: ${what}` : `installed: ${what}`)
-  for (const problem of missing) output.err.line(`jobs of others cannot run here yet: ${problem}`)
+  for (const problem of missing) output.err.line(`this machine cannot host jobs yet: ${problem}`)
 }
 
 /** What no installation can bring, such as the rights of root, or those of a container. */
 async function stillMissing(dataDir: string): Promise<string[]> {
-  if (process.getuid?.() !== 0) return [`only root can run them: sudo ${TYPED.start}`]
+  if (process.getuid?.() !== 0) return [`hosting jobs requires root: sudo ${TYPED.start}`]
   const { createPrivileged } = await import('../../../machine/privileged/privileged.ts')
   const { missing } = await createPrivileged({ owner: 'setup', stateDir: join(dataDir, 'host') }).capabilities()
   return missing
@@ -40,22 +40,24 @@ async function stillMissing(dataDir: string): Promise<string[]> {
 async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
   if (await isAlive(socket))
-    throw internalError('ERR_NODE_RUNNING', 'the node is running and needs what would be removed', 'swarm stop')
+    throw internalError('ERR_NODE_RUNNING', 'the node is running and uses what would be removed', 'swarm stop')
   const { paths, packages, staying } = await removeSetUp()
   if (flags.data === true) {
     // Must come before the data folder goes: the identity in it tells which network links and cgroups the node's jobs left.
     if (process.platform === 'linux' && process.getuid?.() === 0)
       await sweepHost(dataDir).catch((error: Error) =>
-        output.err.line(`what jobs left on this host was not removed: ${error.message}`)
+        output.err.line(`could not clean up after jobs on this host: ${error.message}`)
       )
     const { removed, kept } = await removeData(dataDir)
     paths.push(...removed)
-    if (kept.length > 0) output.err.line(`kept ${dataDir}: it has files that are not Swarm's, such as ${kept[0]}`)
+    if (kept.length > 0)
+      output.err.line(`kept ${dataDir}: it contains files that do not belong to Swarm, such as ${kept[0]}`)
   }
   if (output.json) return printJson(output, { removed: paths, packages, staying })
   const { line } = output.out
   for (const path of paths) line(`removed ${path}`)
-  if (packages.length > 0) line(`removed ${packages.join(', ')}; \`apt-get autoremove\` takes what only they needed`)
+  if (packages.length > 0)
+    line(`removed ${packages.join(', ')}; \`apt-get autoremove\` removes their unused dependencies`)
   if (staying.length > 0) line(`kept ${staying.join(', ')}: other packages need them`)
   if (flags.data !== true)
     line(`kept ${dataDir}: identity, settings and results (\`swarm setup --remove --data\` removes them too)`)

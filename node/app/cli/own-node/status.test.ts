@@ -7,7 +7,7 @@ const { out } = processOutput(false)
 
 test('a node that nobody can dial says so, and prints no command to join through it', (t) => {
   const fields = identity(out, statusOf({ addrs: [], joinLine: '' }))
-  t.regex(fields['addresses'] ?? '', /none that others can dial.*--listen/)
+  t.regex(fields['addresses'] ?? '', /none that other nodes can dial.*--listen/)
   t.is(fields['join through'], '')
 })
 
@@ -16,16 +16,16 @@ test('a node that relays for others says how much', (t) => {
   t.is(fields()['relays'], '')
   t.is(
     fields({ relaying: { pairs: 1, bytes: 2_500_000 } })['relays'],
-    'the tunnels of 1 pair in jobs of others; 2.5 MB since the start'
+    "tunnels for 1 pair of providers in other nodes' jobs; 2.5 MB since startup"
   )
 })
 
 test('standing is said in hours, and only by those who have some', (t) => {
   const HOUR_MS = 3_600_000
   const text = (gave: number, room: number, providers: number) =>
-    work(statusOf({ standing: { gaveMs: gave * HOUR_MS, roomMs: room * HOUR_MS, providers } }))['standing']
-  t.is(text(40, 65, 12), 'you gave 40 h, you can take 65 h at 12 providers')
-  t.is(text(1.25, 0, 0), 'you gave 1.3 h, you can take nothing before strangers')
+    work(statusOf({ standing: { gaveMs: gave * HOUR_MS, roomMs: room * HOUR_MS, providers } }))['reputation']
+  t.is(text(40, 65, 12), 'provided 40 h; priority allowance: 65 h at 12 providers')
+  t.is(text(1.25, 0, 0), 'provided 1.3 h; priority allowance: none')
   t.is(text(0, 0, 0), '')
 })
 
@@ -37,18 +37,18 @@ test('a GPU that its owner uses is named with the program, and hours with their 
   }
   const fields = offer(out, status)
   t.is(fields['not offered'], 'rtx4090: its owner uses it (blender, pid 7)')
-  t.is(fields['until'], '23:59; jobs have to end by then')
+  t.is(fields['until'], '23:59; jobs must finish by then')
 })
 
 test('a node says through whom it came in, and what a person can do while nobody answers', (t) => {
   const fields = (joining = {}) => identity(out, statusOf({ joining }))
-  const through = (source = '') => fields({ through: { peer: 'P', source } })['came in']
+  const through = (source = '') => fields({ through: { peer: 'P', source } })['joined']
   t.is(through('the public DHT'), 'through P (the public DHT)')
   t.is(through(), 'through P, which has connected to this node')
   const alone = (forMs = 0, unanswered = 0) => fields({ alone: { forMs, unanswered } })['alone'] ?? ''
   t.is(alone(3000), '')
-  t.regex(alone(60_000, 34), /none of 34 known nodes answers.*\n.*doctor\n.*"join through"/)
-  t.regex(alone(60_000), /knows nobody in the network test yet\n.*"join through"/)
+  t.regex(alone(60_000, 34), /none of 34 known nodes responds.*\n.*doctor\n.*"join through"/)
+  t.regex(alone(60_000), /no known peers in the network test yet\n.*"join through"/)
 })
 
 test('a machine says which container images it runs, and how much disk they take', (t) => {
@@ -58,7 +58,7 @@ test('a machine says which container images it runs, and how much disk they take
     return offer(out, imageSpace ? { ...status, provider: { ...status.provider, imageSpace } } : status)['images']
   }
   const space = { usedBytes: 2e9, maxBytes: 50e9 }
-  t.is(imagesOf(['on'], space), 'from everywhere; 1 ready, 2.0 GB of 50.0 GB')
+  t.is(imagesOf(['on'], space), 'from any registry; 1 ready, 2.0 GB of 50.0 GB')
   t.regex(imagesOf(['docker.io', 'ghcr.io'], space) ?? '', /^only from docker\.io, ghcr\.io/)
   t.regex(imagesOf(['off'], space) ?? '', /^none; .*--images off/)
   t.regex(imagesOf(['on']) ?? '', /doctor/)

@@ -35,18 +35,18 @@ const NO_STANDING = { gaveMs: 0, roomMs: 0, providers: 0 }
 export function identity(sink: Sink, status: NodeStatus): Fields {
   return {
     node: `${plain(status.name)}  ${status.peer}`,
-    version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', closed'}`,
+    version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', private'}`,
     'newer version': newerVersion(status),
     process: `pid ${status.pid}, up ${duration(Math.max(0, Date.now() - status.startedAt))}, data in ${status.dataDir}`,
     addresses: addresses(status),
     reachable: reachability(sink, status),
     peers: `${status.connectedPeers} connected`,
-    'came in': cameIn(status),
+    joined: cameIn(status),
     alone: alone(status),
-    'may use': limits(status),
-    'not joined': status.joinFailures.map(({ address, reason }) => `${address}: ${plain(reason)}`).join('\n'),
+    limits: limits(status),
+    'join failed': status.joinFailures.map(({ address, reason }) => `${address}: ${plain(reason)}`).join('\n'),
     'join through': status.networkMark === undefined ? status.joinLine : 'the invitation that `swarm network` prints',
-    keepers: keepersText(status),
+    maintainers: keepersText(status),
     excluded: excludedText(status)
   }
 }
@@ -67,11 +67,11 @@ function alone(status: NodeStatus): string {
   const { forMs = 0, unanswered = 0 } = joining.alone ?? {}
   if (forMs < ALONE_MS) return ''
   if (unanswered === 0)
-    return `for ${duration(forMs)}: it knows nobody in the network ${plain(network)} yet\nto join others: ${howToMeet(status)}`
+    return `for ${duration(forMs)}: no known peers in the network ${plain(network)} yet\nto join others: ${howToMeet(status)}`
   return [
-    `for ${duration(forMs)}: none of ${count(unanswered, 'known node', 'known nodes')} answers; it goes on trying`,
+    `for ${duration(forMs)}: none of ${count(unanswered, 'known node', 'known nodes')} responds; still retrying`,
     `is this machine online? See: ${TYPED.swarm} doctor`,
-    `if it is, all whom it knows have gone: ${howToMeet(status)}`
+    `if it is, all known peers are gone: ${howToMeet(status)}`
   ].join('\n')
 }
 
@@ -79,8 +79,8 @@ function alone(status: NodeStatus): string {
 function keepersText({ networkFile: file }: NodeStatus): string {
   if (file === undefined) return ''
   const { version, keepers, threshold, seeds, endsAt } = file
-  const dates = `version ${version}, good until ${momentText(endsAt, Date.now())}`
-  return `${keepers.length}, of whom ${threshold} sign for ${count(seeds.length, 'seed')}; ${dates}`
+  const dates = `version ${version}, valid until ${momentText(endsAt, Date.now())}`
+  return `${keepers.length}, of whom ${threshold} must sign; ${count(seeds.length, 'bootstrap node')}; ${dates}`
 }
 
 /** Who may not take part, as the keepers have signed it. */
@@ -94,7 +94,7 @@ function excludedText({ networkFile: file }: NodeStatus): string {
 /** Empty if the node runs what is installed. */
 export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
   if (installed?.newer === undefined) return ''
-  return `${plain(installed.newer)} is in ${installed.folder}; this node runs it after: ${TYPED.swarm} update`
+  return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${TYPED.swarm} update`
 }
 
 /** What the owner lends besides the GPUs and cores of the offer. */
@@ -102,9 +102,9 @@ function limits({ limits: of, provider }: NodeStatus): string {
   if (of === undefined || !provider.settings.offering) return ''
   const { relayMbps, leaveFreeBytes, trafficBytes, trafficUsedBytes, powerLimit } = of
   return [
-    relayMbps === 0 ? 'nothing for relaying' : `${relayMbps} Mbit/s for relaying`,
-    trafficBytes === 0 ? 'any traffic' : `${bytes(trafficBytes)} a month, of which ${bytes(trafficUsedBytes)} are used`,
-    ...(leaveFreeBytes === 0 ? [] : [`the disk but for ${bytes(leaveFreeBytes)}`]),
+    relayMbps === 0 ? 'no relaying' : `${relayMbps} Mbit/s for relaying`,
+    trafficBytes === 0 ? 'unlimited traffic' : `${bytes(trafficBytes)} per month, ${bytes(trafficUsedBytes)} used`,
+    ...(leaveFreeBytes === 0 ? [] : [`all disk space except ${bytes(leaveFreeBytes)}`]),
     ...(powerLimit === '' ? [] : [`${powerLimit} of power`])
   ].join(', ')
 }
@@ -113,8 +113,8 @@ function limits({ limits: of, provider }: NodeStatus): string {
 function addresses({ addrs }: NodeStatus): string {
   const direct = addrs.filter(isDirect)
   const relayed = addrs.length - direct.length
-  const rest = relayed === 0 ? [] : [`${count(relayed, 'address', 'addresses')} over relays`]
-  return [...direct, ...rest].join('\n') || 'none that others can dial; set one with --listen or --announce'
+  const rest = relayed === 0 ? [] : [`${count(relayed, 'address', 'addresses')} via relays`]
+  return [...direct, ...rest].join('\n') || 'none that other nodes can dial; set one with --listen or --announce'
 }
 
 function reachability({ colors }: Sink, { reach, reachability: { reachable, evidence } }: NodeStatus): string {
@@ -134,7 +134,7 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
   const why = notOffered ?? settings.runtimeMissing
   if (why !== '') return { offers: `${colors.yellow('nothing')}: ${plain(why)}` }
   // A node of version 0.1.0 gives no reason.
-  if (!settings.offering) return { offers: 'nothing (switched off; switch it on with: swarm provider set --offer)' }
+  if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
   return {
     offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})`,
@@ -142,18 +142,19 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
     until:
       settings.leasesEndAt === undefined
         ? ''
-        : `${momentText(settings.leasesEndAt, Date.now())}; jobs have to end by then`,
-    price: `${credits(settings.priceMicroPerGpuHour)} credits an hour${region}`,
+        : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
+    price: `${credits(settings.priceMicroPerGpuHour)} credits per hour${region}`,
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}`,
     environments:
       settings.builds === true
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
     images: imagesText(provider),
-    internet: settings.egress === 'internet' ? 'public addresses only, for jobs that ask for it' : '',
-    'running jobs': settings.attach === false ? 'closed: requesters cannot look into them (--no-attach)' : '',
-    'runs jobs of': allowText(settings.allow, peer, settings.friends?.length),
-    'never of': (settings.banned ?? []).join('\n')
+    internet: settings.egress === 'internet' ? 'public addresses only, for jobs that request it' : '',
+    'job access':
+      settings.attach === false ? 'disabled: requesters cannot connect to their running jobs (--no-attach)' : '',
+    'accepts jobs from': allowText(settings.allow, peer, settings.friends?.length),
+    banned: (settings.banned ?? []).join('\n')
   }
 }
 
@@ -162,7 +163,7 @@ function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: 
   if (images.length === 0) return ''
   if (images.includes(NO_IMAGE)) return 'none; jobs with a container image are refused (--images off)'
   if (imageSpace === undefined) return 'none; `swarm doctor` says why this machine cannot run them'
-  const from = images.includes(ANY_IMAGE) ? 'from everywhere' : `only from ${images.map(plain).join(', ')}`
+  const from = images.includes(ANY_IMAGE) ? 'from any registry' : `only from ${images.map(plain).join(', ')}`
   const { usedBytes, maxBytes } = imageSpace
   return `${from}; ${heldImages.length} ready, ${bytes(usedBytes)} of ${bytes(maxBytes)}`
 }
@@ -174,16 +175,16 @@ export function allowText(allow: readonly string[], self: string, machines = 0):
   const others = [...friends, ...allow.filter((entry) => entry !== self && entry !== ME && entry !== FRIENDS)]
   if (others.length === 0)
     return servesFriends(allow)
-      ? 'this node only; let a friend in with: swarm invite NAME'
-      : `this node only, and not of friends; to let them in: ${LET_FRIENDS_IN}`
+      ? 'this node only; invite a friend with: swarm invite NAME'
+      : `this node only, not friends; to allow them: ${LET_FRIENDS_IN}`
   return ['this node itself', ...others].join('\n')
 }
 
 /** Empty as long as this machine has done nothing for others. */
 function standingText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO_STANDING): string {
   if (gaveMs === 0 && providers === 0) return ''
-  const room = providers === 0 ? 'nothing before strangers' : `${hours(roomMs)} at ${count(providers, 'provider')}`
-  return `you gave ${hours(gaveMs)}, you can take ${room}`
+  const room = providers === 0 ? 'none' : `${hours(roomMs)} at ${count(providers, 'provider')}`
+  return `provided ${hours(gaveMs)}; priority allowance: ${room}`
 }
 
 export function work({ provider: { leases }, relaying, activeJobs, standing }: NodeStatus): Fields {
@@ -192,14 +193,14 @@ export function work({ provider: { leases }, relaying, activeJobs, standing }: N
       leases
         .map(
           ({ job, name, phase, units: leased, ...lease }) =>
-            `${job} ${plain(name)} (${phase}, ${units(leased)}) of ${ownerOf(lease)}`
+            `${job} ${plain(name)} (${phase}, ${units(leased)}) for ${ownerOf(lease)}`
         )
         .join('\n') || 'none',
-    standing: standingText(standing),
+    reputation: standingText(standing),
     relays:
       relaying === undefined
         ? ''
-        : `the tunnels of ${count(relaying.pairs, 'pair')} in jobs of others; ${bytes(relaying.bytes)} since the start`,
+        : `tunnels for ${count(relaying.pairs, 'pair')} of providers in other nodes' jobs; ${bytes(relaying.bytes)} since startup`,
     'own jobs': activeJobs.length === 0 ? 'none' : `${count(activeJobs.length, 'job')}: ${activeJobs.join(', ')}`
   }
 }

@@ -42,7 +42,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
       if (result === 'offering') throw offersAgain()
     } else await answer(client.shutdown.$post({ json: { force: flags.force === true } }))
     if (!(await until(() => !isRunning(pid), END_MS, POLL_MS)))
-      throw hangs(place.dataDir, 'was asked to stop and still runs', pid)
+      throw hangs(place.dataDir, 'was asked to stop but is still running', pid)
     await told
   } finally {
     // If the node goes on, the open stream would keep this command.
@@ -56,14 +56,14 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   for (const reason of unwritten) output.err.line(`${output.err.colors.yellow('not saved:')} ${plain(reason)}`)
   if (activeJobs.length > 0)
     output.err.line(
-      `its jobs continue at their providers: ${activeJobs.join(', ')}; their results are fetched when the node runs again`
+      `its jobs keep running on their providers: ${activeJobs.join(', ')}; their results are downloaded when the node is restarted`
     )
   return ExitCode.ok
 }
 
 function hangs(dataDir: string, what: string, pid: number | undefined): CliError {
   const message = `the node${pid === undefined ? '' : ` (pid ${pid})`} ${what}; its log: ${backgroundLog(dataDir)}`
-  const hint = `end it: kill -9 ${pid ?? 'PID'}   (the next start removes what its jobs left)`
+  const hint = `kill it: kill -9 ${pid ?? 'PID'}   (the next start cleans up after its jobs)`
   return internalError('ERR_NODE_HANGS', message, hint)
 }
 

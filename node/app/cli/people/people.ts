@@ -34,16 +34,15 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
   if (output.json) return printJson(output, { name, invitation, expiresAt })
   const { err } = output
   await printInvitation(output, invitation)
-  err.line(`send this to ${plain(name)}, who types: swarm join INVITATION`)
+  err.line(`send this to ${plain(name)}, who runs: swarm join INVITATION`)
   const { network, networkMark, provider } = await answer(client.status.$get())
-  if (networkMark !== undefined)
-    err.line(`it also lets ${plain(name)} into the closed network ${network}, in which this node is`)
+  if (networkMark !== undefined) err.line(`it also lets ${plain(name)} join this node's private network, ${network}`)
   if (!servesFriends(provider.settings.allow))
     err.line(
-      `jobs of friends do not run here yet, because this machine serves only you; let them in: ${LET_FRIENDS_IN}`
+      `friends cannot run jobs here yet because this machine accepts only your jobs; allow them with: ${LET_FRIENDS_IN}`
     )
   err.line(
-    `it is for one machine, and good until ${dateTime(expiresAt)}; for another machine of ${plain(name)}, invite again`
+    `it is valid for one machine until ${dateTime(expiresAt)}; invite ${plain(name)} again for each additional machine`
   )
 }
 
@@ -57,7 +56,7 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
     return await joinService({ ...invocation, args: [invitation] })
   }
   if (invitation.startsWith('/'))
-    throw new UsageError('this is an address, and no invitation', 'join through it: swarm start --bootstrap ADDRESS')
+    throw new UsageError('this is an address, not an invitation', 'join through it: swarm start --bootstrap ADDRESS')
   const { isForNetwork, joinNetwork } = await import('../network/join.ts')
   if (isForNetwork(invitation)) return await joinNetwork(invocation, invitation)
   const client = await nodeFor(invitation, invocation)
@@ -66,15 +65,15 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   if (output.json) return printJson(output, friend)
   const { provider } = await answer(client.status.$get())
   const name = plain(friend.name)
-  output.err.line(`you and ${name} are friends now: your jobs may run on the machine of ${name}`)
+  output.err.line(`you and ${name} are now friends: your jobs can run on ${name}'s machine`)
   const { offering, allow } = provider.settings
   const reason = offering
-    ? `this machine serves only you; let friends in: ${LET_FRIENDS_IN}`
+    ? `this machine accepts only your jobs; allow friends with: ${LET_FRIENDS_IN}`
     : plain(provider.notOffered ?? 'start the node as root with: sudo swarm start')
   output.err.line(
     offering && servesFriends(allow)
-      ? `jobs of ${name} may run here; to change that: swarm friend remove ${name}`
-      : `jobs of ${name} do not run here yet: ${reason}`
+      ? `${name} can run jobs here; to change that: swarm friend remove ${name}`
+      : `${name} cannot run jobs here yet: ${reason}`
   )
 }
 
@@ -107,7 +106,7 @@ async function mayMove(
 ): Promise<boolean> {
   if (flags.yes === true) return true
   if (!canAsk(output)) return false
-  const question = `Your friend's node is in the network ${name}, and this one in ${config.network}. A node is in one at a time. Take this one there? [y/N]`
+  const question = `Your friend's node is in the network ${name}, and this one is in ${config.network}. A node can be in only one network at a time. Switch networks? [y/N]`
   return (await askConsent(output.err, question, YES_NO, false, new AbortController().signal)) ?? false
 }
 
@@ -156,7 +155,7 @@ export const listFriends = asking((client) => client.people.$get()).telling(
 )
 
 export const removeFriend = asking((client, who) => client.people.friends[':who'].$delete({ param: { who } })).telling(
-  (friend, { err }) => err.line(`jobs of ${plain(friend.name)} are no longer taken; those that run go on`)
+  (friend, { err }) => err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
 )
 
 export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promise<void> {
@@ -169,21 +168,23 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
   const isEnded = flags.endJobs === true || (running.length > 0 && (await mayEnd(output.err, name, running, flags)))
   if (isEnded && flags.endJobs !== true) await answer(client.people.bans.$post({ json: { who, endJobs: true } }))
   if (output.json) return printJson(output, { ...asked, ended: isEnded ? running : [] })
-  output.err.line(`jobs of ${name} no longer run here, also after a restart; to end that: swarm unban ${name}`)
+  output.err.line(`${name} can no longer run jobs here, even after a restart; to undo: swarm unban ${name}`)
   if (running.length > 0)
     output.err.line(
-      isEnded ? `${count(running.length, 'job')} may save their work and then end` : `${running.join(', ')} go on`
+      isEnded
+        ? `${count(running.length, 'job')} can save a checkpoint and will then stop`
+        : `${running.join(', ')} still running`
     )
   for (const key of asked.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
   const { allow } = (await answer(client.provider.$get())).settings
   if (allow.includes('*'))
-    output.err.line('everybody may run jobs here, so somebody who makes a new key gets in again; see --allow')
+    output.err.line('this machine accepts jobs from everyone, so a banned user can return with a new key; see --allow')
 }
 
 async function mayEnd(err: Sink, name: string, jobs: string[], { endJobs }: { endJobs?: boolean }): Promise<boolean> {
   if (endJobs === false || !err.isTerminal || !process.stdin.isTTY) return false
   const { askYesNo } = await import('../run/progress/confirm.ts')
-  const question = `${count(jobs.length, 'job')} of ${name} run here. End them? They may save their work first.`
+  const question = `${name} has ${count(jobs.length, 'job')} running here. Stop them? They can save a checkpoint first.`
   return await askYesNo(err, question, false, new AbortController().signal)
 }
 

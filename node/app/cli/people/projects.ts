@@ -25,15 +25,15 @@ export async function addProject(invocation: Invocation<{ hours?: string; expire
   if (output.json) return printJson(output, { name, key, unitMs, endsAt, machines })
   const { err, out } = output
   out.line(key)
-  err.line(`keep this as a secret of your CI with the name SWARM_PROJECT_KEY; \`swarm run\` there needs nothing else`)
+  err.line(`store this as a CI secret named SWARM_PROJECT_KEY; \`swarm run\` needs nothing else in CI`)
   err.line(
-    `until ${dateTime(endsAt)}, jobs with it may have GPUs for ${hours(unitMs)} on each of ${count(machines.length, 'machine')}, so whoever steals it can take ${hours(unitMs * machines.length)} at most`
+    `until ${dateTime(endsAt)}, jobs with this key can use GPUs for ${hours(unitMs)} on each of ${count(machines.length, 'machine')}, so a stolen key can use at most ${hours(unitMs * machines.length)}`
   )
-  err.line(`to withdraw it: swarm project remove ${plain(name)}`)
+  err.line(`to revoke it: swarm project remove ${plain(name)}`)
 }
 
 export const listProjects = asking((client) => client.people.projects.$get()).telling(({ projects }, output) => {
-  if (projects.length === 0) return output.err.line('no projects yet; make a key for one: swarm project add NAME')
+  if (projects.length === 0) return output.err.line('no projects yet; create a key for one: swarm project add NAME')
   printTable(output.out, projects, [
     { head: 'PROJECT', least: 8, cell: ({ name }) => plain(name) },
     { head: 'HOURS', cell: ({ unitMs }) => `${hours(unitMs)} each` },
@@ -47,8 +47,8 @@ export const removeProject = asking((client, who) =>
 ).telling(({ project, untold }, output) => {
   const told = project.machines.length - untold.length
   output.err.line(
-    `the key of ${plain(project.name)} is withdrawn: ${count(told, 'machine')} of ${project.machines.length} know it`
+    `the key of ${plain(project.name)} is revoked: ${count(told, 'machine')} of ${project.machines.length} notified`
   )
   if (untold.length > 0)
-    output.err.line('this node tells the others as soon as it reaches them; until then they still take the key')
+    output.err.line('the others are notified as soon as this node reaches them; until then they still accept the key')
 })

@@ -40,7 +40,7 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
       out.line(csvLine(Object.values(row).map((value) => (typeof value === 'string' ? plain(value) : value))))
     return
   }
-  if (rows.length === 0) return err.line(`nothing has run here in ${month.name}`)
+  if (rows.length === 0) return err.line(`no jobs ran here in ${month.name}`)
   const sizeOf = (size: number | undefined): string => (size === undefined ? '' : bytes(size))
   printTable(out, rows, [
     { head: 'ENDED', cell: ({ endedAt }) => dateTime(endedAt) },
@@ -123,7 +123,7 @@ function rounded(value: number): number {
 export function monthOf(typed: string | undefined, now: Date): { name: string; fromAt: number; toAt: number } {
   const [, year = '', number = ''] = /^(\d{4})-(\d{1,2})$/.exec(typed ?? '') ?? []
   if (typed !== undefined && (year === '' || Number(number) < 1 || Number(number) > 12))
-    throw new UsageError(`--month: '${typed}' is no month; use one like 2026-12`)
+    throw new UsageError(`--month: '${typed}' is not a month; use a format like 2026-12`)
   const [ofYear, at] = typed === undefined ? [now.getFullYear(), now.getMonth()] : [Number(year), Number(number) - 1]
   const name = `${ofYear}-${String(at + 1).padStart(2, '0')}`
   return { name, fromAt: new Date(ofYear, at).getTime(), toAt: new Date(ofYear, at + 1).getTime() }

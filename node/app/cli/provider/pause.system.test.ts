@@ -20,9 +20,12 @@ test('a pause names the jobs that go on and how to end them, and resume takes ne
   const { node, at } = await setUp(t)
   const paused = await swarm(['provider', 'pause', '--for', '2h'], at)
   t.is(paused.code, 0, paused.stderr)
-  t.regex(paused.stderr, new RegExp(`paused\\n.*\\n +${JOB} +theirs.*\\nthey go on; .*swarm provider pause --now`))
+  t.regex(
+    paused.stderr,
+    new RegExp(`paused\\n.*\\n +${JOB} +theirs.*\\nthey keep running; .*swarm provider pause --now`)
+  )
   const resumed = await swarm(['provider', 'resume'], at)
-  t.regex(resumed.stderr, /takes jobs again/)
+  t.regex(resumed.stderr, /is accepting jobs again/)
   t.is((await swarm(['provider', 'pause', '--for', '2'], at)).code, 2)
   t.deepEqual(node.calls, [['pauseProvider', { forMs: 7_200_000, now: false }], ['resumeProvider']])
 })
@@ -34,11 +37,11 @@ test('with --now the command waits until these jobs have ended, also if the paus
   const later = { ...LEASE, job: 'j-00112233445566cc', name: 'later' }
   provider.leases = [LEASE, slow]
   const child = start(['provider', 'pause', '--for', '1m', '--now'], at)
-  await child.printed('stderr', /they are asked to end/)
+  await child.printed('stderr', /the jobs are being stopped/)
   node.state.status.provider = { ...provider, leases: [slow, later] }
   await child.printed('stderr', /theirs +has ended/)
   node.state.status.provider = { ...provider, leases: [later] }
   const { code, stderr } = await child.ended
   t.is(code, 0, stderr)
-  t.regex(stderr, /slow +has ended\n2 jobs ended/)
+  t.regex(stderr, /slow +has ended\n2 jobs stopped/)
 })

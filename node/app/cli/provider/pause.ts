@@ -29,21 +29,21 @@ export async function pauseProvider(invocation: Invocation<PauseFlags>): Promise
     printLeases(err, view.leases)
     err.line(
       now
-        ? 'they are asked to end, and may save their work first. Ctrl+C stops waiting; the node goes on'
-        : `they go on; to end them too: swarm provider pause --now${placeFlags(flags)}`
+        ? 'the jobs are being stopped and can save a checkpoint first. Ctrl+C stops waiting; the node keeps running'
+        : `they keep running; to stop them too: swarm provider pause --now${placeFlags(flags)}`
     )
   }
   const ended = interrupt && (await untilIdle(client, view, err, interrupt.signal))
   if (output.json) printJson(output, ended === undefined ? view : await answer(client.provider.$get()))
   if (ended?.result === 'interrupted') return INTERRUPT_EXIT_CODE
   if (ended?.result === 'idle' && ended.jobs.length > 0 && !output.json)
-    err.line(`${count(ended.jobs.length, 'job')} ended`)
+    err.line(`${count(ended.jobs.length, 'job')} stopped`)
   return ExitCode.ok
 }
 
 export const resumeProvider = asking((client) => client.provider.resume.$post()).telling(
   ({ notOffered: why = '' }, { err }) =>
-    err.line(why === '' ? 'this machine takes jobs again' : `this machine is still not offered: ${plain(why)}`)
+    err.line(why === '' ? 'this machine is accepting jobs again' : `this machine is still not offered: ${plain(why)}`)
 )
 
 export async function endJob(invocation: Invocation<unknown>): Promise<void> {
@@ -57,5 +57,5 @@ export async function endJob(invocation: Invocation<unknown>): Promise<void> {
     client.provider.end.$post({ json: { job: jobs.length === 1 ? (jobs[0] ?? typed) : typed } })
   )
   if (output.json) return printJson(output, ended)
-  output.err.line(`${ended.ending.join(', ')} may save its work and then ends`)
+  output.err.line(`${ended.ending.join(', ')} can save a checkpoint and will then stop`)
 }

@@ -35,7 +35,7 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
   const priceMicro = settings.priceMicroPerGpuHour
   if (output.json) return printJson(output, { priceMicro, markets, missed: { days: DAYS, ...missed } })
   const { out, err } = output
-  out.line(`this machine asks for ${credits(priceMicro)} credits an hour`)
+  out.line(`this machine charges ${credits(priceMicro)} credits per hour`)
   if (markets.length > 0)
     printTable(out, markets, [
       { head: 'OTHERS WITH', least: 8, cell: ({ model }) => plain(model) },
@@ -44,12 +44,12 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
       { head: 'MIDDLE', right: true, cell: ({ middleMicro }) => credits(middleMicro) },
       { head: 'HIGHEST', right: true, cell: ({ highMicro }) => credits(highMicro) }
     ])
-  else err.line('no other provider with such a machine is there now')
+  else err.line('no other provider with similar hardware is online')
   const { jobs, bestMicro } = missed
   err.line(
     jobs === 0
-      ? `no job passed this machine by for its price in the last ${DAYS} days`
-      : `${count(jobs, 'job')} passed it by for its price in the last ${DAYS} days; they would have paid up to ${credits(bestMicro)}`
+      ? `no job skipped this machine because of its price in the last ${DAYS} days`
+      : `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days; they would have paid up to ${credits(bestMicro)}`
   )
   err.line('to change it: swarm provider set --price CREDITS')
 }

@@ -54,19 +54,19 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     patchConfigFile(file, savedOffer(later))
   } catch (cause) {
     if (view === undefined || cause instanceof ConfigError) throw cause
-    const message = `changed for the running node, and not for later starts: ${file} cannot be written (${(cause as Error).message})`
-    throw internalError('ERR_CONFIG_FILE', message, 'free some space there, then repeat the command', { cause })
+    const message = `changed for the running node only, not for later starts: ${file} cannot be written (${(cause as Error).message})`
+    throw internalError('ERR_CONFIG_FILE', message, 'free up disk space, then repeat the command', { cause })
   }
   if (patch.offering === true && view?.settings.offering === false && view.closed === undefined)
     throw internalError(
       'ERR_NOT_OFFERED',
       `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
-      'see `swarm doctor`; the node looks again every few minutes'
+      'see `swarm doctor`; the node checks again every few minutes'
     )
   if (output.json) return printJson(output, { patch, applied: client !== undefined, file })
   const { err } = output
   if (patch.allow !== undefined)
-    err.line(`runs jobs of: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length)}`)
+    err.line(`accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length)}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined
@@ -94,7 +94,7 @@ function readPatch(flags: ProviderFlags, allow: readonly string[], self: string 
   if (Object.keys(patch).length === 0)
     throw new UsageError(
       'nothing to set',
-      'name what to change, as in: swarm provider set --allow 12D3KooW… --price 0.5'
+      'specify what to change, for example: swarm provider set --allow 12D3KooW… --price 0.5'
     )
   return patch
 }
@@ -105,16 +105,16 @@ function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
   const [more, less] = [readAllowed('--allow', added), readAllowed('--disallow', removed)]
   if (less.includes(ME))
     throw new UsageError(
-      '--disallow: your own jobs always may run here',
+      '--disallow: your own jobs are always allowed',
       'to offer nothing: swarm provider set --no-offer'
     )
   const allowed = changeAllowed(allow, more, less)
   if (less.length > 0 && allowed.includes(EVERYBODY))
     throw new UsageError(
-      `--disallow: everybody is allowed, and so is ${less.join(', ')}`,
+      `--disallow: everyone is allowed, which includes ${less.join(', ')}`,
       less.includes(FRIENDS)
-        ? 'to serve nobody else: swarm provider set --allow me'
-        : `to keep out only these: swarm ban ${less[0] ?? 'PEER'}`
+        ? 'to accept only your own jobs: swarm provider set --allow me'
+        : `to block only these: swarm ban ${less[0] ?? 'PEER'}`
     )
   return allowed
 }

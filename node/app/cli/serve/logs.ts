@@ -23,7 +23,7 @@ export async function showServiceLogs(invocation: Invocation<{ follow?: true }>)
     if (!how.follow) {
       if (seen.size === 0)
         output.err.line(
-          `no replica runs; \`swarm job list --name ${view.name}\` shows those that ended, and \`swarm job logs JOB\` what they said`
+          `no replica is running; \`swarm job list --name ${view.name}\` shows those that ended, and \`swarm job logs JOB\` shows their logs`
         )
       return
     }

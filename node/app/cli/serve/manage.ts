@@ -29,7 +29,7 @@ export const listServices = asking((client) => client.services.$get()).telling((
         cell: ({ replicas, wanted }) => `${replicas.filter(({ state }) => state === 'ready').length}/${wanted}`
       },
       {
-        head: 'UNDER WAY',
+        head: 'IN FLIGHT',
         leaveOut: 2,
         right: true,
         cell: ({ replicas }) => replicas.reduce((sum, { outstanding }) => sum + outstanding, 0)
@@ -38,7 +38,7 @@ export const listServices = asking((client) => client.services.$get()).telling((
       { head: 'NOW', wraps: true, cell: (view) => nowText(view, Date.now()) }
     ])
   for (const { name, peer, models } of joined)
-    output.out.line(`${plain(name)}, of node …${peer.slice(-8)}: ${models.map(plain).join(', ')}`)
+    output.out.line(`${plain(name)}, from node …${peer.slice(-8)}: ${models.map(plain).join(', ')}`)
   for (const batch of batches) output.out.line(`batch ${batchText(batch)}`)
   if (first !== undefined) return printAddress(output.err, list, first)
   output.err.line(`  export OPENAI_BASE_URL=${list.address} OPENAI_API_KEY=${list.key}`)
@@ -51,15 +51,15 @@ export async function scaleService(invocation: Invocation<object>): Promise<void
   const view = await answer(client.services[':service'].$patch({ param: { service: args[0] ?? '' }, json }))
   if (output.json) return printJson(output, view)
   if (json.replicas === 0) {
-    output.err.line(`${plain(view.name)} rests: its replicas end once they have answered the requests that they have`)
-    return output.err.line(`  swarm serve scale ${view.name} 1    wake it; its address and its keys stay the same`)
+    output.err.line(`${plain(view.name)} is scaled to zero: its replicas stop after finishing their current requests`)
+    return output.err.line(`  swarm serve scale ${view.name} 1    scale it back up; its address and keys stay the same`)
   }
   output.err.line(`${plain(view.name)} will have ${replicasText(json.replicas)}; see swarm serve show ${view.name}`)
 }
 
 export const stopService = asking((client, service) =>
   client.services[':service'].$delete({ param: { service } })
-).telling((_stopped, { err }, service) => err.line(`${plain(service)} is stopped; its replicas are ending`))
+).telling((_stopped, { err }, service) => err.line(`${plain(service)} is stopped; its replicas are shutting down`))
 
 export async function showServiceSchema({ output }: Invocation<object>): Promise<void> {
   const { serviceJsonSchema } = await import('./service-schema.ts')
@@ -73,7 +73,7 @@ export const showService = asking((client, service) =>
     service: `${plain(view.name)}, ${view.state}`,
     note: plain(view.note),
     'last change':
-      view.takenBack === undefined ? '' : `was taken back, since it does not run: ${plain(view.takenBack)}`,
+      view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
     replicas: wantedText(view),
     budget: view.budget === undefined ? '' : budgetText(view.budget),
     ends: view.endsAt === undefined ? '' : dateTime(view.endsAt),
@@ -86,10 +86,10 @@ export const showService = asking((client, service) =>
     { head: 'JOB', cell: ({ job }) => job },
     {
       head: 'STATE',
-      cell: ({ state, generation }) => (generation === view.generation ? state : `${state}, earlier program`)
+      cell: ({ state, generation }) => (generation === view.generation ? state : `${state}, previous version`)
     },
     { head: 'PROVIDER', least: 8, cell: ({ providers }) => providers.map(plain).join(' and ') },
-    { head: 'UNDER WAY', leaveOut: 1, right: true, cell: ({ outstanding }) => outstanding },
+    { head: 'IN FLIGHT', leaveOut: 1, right: true, cell: ({ outstanding }) => outstanding },
     { head: 'ANSWERED', leaveOut: 2, right: true, cell: ({ answered }) => answered },
     { head: 'FIRST BYTE', leaveOut: 3, right: true, cell: firstByte },
     { head: 'NOW', wraps: true, cell: (replica) => doingText(replica, Date.now()) }
@@ -105,5 +105,5 @@ function wantedText({ wanted, range, reason = '' }: ServiceView): string {
 }
 
 function budgetText({ spentMicroPerHour, mostMicroPerHour }: NonNullable<ServiceView['budget']>): string {
-  return `${credits(spentMicroPerHour)} of ${credits(mostMicroPerHour)} credits an hour`
+  return `${credits(spentMicroPerHour)} of ${credits(mostMicroPerHour)} credits per hour`
 }

@@ -50,5 +50,5 @@ test('the question is taken back if a provider has room after all', async (t) =>
   see()
   await isOver()
   t.deepEqual(changes, [])
-  t.is(lines.at(-1), 'a provider has room by now')
+  t.is(lines.at(-1), 'a provider now has capacity')
 })

@@ -43,11 +43,13 @@ export class PauseQuestion {
 
   async #offer(name: string, over: AbortSignal): Promise<void> {
     const line = (text: string): void => this.#err.line(text)
-    line(`No provider has room for the changed ${name} beside the old one.`)
-    line('It can end first: it answers the requests that it has, and new ones wait until the changed one answers.')
-    const isAllowed = await this.#ask(this.#err, `Change ${name} with such a pause?`, false, over)
-    if (over.aborted) return line('a provider has room by now')
-    if (!isAllowed) return line('the old one goes on, and the changed one waits for a free provider')
+    line(`No provider has capacity to run the new version of ${name} alongside the old one.`)
+    line(
+      'The old version can stop first: it finishes its current requests, and new requests are queued until the new version is ready.'
+    )
+    const isAllowed = await this.#ask(this.#err, `Update ${name} with this downtime?`, false, over)
+    if (over.aborted) return line('a provider now has capacity')
+    if (!isAllowed) return line('the old version keeps running, and the new version waits for a free provider')
     await answer(this.#client.services[':service'].replace.$post({ param: { service: name } }))
   }
 }

@@ -78,7 +78,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     if (!interrupt.signal.aborted) throw error
     err.line()
     err.line(
-      `${plain(view.name)} goes on in the background; see swarm serve show ${view.name}, or end it with swarm serve stop ${view.name}`
+      `${plain(view.name)} continues in the background; see swarm serve show ${view.name}, or stop it with swarm serve stop ${view.name}`
     )
     return INTERRUPT_EXIT_CODE
   } finally {
@@ -90,11 +90,13 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
   if (view.state === 'failed' || view.takenBack !== undefined) {
     const { takenBack } = view
     const what =
-      takenBack === undefined ? 'does not run' : 'goes on with its earlier program, since the new one does not run'
+      takenBack === undefined
+        ? 'is not running'
+        : 'keeps running its previous version because the new one failed to run'
     if (!output.json) {
       err.line(err.colors.red(`${plain(view.name)} ${what}: ${plain(takenBack ?? view.note)}`))
       await printFailure(client, err, view.failedJob)
-      err.line('→ mend the program, and enter the same command again')
+      err.line('→ fix the program and run the same command again')
     }
     return ExitCode.notStarted
   }

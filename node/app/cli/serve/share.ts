@@ -37,18 +37,18 @@ export async function addKey(invocation: Invocation<LimitFlags & { service?: str
   if (output.json) return printJson(output, made)
   output.out.line(made.key)
   const { network, address } = await answer(client.services.$get())
-  output.err.line(`this is the only time that the key of ${plain(made.name)} is shown`)
-  if (address === '') return output.err.line('it works once there is a service: swarm serve -- COMMAND')
+  output.err.line(`the key for ${plain(made.name)} is shown only once`)
+  if (address === '') return output.err.line('it works once you start a service: swarm serve -- COMMAND')
   output.err.line(
     network === undefined
-      ? 'programs of other machines cannot reach the services yet; open them: swarm serve open 8080'
+      ? 'other machines cannot reach the services yet; expose them with: swarm serve open 8080'
       : `  export OPENAI_BASE_URL=${urlOf(network)}/v1 OPENAI_API_KEY=${made.key}`
   )
 }
 
 export const listKeys = asking((client) => client.sharing.keys.$get()).telling((list, output) => {
   const keys = list.keys as KeyView[]
-  if (keys.length === 0) return output.err.line('nobody else has a key; make one: swarm serve key add NAME')
+  if (keys.length === 0) return output.err.line('no keys yet; create one: swarm serve key add NAME')
   const now = Date.now()
   printTable(output.out, keys, [
     { head: 'NAME', least: 8, cell: ({ name }) => plain(name) },
@@ -56,7 +56,7 @@ export const listKeys = asking((client) => client.sharing.keys.$get()).telling((
     { head: 'SERVICES', least: 8, cell: ({ services }) => services.map(plain).join(', ') || 'all' },
     { head: 'REQUESTS', right: true, cell: ({ requests }) => requests },
     { head: 'TOKENS', right: true, cell: ({ tokens }) => tokens.prompt + tokens.completion },
-    { head: 'LAST USE', leaveOut: 2, cell: ({ usedAt }) => (usedAt === undefined ? 'never' : ago(usedAt, now)) },
+    { head: 'LAST USED', leaveOut: 2, cell: ({ usedAt }) => (usedAt === undefined ? 'never' : ago(usedAt, now)) },
     {
       head: 'VALID',
       leaveOut: 3,
@@ -77,8 +77,8 @@ export async function invite(invocation: Invocation<LimitFlags>): Promise<void> 
   const made = await answer(client.sharing.invitations.$post({ json: { service, name, ...limitsOf(flags) } }))
   if (output.json) return printJson(output, made)
   output.out.line(made.invitation)
-  output.err.line(`send this to ${plain(name)}, who types: swarm serve join INVITATION`)
-  output.err.line('it is for the first node that uses it; whoever gets it can do so')
+  output.err.line(`send this to ${plain(name)}, who runs: swarm serve join INVITATION`)
+  output.err.line('it works for the first node that uses it, whoever that is')
 }
 
 export async function join(invocation: Invocation<{ name?: string }>): Promise<void> {
@@ -89,12 +89,12 @@ export async function join(invocation: Invocation<{ name?: string }>): Promise<v
   if (output.json) return printJson(output, joined)
   const { address, key } = await answer(client.services.$get())
   const models = joined.models.map(plain)
-  output.out.line(`${plain(joined.name)} is there, with ${count(models.length, 'model')}: ${models.join(', ')}`)
+  output.out.line(`${plain(joined.name)} is available, with ${count(models.length, 'model')}: ${models.join(', ')}`)
   output.err.line(`  export OPENAI_BASE_URL=${address} OPENAI_API_KEY=${key}`)
 }
 
 export const leave = asking((client, name) => client.sharing.joined[':name'].$delete({ param: { name } })).telling(
-  (_left, { err }, name) => err.line(`${plain(name)} is not used any more`)
+  (_left, { err }, name) => err.line(`${plain(name)} is no longer used`)
 )
 
 export async function openToNetwork(invocation: Invocation<object>): Promise<void> {
@@ -103,12 +103,12 @@ export async function openToNetwork(invocation: Invocation<object>): Promise<voi
   const opened = await answer((await connect(invocation)).sharing.network.$put({ json: listener }))
   if (output.json) return printJson(output, opened)
   output.out.line(`${urlOf(opened.network ?? listener)}/v1`)
-  output.err.line('whoever has a key gets in: swarm serve key add NAME')
-  output.err.line('requests are not encrypted on their way here, so use it within a network that you trust')
+  output.err.line('anyone with a key has access; create one with: swarm serve key add NAME')
+  output.err.line('requests to this address are not encrypted, so use it only on a trusted network')
 }
 
 export const closeToNetwork = asking((client) => client.sharing.network.$delete()).telling((_closed, { err }) =>
-  err.line('only programs of this machine and invited nodes reach the services now')
+  err.line('the services are now accessible only from this machine and invited nodes')
 )
 
 /** `8080` is a port at all addresses of this machine, and `192.168.1.5:8080` at one. */
@@ -116,7 +116,7 @@ export function parseListener(text: string): Listener {
   const [, host = '0.0.0.0', digits = ''] = /^(?:(.+):)?(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
   if (digits === '' || port < 1 || port > 65_535)
-    throw new UsageError(`'${text}' is no address to open; use a port, like 8080, or 192.168.1.5:8080`)
+    throw new UsageError(`'${text}' is not a valid listen address; use a port, like 8080, or 192.168.1.5:8080`)
   return { host: host.replaceAll(/[[\]]/g, ''), port }
 }
 

@@ -20,7 +20,7 @@ test('a range of replicas follows demand, and a single number stays what it is',
 test('a number of replicas that makes no sense is not accepted, and the message says what is', (t) => {
   for (const replicas of ['0', '0..0', '4..2', '..4', '2..', '1-4', '1..1001', 'many'])
     t.throws(() => read({ replicas }), { message: /--replicas: '.*' is not accepted; use .*1\.\.8/ }, replicas)
-  t.throws(() => read({ replicas: '2', idle: '5m' }), { message: /--idle needs/ })
+  t.throws(() => read({ replicas: '2', idle: '5m' }), { message: /--idle requires autoscaling/ })
   t.throws(() => read({ budget: '0' }), { message: /--budget: '0' is not accepted/ })
 })
 
@@ -66,9 +66,9 @@ test('an engine whose adapters are trained has to take them, and the message say
     return readService({}, [file], {})
   }
   const sglang = 'python -m sglang.launch_server --model-path'
-  t.throws(() => readWith('vllm serve'), { message: /vllm takes adapters only with --enable-lora$/ })
+  t.throws(() => readWith('vllm serve'), { message: /vllm loads adapters only with --enable-lora$/ })
   t.throws(() => readWith(sglang), {
-    message: /sglang takes adapters only with --enable-lora --max-lora-rank 16 --lora-target-modules all$/
+    message: /sglang loads adapters only with --enable-lora --max-lora-rank 16 --lora-target-modules all$/
   })
   t.throws(() => readWith(`${sglang} x --enable-lora --max-lora-rank 64`), {
     message: /only with --lora-target-modules/
@@ -78,7 +78,7 @@ test('an engine whose adapters are trained has to take them, and the message say
 
 test('a mistyped subcommand or the name of a service is not taken for a program', (t) => {
   for (const args of [['lst'], ['chat'], ['sclae', 'chat', '3']])
-    t.throws(() => refuseMistyped(args, false), { message: `'${args[0]}' is no command of swarm serve` })
+    t.throws(() => refuseMistyped(args, false), { message: `'${args[0]}' is not a subcommand of swarm serve` })
   t.notThrows(() => refuseMistyped(['lst'], true))
   for (const args of [['python', 'main.py'], ['./engine'], ['hf:a/b'], ['service.yaml'], []])
     t.notThrows(() => refuseMistyped(args, false), args.join(' '))

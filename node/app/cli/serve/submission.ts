@@ -47,7 +47,7 @@ export function refuseMistyped(args: readonly string[], isMarked: boolean): void
   const [word = ''] = args
   if (isMarked || word === '' || !args.every((one) => PLAIN_WORD.test(one))) return
   throw new UsageError(
-    `'${word}' is no command of swarm serve`,
+    `'${word}' is not a subcommand of swarm serve`,
     `\`swarm serve --help\` lists them; a program goes after two dashes: swarm serve -- ${args.join(' ')}`
   )
 }
@@ -73,8 +73,8 @@ export function readService(
   const { label, command } = given
   if (command.length === 0 && given.flags.image === undefined)
     throw new UsageError(
-      'there is no program to serve',
-      'name a model: swarm serve hf:Qwen/Qwen3-0.6B --gpus 24GB..; or put a program after two dashes; or name a service file'
+      'no model or program specified',
+      'specify a model: swarm serve hf:Qwen/Qwen3-0.6B --gpus 24GB..; or put a program after two dashes; or pass a service file'
     )
   const flags = { ...given.flags }
   // Most engines need no Ray on a single provider, and start sooner without it.
@@ -86,8 +86,8 @@ export function readService(
   const unused = (['targetRequests', 'idle'] as const).find((key) => flags[key] !== undefined)
   if (unused !== undefined && typeof replicas === 'number')
     throw new UsageError(
-      `${label(unused)} needs a number of replicas that follows demand`,
-      `give a range: --replicas 1..${Math.max(2, replicas)}`
+      `${label(unused)} requires autoscaling`,
+      `specify a range: --replicas 1..${Math.max(2, replicas)}`
     )
   return {
     // Not every name of a program can stand in an address.

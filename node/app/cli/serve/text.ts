@@ -40,12 +40,12 @@ export function nowText({ state, note, replicas }: ServiceView, now?: number): s
 export function printAddress(err: Sink, access: { address: string; key: string }, { name, url }: ServiceView): void {
   const { address, key } = access
   err.line(`  export OPENAI_BASE_URL=${address} OPENAI_API_KEY=${key}`)
-  err.line(`  the model is called ${name}; other paths of the program are below ${url}/`)
+  err.line(`  the model name is ${name}; the program's other endpoints are under ${url}/`)
 }
 
 /** How far a batch is: `batch_1: 120 of 2000 lines, of anna`. */
 export function batchText({ batch, key, total, done, waits }: BatchView): string {
-  const whose = key === undefined ? [] : [`of ${plain(key)}`]
+  const whose = key === undefined ? [] : [`from ${plain(key)}`]
   return [`${batch}: ${done} of ${total} lines`, ...whose, ...(waits === undefined ? [] : [plain(waits)])].join(', ')
 }
 

@@ -17,8 +17,8 @@ import { ifGiven } from '../run/submission/values.ts'
 import { given } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 
-const MODEL = 'the name of a data set of the job, or a model like ORG/NAME at the Hugging Face Hub'
-const PROGRAM = "a path, relative to this file's folder"
+const MODEL = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
+const PROGRAM = "a path, relative to this file's directory"
 
 /** What training needs is what a replica needs, unless the section says otherwise. */
 const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'timeouts'] as Array<keyof JobFile>
@@ -59,7 +59,7 @@ export function readTuning({ section, job, file, at, env }: TuningFile, made: Su
   const missing = /\b(?:vllm|sglang)\b/.test(command) ? missingFlags(engine, command) : []
   if (missing.length > 0)
     throw new UsageError(
-      `${at(['job', 'command'])}: ${engine} takes adapters only with ${missing.join(' ')}`,
+      `${at(['job', 'command'])}: ${engine} loads adapters only with ${missing.join(' ')}`,
       'add that to the command'
     )
 
@@ -71,7 +71,7 @@ export function readTuning({ section, job, file, at, env }: TuningFile, made: Su
       sets.map(({ name }) => name)
     )
   if (model === undefined)
-    throw new UsageError(`${label()}: the base model is unknown`, `name it as fineTuning.model: ${MODEL}`)
+    throw new UsageError(`${label()}: the base model is unknown`, `set fineTuning.model: ${MODEL}`)
   const data = sets.filter(({ name }) => name === model)
 
   const inherited = Object.fromEntries(
@@ -80,8 +80,8 @@ export function readTuning({ section, job, file, at, env }: TuningFile, made: Su
   const whole: JobFile = { ...inherited, ...section.job, minNodes: 1, command: 'python finetune.py' }
   if (data.length === 0 && whole.egress !== 'internet')
     throw new UsageError(
-      `${label('model')}: the job has no data set ${model}`,
-      'name one of its data sets, or add egress: internet for a model from the Hugging Face Hub'
+      `${label('model')}: the job has no dataset ${model}`,
+      'use one of its datasets, or add egress: internet for a model from the Hugging Face Hub'
     )
   const parts = jobParts(whole, file, (path) => at(['fineTuning', 'job', ...path]), env)
   const flags = { ...parts.flags, ray: NO_RAY, workingDir: PROGRAM_FOLDER }
@@ -125,7 +125,7 @@ function programOf(program: string, file: string, label: string): string {
   try {
     accessSync(path)
   } catch (cause) {
-    throw new UsageError(`${label}: ${path} cannot be read`, 'name a Python file that is there', { cause })
+    throw new UsageError(`${label}: ${path} cannot be read`, 'specify a Python file that exists', { cause })
   }
   return path
 }

@@ -17,6 +17,6 @@ export function startAgain(err: NodeOutput, logFile: string): never {
   const words = err.hasMoved
     ? ['/bin/sh', '-c', 'exec "$@" >>"$0" 2>&1 </dev/null', logFile, ...command]
     : ['/bin/sh', ...command]
-  if (process.execve === undefined) throw new Error('this Node cannot start a node again; type: swarm start')
+  if (process.execve === undefined) throw new Error('this Node.js version cannot restart the node; run: swarm start')
   return process.execve('/bin/sh', words, { ...process.env, [MARK]: 'true' })
 }

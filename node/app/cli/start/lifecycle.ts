@@ -35,7 +35,7 @@ export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise
   }
   const closeDrained = async (): Promise<void> => {
     if (await drain(node, sink)) return await close()
-    sink.line('the node was told to take jobs again, and goes on')
+    sink.line('the node was resumed and keeps running')
     interrupts = 0
   }
   let lastAt = Number.NEGATIVE_INFINITY
@@ -47,7 +47,7 @@ export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise
     if (interrupts > 2) process.exit(ExitCode.internal)
     if (interrupts === 1) closeDrained().catch(fail)
     else if (closing === undefined) endLeases(node, sink).then(close).catch(fail)
-    else sink.line('the node is stopping; press Ctrl+C again to quit at once')
+    else sink.line('the node is stopping; press Ctrl+C again to quit immediately')
   }
   const onTerminate = (): void => void closeAtOnce().catch(fail)
   const onHangup = (): void => {
@@ -88,14 +88,14 @@ async function drain(node: SwarmNode, sink: Sink): Promise<boolean> {
   sink.line()
   if (leases.length === 0) return true
   printLeases(sink, leases)
-  sink.line('the node accepts no new jobs and stops when these have ended. Press Ctrl+C again to end them now.')
+  sink.line('the node accepts no new jobs and stops when these have finished. Press Ctrl+C again to stop them now.')
   return await node.provider.drain()
 }
 
 async function endLeases(node: SwarmNode, sink: Sink): Promise<void> {
   const { leases } = node.provider.view()
   sink.line(
-    `\nending ${listed(leases.map(({ job }) => job)) || 'the node'}; their files are packed and fetched first …`
+    `\nstopping ${listed(leases.map(({ job }) => job)) || 'the node'}; their files are packed and downloaded first …`
   )
   await node.provider.endLeases()
 }
@@ -104,7 +104,7 @@ async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
   const { activeJobs } = await node.status()
   if (activeJobs.length > 0)
     sink.line(
-      `your jobs continue at their providers: ${activeJobs.join(', ')}; their results are fetched when this node runs again`
+      `your jobs keep running on their providers: ${activeJobs.join(', ')}; their results are downloaded when this node is restarted`
     )
   await node.close()
 }

@@ -40,13 +40,13 @@ export function notice(event: LogEvent, reported: Map<string, number>): Notice |
     case 'lease:granted':
       return info(`leased   to ${event.peer ?? 'a requester'} for ${job} (${count(event['units'])}, epoch ${epoch})`)
     case 'program:started':
-      return isFirst(reported, event) ? info(`runs     the program of ${job}`) : undefined
+      return isFirst(reported, event) ? info(`running  the program of ${job}`) : undefined
     case 'lease:ended':
       return info(`ended    ${job}: ${text(event['cause'])}${detail(event['detail'])}`)
     case 'receipt:countersigned':
-      return info(`receipt  of ${job} is signed by both sides`)
+      return info(`receipt  for ${job} is signed by both sides`)
     case 'receipt:disputed':
-      return { level: 'warn', text: `receipt  of ${job} is disputed: ${text(event['reason'])}` }
+      return { level: 'warn', text: `receipt  for ${job} is disputed: ${text(event['reason'])}` }
     case 'message:sent':
       return refusal(event, reported)
     default:

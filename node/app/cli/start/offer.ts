@@ -52,10 +52,10 @@ export function printOffer(output: Output, config: Config, offer: OfferPreview):
   printFields(out, {
     'would offer': runs
       ? units(offer.units)
-      : `${out.colors.yellow('nothing')}${config.offer ? '' : ': switched off (--no-offer)'}`,
+      : `${out.colors.yellow('nothing')}${config.offer ? '' : ': disabled (--no-offer)'}`,
     'per unit': offer.units.map((unit) => `${unit.unit}  ${units([unit])}  ${coresAndMemory([unit])}`).join('\n'),
-    price: `${credits(config.priceMicroPerGpuHour)} credits an hour${config.region === '' ? '' : `, region ${config.region}`}`,
-    'runs jobs of': allowText(config.allow, ''),
+    price: `${credits(config.priceMicroPerGpuHour)} credits per hour${config.region === '' ? '' : `, region ${config.region}`}`,
+    'accepts jobs from': allowText(config.allow, ''),
     'listens on': config.listen.join('\n'),
     announces: config.announce.join('\n'),
     'mesh ports': `${config.meshPorts.first}-${config.meshPorts.last} (UDP)`

@@ -62,17 +62,17 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
 }
 
 function howToLook(flags: CommonFlags): string {
-  return `to see it in your browser: ${TYPED.swarm} dashboard${placeFlags(flags)}`
+  return `to open the dashboard: ${TYPED.swarm} dashboard${placeFlags(flags)}`
 }
 
 async function alreadyRunningError(socket: string, dataDir: string): Promise<CliError> {
   const init = { signal: AbortSignal.timeout(ANSWER_MS) }
   const status = await answer(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
-  const node = status === undefined ? 'a node that does not answer' : `node ${status.name} (pid ${status.pid})`
+  const node = status === undefined ? 'a node that is not responding' : `node ${status.name} (pid ${status.pid})`
   return internalError(
     'ERR_NODE_RUNS',
-    `the data folder ${dataDir} is in use by ${node}`,
-    '`swarm status` shows it, `swarm stop` stops it; a second node needs its own folder: --data-dir'
+    `the data directory ${dataDir} is in use by ${node}`,
+    '`swarm status` shows it, `swarm stop` stops it; a second node needs its own directory: --data-dir'
   )
 }
 
@@ -101,7 +101,7 @@ async function startDetached(
     )
     output.err.line(howToLook(flags))
     if (status.reach?.kind === ReachKind.unknown)
-      output.err.line(`in a moment, \`swarm status${placeFlags(flags)}\` says how others reach this node`)
+      output.err.line(`in a moment, \`swarm status${placeFlags(flags)}\` shows how this node is reachable`)
   }
   return ExitCode.ok
 }
@@ -119,7 +119,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   const life = lifecycle(node, err, async () => {
     err.moveToFile()
     log = await createNodeLog(err, config.logLevel)
-    log.write('info', 'the terminal was closed; the node goes on in the background until `swarm stop`')
+    log.write('info', 'the terminal was closed; the node keeps running in the background until `swarm stop`')
   })
   let [isAskedToEnd, isRestarting] = [false, false]
   const shutdown: ApiContext['shutdown'] = async (options) => {

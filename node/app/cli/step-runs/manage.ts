@@ -7,7 +7,7 @@ import { ago } from '../format/units.ts'
 import { summary } from './text.ts'
 
 export const listSteps = asking((client) => client.steps.$get()).telling(({ steps }, output) => {
-  if (steps.length === 0) return output.err.line('no steps yet; `swarm run steps.yaml` starts those of a file')
+  if (steps.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
   printTable(output.out, steps, [
     { head: 'STEPS', least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: ({ state }) => state },
@@ -27,10 +27,10 @@ export const showSteps = asking((client, steps) => client.steps[':steps'].$get({
 export const stopSteps = asking((client, steps) => client.steps[':steps'].stop.$post({ param: { steps } })).telling(
   (view, { out, err }) => {
     out.line(summary(out, view))
-    err.line('what is done stays; `swarm run` with the same file goes on with the rest')
+    err.line('finished steps are kept; `swarm run` with the same file runs the rest')
   }
 )
 
 export const removeSteps = asking((client, steps) => client.steps[':steps'].$delete({ param: { steps } })).telling(
-  (_removed, { err }, steps) => err.line(`forgot the steps ${steps}; their results stay`)
+  (_removed, { err }, steps) => err.line(`removed the pipeline ${steps}; its results were kept`)
 )

@@ -28,9 +28,12 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
   const invocation = { ...given, flags, output: processOutput((flags as CommonFlags).json === true) }
   const { output } = invocation
   if (args.length > 0)
-    throw new UsageError(`'${args.join(' ')}' is a program, and ${file} has steps`, 'write it into the file, as a step')
+    throw new UsageError(`'${args.join(' ')}' is a program, but ${file} is a pipeline`, 'add it to the file as a step')
   if (flags.dryRun === true)
-    throw new UsageError(`--dry-run is for a single job, and ${file} has steps`, 'try the command of one step with it')
+    throw new UsageError(
+      `--dry-run is for a single job, but ${file} is a pipeline`,
+      'use it with the command of a single step'
+    )
   const body = readStepsFile(withShipped(file), flags, env)
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
@@ -67,11 +70,11 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
   const ticking = board && setInterval(draw, 1_000)
   return await followWork(output, first, {
     isDetached,
-    goesOn: 'the steps continue in the background',
+    goesOn: 'the pipeline continues in the background',
     commands: {
-      'steps watch': 'follow them to their end',
-      'steps show': 'show how far they are',
-      'steps stop': 'stop them; what is done stays'
+      'pipeline watch': 'follow it until it finishes',
+      'pipeline show': 'show its progress',
+      'pipeline stop': 'stop it; finished steps are kept'
     },
     next: async ({ name, version }, signal) => {
       const asked = { param: { steps: name }, query: { since: String(version) } }

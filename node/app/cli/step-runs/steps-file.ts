@@ -109,13 +109,16 @@ function readStep(
   { file, place, own, typed }: StepPlace
 ): StepsBody['steps'][number] {
   if (map === undefined && chunk !== undefined)
-    throw new UsageError(`${place(['chunk'])}: it cuts the files of a map into pieces`, 'name them: map: lines.jsonl')
+    throw new UsageError(
+      `${place(['chunk'])}: this splits the input files of a map into pieces`,
+      'specify them: map: lines.jsonl'
+    )
   if (header === true && chunk === undefined)
-    throw new UsageError(`${place(['header'])}: it repeats the first line of a file in each chunk`, 'add chunk: 500')
+    throw new UsageError(`${place(['header'])}: this repeats the first line of a file in each chunk`, 'add chunk: 500')
   const { command, env: variables, secretFiles, ...written } = jobParts(fields, file, place, own)
   const { flags, label } = withFlags(written, typed)
   if (command.length === 0 && flags.image === undefined)
-    throw new UsageError(`${place([])}: there is no program to run`, `name it: command: python ${name}.py`)
+    throw new UsageError(`${place([])}: no program specified`, `add: command: python ${name}.py`)
   // The pieces of a map need no Ray.
   const needed = map === undefined ? flags : { ray: NO_RAY, ...flags }
   const made = readSubmission({ ...needed, name }, command, own, false, { label, variables, secretFiles })

@@ -25,8 +25,8 @@ export function stepTable(sink: Sink, { steps }: StepsView, now: number): string
 /** What the job of a step does, by its phase. */
 const DOING: Readonly<Record<string, string>> = {
   running: 'running',
-  finishing: 'keeping the result',
-  ended: 'keeping the result',
+  finishing: 'saving the result',
+  ended: 'saving the result',
   waiting: 'waiting for a provider'
 }
 

@@ -66,7 +66,7 @@ export async function askWord<T>(
  */
 export const askConsent: typeof askWord = async (sink, question, words, fallback, over) => {
   if (linesWait()) {
-    sink.line('not asked now, because more lines have been typed already: they are no answer to this')
+    sink.line('skipping the question because more input is already waiting, and it is not an answer')
     return undefined
   }
   return await askWord(sink, question, words, fallback, over, true)

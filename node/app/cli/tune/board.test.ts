@@ -28,10 +28,10 @@ function viewOf(trials: TrialView[], change: Partial<StudyView> = {}): StudyView
 test('each change of a trial is one line: its start, a lost provider, its end, and whether it is the best', (t) => {
   const none = viewOf([])
   const begun = viewOf([trialOf(0, { phase: 'running', providers: ['amber-otter'] })])
-  t.deepEqual(changes(sink, none, begun), ['trial  0  runs on amber-otter: rate 0.0123457'])
+  t.deepEqual(changes(sink, none, begun), ['trial  0  running on amber-otter: rate 0.0123457'])
   t.deepEqual(changes(sink, begun, begun), [])
   const lost = viewOf([trialOf(0, { phase: 'running', providers: ['amber-otter'], losses: 1, step: 3 })])
-  t.deepEqual(changes(sink, begun, lost), ['trial  0  lost its provider after step 3; it continues elsewhere'])
+  t.deepEqual(changes(sink, begun, lost), ['trial  0  lost its provider after step 3; resuming elsewhere'])
   const done = viewOf(
     [trialOf(0, { phase: 'completed', providers: ['amber-otter'], losses: 1, step: 27, value: 0.25 })],
     { best: 0 }
@@ -57,7 +57,10 @@ test('the headline shows the progress of a study, the summary its best trial', (
     trialOf(2, { phase: 'running' })
   ]
   const view = viewOf(trials, { best: 0, steps: 28, asha: { grace: 1, max: 27, eta: 3 } })
-  t.is(headline(sink, view), 'digits  2 of 12 trials ended · 1 running · best loss 0.5 (trial 0) · 35 % of the steps')
+  t.is(
+    headline(sink, view),
+    'digits  2 of 12 trials finished · 1 running · best loss 0.5 (trial 0) · 35 % of the steps'
+  )
   t.regex(studySummary(sink, { ...view, state: 'completed' }), /best +trial 0: loss 0\.5 with rate 0\.0123457/)
 })
 

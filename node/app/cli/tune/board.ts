@@ -56,11 +56,11 @@ export function changes({ colors }: Sink, before: StudyView, view: StudyView): s
     const was = before.trials[trial.number]
     const at = `trial ${String(trial.number).padStart(String(view.wanted).length)}`
     if (trial.providers.length > (was?.providers.length ?? 0))
-      lines.push(`${at}  runs on ${plain(trial.providers.at(-1) ?? '')}: ${parameters(trial)}`)
+      lines.push(`${at}  running on ${plain(trial.providers.at(-1) ?? '')}: ${parameters(trial)}`)
     if (trial.losses > (was?.losses ?? 0))
       lines.push(
         colors.yellow(
-          `${at}  lost its provider${trial.step === 0 ? '' : ` after step ${trial.step}`}; it continues elsewhere`
+          `${at}  lost its provider${trial.step === 0 ? '' : ` after step ${trial.step}`}; resuming elsewhere`
         )
       )
     if (trial.phase !== was?.phase) {

@@ -33,7 +33,7 @@ export async function showStudy(invocation: Invocation<object>): Promise<void> {
   const view = await answer(client.studies[':study'].$get({ param: { study: args[0] ?? '' } }))
   await printStudy(client, output, view)
   if (!output.json && view.state === 'interrupted')
-    output.err.line(output.err.colors.dim(`it is not running; continue it with: swarm tune resume ${view.name}`))
+    output.err.line(output.err.colors.dim(`it is not running; resume it with: swarm tune resume ${view.name}`))
 }
 
 /** Stops a running study and its trials. The files that they have written come back. */
@@ -73,7 +73,7 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
 }
 
 export const removeStudy = asking((client, study) => client.studies[':study'].$delete({ param: { study } })).telling(
-  (_removed, { err }, study) => err.line(`removed the study ${study}; its files stay`)
+  (_removed, { err }, study) => err.line(`removed the study ${study}; its files were kept`)
 )
 
 export async function showSchema({ output }: Invocation<object>): Promise<void> {

@@ -51,7 +51,7 @@ export function studyBody(
   const parts = jobParts(value.job, resolve(file), (path) => at(['job', ...path]), own)
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
-    throw new UsageError(`${at(['job', 'command'])}: there is no program to run`, 'name it: command: python trial.py')
+    throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
   const { maxPrice } = flags
   const jobFlags = maxPrice === undefined ? parts.flags : { ...parts.flags, maxPrice }
   const label: LabelOf = (key) => (key === 'maxPrice' && maxPrice !== undefined ? flagLabel(key) : parts.label(key))

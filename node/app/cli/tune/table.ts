@@ -59,7 +59,7 @@ export function headline({ colors }: Sink, view: StudyView): string {
   const countOf = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
   const bestTrial = trials.find(({ number }) => number === best)
   const parts = [
-    `${countOf('completed') + countOf('stopped') + countOf('failed')} of ${wanted} trials ended`,
+    `${countOf('completed') + countOf('stopped') + countOf('failed')} of ${wanted} trials finished`,
     `${countOf('running')} running`,
     ...(countOf('failed') > 0 ? [colors.red(`${countOf('failed')} failed`)] : []),
     bestTrial === undefined
@@ -84,7 +84,7 @@ export function studySummary(sink: Sink, view: StudyView): string {
       best === undefined
         ? 'no trial has a value'
         : `trial ${best.number}: ${plain(view.metric)} ${shortNumber(best.value ?? 0)} with ${parameters.join(', ')}`,
-    'in all': summary(view),
+    total: summary(view),
     failed: failures(view),
     results: `${shortPath(view.output)}/study.svg, study.md, trials.csv, best.json, trials/NNN`
   })

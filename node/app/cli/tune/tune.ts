@@ -23,8 +23,8 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const [file] = args
   if (file === undefined)
     throw new UsageError(
-      'there is no study file',
-      'name one: swarm tune study.yaml; `swarm tune list` shows existing studies'
+      'no study file specified',
+      'specify one: swarm tune study.yaml; `swarm tune list` shows existing studies'
     )
   if (!/\.(ya?ml|json)$/i.test(file))
     throw new UsageError(
@@ -68,7 +68,7 @@ async function followStudy(client: ApiClient, output: Output, first: StudyView, 
     brief: { study: first.name, output: first.output },
     goesOn: 'the study continues in the background',
     commands: {
-      'tune watch': 'follow it to its end',
+      'tune watch': 'follow it until it finishes',
       'tune show': 'show its state',
       'tune stop': 'stop it and its trials'
     },

@@ -41,7 +41,7 @@ test('if the packages of a new version cannot be installed, the clone keeps its 
   const { upstream, clone, commit } = makeRepositories(t)
   const before = git(clone, 'rev-parse', 'HEAD')
   commit(upstream, "throw new Error('no network')", 'scripts/bootstrap.mjs')
-  await t.throwsAsync(updateClone(clone), { code: 'ERR_UPDATE_PACKAGES', message: /old version again/ })
+  await t.throwsAsync(updateClone(clone), { code: 'ERR_UPDATE_PACKAGES', message: /rolled back to the old version/ })
   t.is(git(clone, 'rev-parse', 'HEAD'), before)
   commit(upstream, '', 'scripts/bootstrap.mjs')
   await updateClone(clone)

@@ -17,7 +17,7 @@ export async function updateClone(root: string): Promise<void> {
     throw internalError(
       'ERR_UPDATE_SOURCE',
       `${root} is neither a clone nor an npm package`,
-      'get the new version as you got this one'
+      'install the new version the same way you installed this one'
     )
   const owner = ownerOf(root)
   if (!isWritable(join(root, '.git')))
@@ -32,8 +32,8 @@ export async function updateClone(root: string): Promise<void> {
     const more = changed.length > SHOWN_FILES ? ', …' : ''
     throw internalError(
       'ERR_UPDATE_CHANGED',
-      `${count(changed.length, 'file')} in ${root} ${changed.length === 1 ? 'has' : 'have'} changes of your own: ${names.join(', ')}${more}`,
-      `put them aside: ${inClone} stash   (and bring them back after the update: ${inClone} stash pop)`
+      `${count(changed.length, 'file')} in ${root} ${changed.length === 1 ? 'has' : 'have'} local changes: ${names.join(', ')}${more}`,
+      `stash them: ${inClone} stash   (and restore them after the update: ${inClone} stash pop)`
     )
   }
   const before = (await git(root, 'rev-parse', 'HEAD')).trim()
@@ -52,16 +52,16 @@ export async function updateClone(root: string): Promise<void> {
     await git(root, 'reset', '--quiet', '--keep', before)
     throw internalError(
       'ERR_UPDATE_PACKAGES',
-      `the packages of the new version cannot be installed, so ${root} has its old version again: ${error.message}`,
+      `the packages of the new version cannot be installed, so ${root} was rolled back to the old version: ${error.message}`,
       `${TYPED.swarm} update`
     )
   })
 }
 
 function pullHint(problem: string, inClone: string): string {
-  if (/fast-forward|diverg/i.test(problem)) return `bring your commits on top of the new ones: ${inClone} pull --rebase`
+  if (/fast-forward|diverg/i.test(problem)) return `rebase your commits onto the new ones: ${inClone} pull --rebase`
   if (/not currently on a branch|no tracking information/i.test(problem))
-    return `choose a branch that follows another: ${inClone} switch main`
+    return `switch to a branch with an upstream: ${inClone} switch main`
   return `try it yourself: ${inClone} pull --ff-only`
 }
 

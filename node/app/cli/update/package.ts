@@ -13,11 +13,14 @@ import { shellWord } from '../format/text.ts'
 export async function updatePackage(root: string, file: string | undefined): Promise<void> {
   if (file === undefined)
     throw new UsageError(
-      'this Swarm was installed from a package file, and the new one is needed',
-      'swarm update swarm-VERSION.tgz   (`npm pack` in a clone makes the file: docs/install.md)'
+      'this Swarm was installed from a package file, so the update needs the new package file',
+      'swarm update swarm-VERSION.tgz   (`npm pack` in a clone creates the file: docs/install.md)'
     )
   if (!existsSync(file))
-    throw new UsageError(`there is no file ${file}`, 'name the file that `npm pack` made, like swarm-0.2.0.tgz')
+    throw new UsageError(
+      `there is no file ${file}`,
+      'specify the file that `npm pack` created, such as swarm-0.2.0.tgz'
+    )
   const packages = dirname(root)
   const project = dirname(packages)
   const path = shellWord(resolve(file))
@@ -35,5 +38,5 @@ export async function updatePackage(root: string, file: string | undefined): Pro
   const args = ['install', '--global', '--prefix', dirname(project), '--no-audit', '--no-fund', resolve(file)]
   await step(`npm install ${basename(file)}`, () => quietly('npm', args))
   if (!existsSync(join(root, 'package.json')))
-    throw new UsageError(`${file} is no package of Swarm`, 'install it again')
+    throw new UsageError(`${file} is not a Swarm package`, 'install it again')
 }

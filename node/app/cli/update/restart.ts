@@ -34,19 +34,19 @@ export async function restartNode(
     if (text !== '') err.line(text)
     return { exitCode, node: { running, restarted: false } }
   }
-  if (!(await isAlive(place.socket))) return done(false, `no node runs; start one: ${TYPED.swarm} start${where}`)
+  if (!(await isAlive(place.socket))) return done(false, `no node is running; start one: ${TYPED.swarm} start${where}`)
   const client = apiClient(place.socket)
   const status = await answer(client.status.$get())
   const { installed } = status
   if (installed === undefined)
-    return done(true, `the running node cannot start again by itself. Type: ${TYPED.swarm} stop${where}, then start it`)
+    return done(true, `the running node cannot restart itself. Run: ${TYPED.swarm} stop${where}, then start it`)
   if (installed.folder !== INSTALLED_IN)
     return done(true, `the running node was started from ${installed.folder}, and stays at ${installed.running}`)
-  if (installed.newer === undefined) return done(true, 'the running node has this version already')
+  if (installed.newer === undefined) return done(true, 'the running node already has this version')
   if (!(await agrees(invocation, status)))
     return done(
       true,
-      `the running node stays at ${installed.running}. To start it again: ${TYPED.swarm} update --yes${where}, or with --drain after the jobs of others`
+      `the running node stays at ${installed.running}. To restart it: ${TYPED.swarm} update --yes${where}, or use --drain to let hosted jobs finish first`
     )
   // Then the node can put its new copy in the place of this one, whose modules Node's compile cache knows.
   if (COPY !== undefined) leaveCopy(ROOT)
@@ -58,7 +58,7 @@ export async function restartNode(
   const now = await newStatus(client, status, backgroundLog(place.dataDir))
   const jobs = now.activeJobs.length
   err.line(
-    `the node runs ${now.installed?.running ?? now.version} now (pid ${now.pid})${jobs === 0 ? '' : `; ${count(jobs, 'job')} of yours ${jobs === 1 ? 'goes' : 'go'} on`}`
+    `the node is running ${now.installed?.running ?? now.version} now (pid ${now.pid})${jobs === 0 ? '' : `; ${count(jobs, 'job')} of yours ${jobs === 1 ? 'keeps' : 'keep'} running`}`
   )
   return { exitCode: ExitCode.ok, node: { running: true, restarted: true } }
 }
@@ -71,6 +71,6 @@ async function agrees(
   if (json || !err.isTerminal || !process.stdin.isTTY) return false
   const { leases } = status.provider
   if (leases.length > 0) printLeases(err, leases)
-  const question = leases.length > 0 ? 'End them and start the node again now?' : 'Start the running node again now?'
+  const question = leases.length > 0 ? 'Stop them and restart the node now?' : 'Restart the running node now?'
   return await askYesNo(err, question, leases.length === 0, new AbortController().signal)
 }

@@ -35,7 +35,7 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
 async function updateEnvironment({ env, output: { err } }: Invocation<unknown>): Promise<void> {
   if (!existsSync(join(defaultDataDir(env), 'environments'))) return
   await step(TYPED.setup, () => quietly(join(COMMANDS_FOLDER, 'swarm'), ['setup'])).catch((error: Error) => {
-    err.line(`${plain(error.message)}\nto run jobs of others, this machine still needs: ${TYPED.setup}`)
+    err.line(`${plain(error.message)}\nto host jobs, this machine still needs: ${TYPED.setup}`)
   })
 }
 

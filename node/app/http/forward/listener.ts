@@ -62,7 +62,7 @@ export class PortListener {
     socket.on('error', () => {})
     socket.once('close', () => {
       this.#sockets.delete(socket)
-      left.abort(new Error('the caller has left'))
+      left.abort(new Error('the client disconnected'))
     })
     try {
       const signal = AbortSignal.any([left.signal, this.#closed.signal])

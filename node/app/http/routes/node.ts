@@ -49,8 +49,8 @@ export function nodeRoutes(context: ApiContext) {
         throw new ApiError(
           409,
           'ERR_LEASES_RUN',
-          `jobs of others run on this node: ${jobs}`,
-          'let them end first: `swarm stop --when-idle`, or end them now: `swarm stop --force`'
+          `hosted jobs are running on this node: ${jobs}`,
+          'let them finish first: `swarm stop --when-idle`, or stop them now: `swarm stop --force`'
         )
       }
       if (leases.length > 0) await node.provider.endLeases()

@@ -49,5 +49,5 @@ export function serviceRoutes({ node, services }: ApiContext) {
 async function reasonOf(answer: Response): Promise<string> {
   const text = await answer.text()
   const { message } = (fieldsIn(text)?.['error'] ?? {}) as { message?: string }
-  return message ?? (text.slice(0, 1000) || `the service answers with status ${answer.status}`)
+  return message ?? (text.slice(0, 1000) || `the service responded with status ${answer.status}`)
 }

@@ -33,7 +33,7 @@ import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts
 /** A name that a shell accepts for a variable. Others could not reach the program. */
 const EnvName = z
   .string()
-  .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be letters, digits and _, not beginning with a digit')
+  .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be letters, digits and _, and not start with a digit')
 
 const PhaseTimes = Object.fromEntries(
   Object.entries(PHASES).map(([phase, { kind }]) => [`${phase}Ms`, apiSchema(kind).optional()])
@@ -98,7 +98,7 @@ const SubmitFields = z.object({
     })
     .optional(),
   modulesIn: z
-    .array(z.string().regex(/^\w[\w./-]*$/, 'must be a folder of the working directory'))
+    .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)
     .optional(),
   data: z

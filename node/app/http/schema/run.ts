@@ -29,8 +29,8 @@ export const RunStudySchema = StudyFileSchema.safeExtend({ folder: AbsolutePath 
 export const RunServiceSchema = z.strictObject({
   folder: AbsolutePath,
   name: z.string().max(32).optional().describe("name of the service (default: the model's or the program's)"),
-  model: z.string().max(1024).optional().describe('a model of Hugging Face by its name, like hf:Qwen/Qwen3-0.6B'),
-  job: jobSchema('service').optional().describe('what a replica runs and needs, as in a job file'),
+  model: z.string().max(1024).optional().describe('a Hugging Face model name, such as hf:Qwen/Qwen3-0.6B'),
+  job: jobSchema('service').optional().describe('the program and requirements of a replica, as in a job file'),
   replicas: ReplicasSchema,
   ...fileShape(SERVICE_FIELDS)
 })

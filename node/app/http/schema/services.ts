@@ -10,7 +10,7 @@ import { JoinedSchema, ListenSchema } from './sharing.ts'
 
 const Range = z
   .object({ min: z.number().int().min(0).max(MAX_REPLICAS), max: z.number().int().min(1).max(MAX_REPLICAS) })
-  .refine(({ min, max }) => min <= max, 'must have a min that is not above max')
+  .refine(({ min, max }) => min <= max, 'must have a min that is not greater than max')
 const Replicas = z.union([z.number().int().min(1).max(MAX_REPLICAS), Range])
 
 const TuningSchema = z.object({
@@ -23,7 +23,7 @@ const TuningSchema = z.object({
 export const ServiceSubmitSchema = z.object({
   name: ProgramName.refine(
     (name) => name !== 'v1',
-    "must not be v1, which begins the paths of OpenAI's API: choose another"
+    'must not be v1, which is the path prefix of the OpenAI API: choose another name'
   ),
   job: ProgramJobSchema,
   ...apiShape('service'),

@@ -49,7 +49,7 @@ test('a plan says so if a provider was chosen to learn how fast it is', (t) => {
   const [chosen, other] = rows as [PlanRow, PlanRow]
   const lines = planTable(sink, [{ ...chosen, isTrial: true }, other], []).split('\n')
   t.regex(lines[1] ?? '', /✓ to measure its speed$/)
-  t.notRegex(lines[2] ?? '', /learn/)
+  t.notRegex(lines[2] ?? '', /measure/)
 })
 
 test('the line about environments covers only the chosen providers', (t) => {

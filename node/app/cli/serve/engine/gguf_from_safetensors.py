@@ -105,7 +105,7 @@ def rope_of(config):
     rope |= config.get("rope_parameters") or {}
     rope["rope_type"] = rope.get("rope_type") or rope.get("type") or "default"
     if rope["rope_type"] not in ("default", "llama3"):
-        raise UnknownModel(f"positions of the kind {rope['rope_type']} are not known")
+        raise UnknownModel(f"RoPE type {rope['rope_type']} is not supported")
     return rope
 
 
@@ -115,7 +115,7 @@ def write_words(writer, folder, config):
     steps = before.get("pretokenizers", [before])
     split = SPLITS.get(tuple(step.get("pattern", {}).get("Regex", step["type"]) for step in steps))
     if split is None:
-        raise UnknownModel("its tokenizer splits texts in a way that is not known")
+        raise UnknownModel("its pre-tokenizer is not supported")
     # Some models have room for more words than they know.
     tokens = [f"[PAD{at}]" for at in range(config["vocab_size"])]
     types = [gguf.TokenType.UNUSED] * len(tokens)
@@ -167,7 +167,7 @@ def read_tensors(folder, config, kind):
 def describe(name, tensor, is_turned, heads):
     stored = {"F32": numpy.float32, "F16": numpy.float16, "BF16": numpy.uint16}.get(tensor.dtype)
     if stored is None:
-        raise UnknownModel(f"weights of the type {tensor.dtype} are not known")
+        raise UnknownModel(f"weights of type {tensor.dtype} are not supported")
     shape = tensor.shape[::-1] if is_turned else tensor.shape
     # llama.cpp wants these in full.
     is_wide = len(shape) < 2

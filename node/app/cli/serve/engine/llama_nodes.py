@@ -27,7 +27,7 @@ part += ["--threads", os.environ["OMP_NUM_THREADS"]]
 # It prints a line for each connection, of which there are hundreds.
 running = subprocess.Popen(part, env=environment, stdout=subprocess.DEVNULL)
 if rank > 0:
-    sys.exit(running.wait() or "this part of llama.cpp has ended")
+    sys.exit(running.wait() or "this llama.cpp worker has exited")
 
 found = sorted(glob.glob(os.path.join(os.environ["SWARM_DATA"], "model", "**", "*.gguf"), recursive=True))
 files = [file for file in found if "mmproj" not in os.path.basename(file).lower()]
@@ -41,7 +41,7 @@ for address in addresses:
             break
         except OSError:
             if running.poll() is not None:
-                sys.exit("this part of llama.cpp has ended")
+                sys.exit("this llama.cpp worker has exited")
             time.sleep(0.2)
 
 server = [str(llama.binary_path()), "--alias", name, "--host", "127.0.0.1", "--port", os.environ["PORT"]]

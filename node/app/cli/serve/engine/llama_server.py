@@ -20,7 +20,7 @@ LEAST_CONTEXT = 512
 # What llama.cpp takes besides the weights, the context and earlier prompts.
 OWN_BYTES = 200 << 20
 # Without a template of the model's own, llama.cpp would write conversations in a form that the model has never seen.
-NO_CHAT = "{% if asked %}{{ raise_exception('this model only completes texts: ask /v1/completions') }}{% endif %}"
+NO_CHAT = "{% if asked %}{{ raise_exception('this model only completes text: use /v1/completions') }}{% endif %}"
 
 name, *settings = sys.argv[1:]
 folder = os.path.join(os.environ["SWARM_DATA"], "model")
@@ -36,7 +36,7 @@ if not found and glob.glob(os.path.join(folder, "*.safetensors")):
             # llama.cpp tries the template at its start, and would end there.
             params.default_template_kwargs = {"asked": "true"}
     except UnknownModel as problem:
-        sys.exit(f"llama.cpp cannot run {name}: {problem}. A flag for vLLM chooses vLLM: -- --max-model-len auto")
+        sys.exit(f"llama.cpp cannot run {name}: {problem}. To use vLLM, pass a vLLM flag: -- --max-model-len auto")
 # What a model needs to see images lies in a file of its own.
 eyes = [file for file in found if "mmproj" in os.path.basename(file).lower()]
 files = [file for file in found if file not in eyes]
@@ -64,7 +64,7 @@ for setting in settings:
         known = type(getattr(params, field))
         setattr(params, field, value if known is str else known(json.loads(value)))
     except (AttributeError, TypeError, ValueError):
-        sys.exit(f"{setting} is no setting of llama.cpp: use a field of xllamacpp.CommonParams, like --n_ctx=16384")
+        sys.exit(f"{setting} is not a llama.cpp setting: use a field of xllamacpp.CommonParams, like --n_ctx=16384")
 
 memory = int(os.environ.get("MODEL_MEMORY_MIB", 0)) << 20
 if memory > 0 and not any(setting.startswith("--n_ctx=") for setting in settings):
@@ -73,7 +73,7 @@ if memory > 0 and not any(setting.startswith("--n_ctx=") for setting in settings
     fitting = max(LEAST_CONTEXT, free // max(1, header.bytes_for_token))
     if fitting < params.n_ctx:
         params.n_ctx = fitting
-        print(f"{fitting} tokens of context fit into the memory; --memory gives it more", flush=True)
+        print(f"{fitting} tokens of context fit in memory; raise --memory for more", flush=True)
 server = xllamacpp.Server(params)
-print("llama.cpp answers on port", params.port, flush=True)
+print("llama.cpp is listening on port", params.port, flush=True)
 threading.Event().wait()

@@ -92,11 +92,11 @@ for read in [
     except ApiError as error:
         print(error.param, error.status, error)`)
   t.deepEqual(printed.split('\n'), [
-    "speed 400 'speed' has to be a number from 0.25 to 4",
-    "n 400 'n' has to be a whole number from 1 to 10",
-    "stream 400 'stream' has to be true or false",
-    "format 400 'format' has to be one of mp3, wav",
-    "input 400 'input' has to be a text",
+    "speed 400 'speed' must be a number from 0.25 to 4",
+    "n 400 'n' must be a whole number from 1 to 10",
+    "stream 400 'stream' must be true or false",
+    "format 400 'format' must be one of mp3, wav",
+    "input 400 'input' must be a text",
     "some 400 'some' is missing: a text",
     "(True, 0.5, 'left out')"
   ])

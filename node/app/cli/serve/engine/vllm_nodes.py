@@ -20,4 +20,4 @@ command[model:model] = place
 if rank == "0":
     os.execvp(command[0], command)
 # The others only compute. If one of them ends, vLLM reports no failure, and requests would wait for it in vain.
-sys.exit(subprocess.call([*command, "--headless"]) or "this part of vLLM has ended")
+sys.exit(subprocess.call([*command, "--headless"]) or "this vLLM worker has exited")

@@ -70,11 +70,11 @@ test('too little memory for the weights is said with numbers before anything sta
   const refused = (gb: number, flags: ServeFlags, ...words: string[]) =>
     t.throws(() => serve(knownModel({ 'model.safetensors': gb }), flags, ...words), { code: 'ERR_USAGE' })
   t.like(refused(65.5, { gpus: '24GB..:2' }), {
-    message: 'a/b has 65.5 GB of weights, which do not fit into --gpus 24GB..:2',
+    message: 'a/b has 65.5 GB of weights, which do not fit in --gpus 24GB..:2',
     hint: 'each GPU needs 38 GB: --gpus 38GB..:2'
   })
-  t.regex(refused(65.5, { gpus: 'RTX4090' })?.message ?? '', /do not fit into --gpus RTX4090/)
-  t.like(refused(8, { memory: '8GB' }), { hint: 'give it more: --memory 13GB' })
+  t.regex(refused(65.5, { gpus: 'RTX4090' })?.message ?? '', /do not fit in --gpus RTX4090/)
+  t.like(refused(8, { memory: '8GB' }), { hint: 'request more: --memory 13GB' })
   t.notThrows(() => serve(knownModel({ 'model.safetensors': 30 }), { gpus: '24GB..' }, '--quantization', 'fp8'))
   t.is(serve(knownModel({ 'model.safetensors': 8 })).flags.memory, '13GB')
   t.is(serve(knownModel({ 'model.safetensors': 0.3 })).flags.memory, '8GB')

@@ -58,7 +58,7 @@ export function configOf({ model }: Pick<Wanted, 'model'>): Record<string, unkno
 }
 
 /** @throws UsageError if there are GPUs for a model that does not use them. @param files what its files are */
-export function refuseGpus({ repository, flags }: Wanted, files: string, fix = 'leave --gpus out'): void {
+export function refuseGpus({ repository, flags }: Wanted, files: string, fix = 'remove --gpus'): void {
   if (flags.gpus !== undefined)
     throw new UsageError(`${repository} has ${files}, which run on CPUs and would leave the GPUs idle`, fix)
 }

@@ -17,7 +17,7 @@ export const LLAMA_NODES: Engine = {
     refuseGpus(
       wanted,
       'GGUF files',
-      'leave --gpus out, or name the model with safetensors, which vLLM runs on the GPUs of several providers'
+      'remove --gpus, or use the safetensors version of the model, which vLLM can run on the GPUs of several providers'
     )
     const memory = memoryFor(wanted, LLAMA_TAKES)
     return {

@@ -22,11 +22,7 @@ export const LLAMA: Engine = {
   service: (wanted) => {
     // The build that the Python index has uses no NVIDIA GPU.
     if (wanted.flags.requirements === undefined)
-      refuseGpus(
-        wanted,
-        'GGUF files',
-        'leave --gpus out, or name a build of xllamacpp for GPUs in a file for --requirements'
-      )
+      refuseGpus(wanted, 'GGUF files', 'remove --gpus, or list a GPU build of xllamacpp in a --requirements file')
     return llamaService(wanted, 'llama.txt')
   }
 }

@@ -78,10 +78,10 @@ export function memoryFor(wanted: Wanted, taken: Taken): string {
   const mib = (text: string): number => memoryMib(flagLabel('memory'), text)
   if (flags.memory === undefined) return mib(needed) > mib(usual) ? needed : usual
   if ((mib(flags.memory) * MIB) / GB >= (gb + engineGb) * leastShare) return flags.memory
-  throw tooLittle(wanted, gb, `--memory ${flags.memory}`, `give it more: --memory ${needed}`)
+  throw tooLittle(wanted, gb, `--memory ${flags.memory}`, `request more: --memory ${needed}`)
 }
 
 function tooLittle({ repository, flags }: Wanted, gb: number, asked: string, fix: string): UsageError {
   const part = Number(flags.nodes ?? 1) > 1 ? ' on each provider' : ''
-  return new UsageError(`${repository} has ${gb.toFixed(1)} GB of weights${part}, which do not fit into ${asked}`, fix)
+  return new UsageError(`${repository} has ${gb.toFixed(1)} GB of weights${part}, which do not fit in ${asked}`, fix)
 }

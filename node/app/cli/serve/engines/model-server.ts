@@ -31,7 +31,7 @@ export function modelServer(wanted: Wanted, { program, requirements, besideGb, t
   if (isSpread(wanted))
     throw new UsageError(
       `${repository} runs on one provider`,
-      'leave --nodes out; with --replicas, several providers have the whole model and share the requests'
+      'remove --nodes; with --replicas, several providers each load the whole model and share the requests'
     )
   const bytes = model && sizeOfModel(model)
   const memory = memoryFor(wanted, { usual: USUAL_MEMORY, engineGb: besideGb, gb: bytes && (bytes / GB) * times })

@@ -36,9 +36,9 @@ export const SPEECH: Engine = {
     if (!isKokoro(wanted) && (voices.length === 0 || voices.length > MAX_VOICES))
       throw new UsageError(
         voices.length === 0
-          ? `${wanted.address} names no voice: each needs its file .onnx.json too`
+          ? `${wanted.address} contains no voice: each voice also needs its .onnx.json file`
           : `${wanted.repository} has ${voices.length} voices`,
-        `name a folder with some of them, like hf:${wanted.repository}/${first.replace(/[^/]+$/, '')}`
+        `specify a directory with some of them, such as hf:${wanted.repository}/${first.replace(/[^/]+$/, '')}`
       )
     return modelServer(chosen, { program: 'speech', requirements: 'speech.txt', besideGb: 0.5, times: 2 })
   }

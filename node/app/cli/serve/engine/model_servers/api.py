@@ -43,7 +43,7 @@ def threads() -> int:
 def serve(model: str, answers: Mapping[str, Answer]) -> None:
     """Answers until the process ends. @param answers what is posted to each path"""
     port = int(os.environ["PORT"])
-    print(f"{model} answers on port {port}", flush=True)
+    print(f"{model} is listening on port {port}", flush=True)
     uvicorn.run(application(model, answers), host="127.0.0.1", port=port, log_level="warning", access_log=False)
 
 
@@ -97,7 +97,7 @@ async def fields_of(request: Request) -> Fields:
     except ValueError as error:
         raise ApiError(f"the body is not JSON: {error}") from error
     if not isinstance(values, dict):
-        raise ApiError("the body has to be a JSON object")
+        raise ApiError("the body must be a JSON object")
     return Fields(values)
 
 

@@ -80,7 +80,7 @@ class Embeddings:
             if known.get(name):
                 return known[name]
         raise ApiError(
-            f"the files of {self.name} do not say how it wants a {kind}: write what its page asks for, such as"
+            f"the files of {self.name} define no prompt for a {kind}: add the prefix from its model card, such as"
             " 'query: ', before the text itself",
             param="input_type",
         )
@@ -98,7 +98,7 @@ class Embeddings:
             if size > longest and not cuts:
                 raise ApiError(
                     f"text {index} has {size} tokens, and {self.name} reads {longest}: split it, or add"
-                    ' "truncate": true to leave out the rest',
+                    ' "truncate": true to drop the rest',
                     param="input",
                     code="context_length_exceeded",
                 )
@@ -136,7 +136,7 @@ def written(vector: np.ndarray, encoding: str) -> str | list[float]:
 
 def main() -> None:
     parser = arguments(__doc__)
-    parser.add_argument("--truncate", action="store_true", help="leave out what is too long, instead of refusing it")
+    parser.add_argument("--truncate", action="store_true", help="truncate long input instead of rejecting it")
     given = parser.parse_args()
     model = SentenceTransformer(str(model_folder()), local_files_only=True)
     serve(given.model, {"/v1/embeddings": Embeddings(given.model, model, given.truncate).answer})

@@ -22,7 +22,7 @@ class Fields:
         return name in self.values
 
     def wrong(self, name: str, wanted: str) -> ApiError:
-        return ApiError(f"'{name}' has to be {wanted}", param=name)
+        return ApiError(f"'{name}' must be {wanted}", param=name)
 
     def required(self, name: str, wanted: str) -> Any:
         if name not in self.values:

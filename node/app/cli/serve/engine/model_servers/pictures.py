@@ -35,9 +35,9 @@ class Pictures:
         if not prompt.strip():
             raise fields.wrong("prompt", "a text")
         if fields.choice("response_format", ["b64_json", "url"], "b64_json") == "url":
-            raise ApiError("pictures have no URL here: ask for the response_format 'b64_json'", param="response_format")
+            raise ApiError("image URLs are not supported: use the response_format 'b64_json'", param="response_format")
         if fields.yes("stream"):
-            raise ApiError("pictures come whole: leave 'stream' out", param="stream")
+            raise ApiError("images cannot be streamed: remove 'stream'", param="stream")
         written = fields.choice("output_format", ["png", "jpeg", "webp"], "png")
         wishes = {**self.usual, **size(fields)}
         if "seed" in fields:
@@ -71,8 +71,8 @@ def size(fields: Fields) -> dict[str, int]:
 
 def main() -> None:
     parser = arguments(__doc__)
-    parser.add_argument("--steps", type=int, help="how often a picture is improved; models called turbo need 1 to 4")
-    parser.add_argument("--guidance", type=float, help="how closely it keeps to the text; models called turbo need 0")
+    parser.add_argument("--steps", type=int, help="number of denoising steps; turbo models need 1 to 4")
+    parser.add_argument("--guidance", type=float, help="guidance scale; turbo models need 0")
     given = parser.parse_args()
     folder = model_folder()
     has_gpu = torch.cuda.is_available()

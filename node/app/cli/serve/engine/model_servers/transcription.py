@@ -51,7 +51,7 @@ class Transcription:
         written = fields.choice("response_format", FORMATS, "json")
         with_words = "word" in granularities(fields)
         if with_words and written != "verbose_json":
-            raise ApiError("times of words need the response_format 'verbose_json'", param="timestamp_granularities")
+            raise ApiError("word timestamps need the response_format 'verbose_json'", param="timestamp_granularities")
         wishes = {
             "task": task,
             "language": self.language(fields),
@@ -94,9 +94,9 @@ class Transcription:
                 return decode_audio(file, SAMPLES_PER_SECOND)
         except (av.FFmpegError, IndexError, ValueError) as error:
             reason = getattr(error, "strerror", None) or error
-            raise ApiError(f"'file' is no recording that can be read: {reason}", param="file") from error
+            raise ApiError(f"'file' is not a readable audio file: {reason}", param="file") from error
         raise ApiError(
-            f"the recording has {minutes:.0f} minutes, and {self.most_minutes:g} are taken at most: send it in parts",
+            f"the recording is {minutes:.0f} minutes long, and the limit is {self.most_minutes:g}: send it in parts",
             param="file",
             status=413,
         )
@@ -147,9 +147,9 @@ def load(folder: Path, numbers: str | None) -> WhisperModel:
 
 def main() -> None:
     parser = arguments(__doc__)
-    parser.add_argument("--numbers", choices=["float32", "int8"], help="int8 is faster, and hears a little less well")
-    parser.add_argument("--beams", type=int, default=1, help="5 is slower, and hears a little better")
-    parser.add_argument("--minutes", type=float, default=120, help="the longest recording")
+    parser.add_argument("--numbers", choices=["float32", "int8"], help="int8 is faster and slightly less accurate")
+    parser.add_argument("--beams", type=int, default=1, help="5 is slower and slightly more accurate")
+    parser.add_argument("--minutes", type=float, default=120, help="maximum recording length")
     given = parser.parse_args()
     answers = Transcription(load(model_folder(), given.numbers), given.beams, given.minutes)
     serve(

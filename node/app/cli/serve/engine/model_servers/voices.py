@@ -65,7 +65,7 @@ def kokoro(folder: Path) -> dict[str, Speak]:
         if file.stem[0] in KOKORO_LANGUAGES
     }
     if not models or not styles:
-        sys.exit("this model has no voices: Piper's have a file .onnx.json, and Kokoro's are in the folder voices")
+        sys.exit("this model has no voices: Piper's have a file .onnx.json, and Kokoro's are in the directory voices")
     vocabulary = {"vocab": json.loads((folder / "tokenizer.json").read_text())["model"]["vocab"]}
     with tempfile.NamedTemporaryFile(suffix=".npz") as file:
         np.savez(file, **styles)
