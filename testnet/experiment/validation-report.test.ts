@@ -35,7 +35,7 @@ test('the page has every row with its verdict and reason, and the manifest has t
   t.not(manifest.rowsSha256, makeValidationManifest([row('V1', false), ...rows.slice(1)], 7).rowsSha256)
   const page = validationPage(manifest, 'validation.json')
   t.regex(page, /1 pass, 1 fail, 1 skipped/)
-  t.regex(page, /Not answered for this page, and so not passed: V4\./)
+  t.regex(page, /Not run, and therefore not passed: V4\./)
   t.regex(page, /\| \[V1\]\(#v1\) \| a \\\| b \| somebody \| pass \|/)
   t.regex(page, /### V1\n\nA \| b\. Result: pass\.\n\n- Published: 1\n- Simulator: 1\n- Tolerance: exact\n\n###/)
   t.regex(page, /Result: \*\*fail\*\*\.[^#]*- Reason: too slow\n[^]*Result: skipped\.[^#]*- Reason: needs root\n/)
@@ -55,7 +55,7 @@ test('rows that were answered again replace the old ones, and the page says whic
     ]
   )
   const page = validationPage(makeValidationManifest(rows, 1), 'v.json')
-  t.regex(page, /Rows answered at different commits: abc: V1, V10; def\+ with changes: V2/)
+  t.regex(page, /Checks run at different commits: abc: V1, V10; def\+ with changes: V2/)
   t.notRegex(validationPage(makeValidationManifest(before, 1), 'v.json'), /different commits/)
 })
 

@@ -77,22 +77,22 @@ export function mergedRows(before: readonly TimedRow[], now: readonly TimedRow[]
 export function validationPage(manifest: ValidationManifest, manifestFile: string): string {
   const { rows, missing, totals } = manifest
   return [
-    '# Validation of the simulator',
+    '# Simulator validation',
     '',
     '<!-- Written by `swarm-testnet sim validate --report FILE`; do not edit. -->',
     '',
-    'Each row compares a published measurement or a theorem with what the simulator finds. The tolerance belongs to the question and was set before the answer was known.',
+    'Each check compares a simulator result with a published measurement or a theorem. Unless noted otherwise, its tolerance was set before the result was known.',
     '',
-    `**${totals.pass} pass, ${totals.fail} fail, ${totals.skipped} skipped.** A row that fails stays here with its reason. A skipped row does not count as passed.`,
+    `**${totals.pass} pass, ${totals.fail} fail, ${totals.skipped} skipped.** Failed checks stay on this page with the reason. Skipped checks do not count as passed.`,
     '',
-    '| | question | source | result |',
+    '| | Check | Source | Result |',
     '|---|---|---|---|',
     ...rows.map(
       (row) => `| [${row.id}](#${row.id.toLowerCase()}) | ${cell(row.what)} | ${cell(row.source)} | ${verdict(row)} |`
     ),
     '',
-    ...(missing.length === 0 ? [] : [`Not answered for this page, and so not passed: ${missing.join(', ')}.`, '']),
-    '## Figures',
+    ...(missing.length === 0 ? [] : [`Not run, and therefore not passed: ${missing.join(', ')}.`, '']),
+    '## Results',
     '',
     ...rows.flatMap(details),
     ...howMade(manifest, manifestFile)
@@ -121,20 +121,20 @@ function details(row: TimedRow): string[] {
 function howMade(manifest: ValidationManifest, manifestFile: string): string[] {
   const { rows, seed, machine, code, createdAt, wallMs, commandLine, rowsSha256 } = manifest
   const times = rows.map(({ id, wallMs: own }) => `${id} ${(own / 1000).toFixed(1)} s`)
-  const tree = code.dirty ? 'with changes that are not committed' : 'clean'
+  const tree = code.dirty ? 'with uncommitted changes' : 'clean'
   const commits = [...new Set(rows.map(({ commit }) => commit))].map((commit) => {
     const ids = rows.filter((row) => row.commit === commit).map(({ id }) => id)
     return `${commit.slice(0, 12)}${commit.endsWith('+') ? ' with changes' : ''}: ${ids.join(', ')}`
   })
   return [
-    '## How this page was made',
+    '## How this page was generated',
     '',
     `- Command: \`${commandLine.join(' ')}\`, seed ${seed}, ${createdAt}, ${(wallMs / 60_000).toFixed(1)} min`,
-    ...(commits.length > 1 ? [`- Rows answered at different commits: ${commits.join('; ')}`] : []),
+    ...(commits.length > 1 ? [`- Checks run at different commits: ${commits.join('; ')}`] : []),
     `- Commit: ${code.commit}, ${tree}; lockfile ${code.lockfileSha256.slice(0, 16)}`,
     `- Machine: Node ${machine.node} (V8 ${machine.v8}), ${machine.platform}, ${machine.cores} cores (${machine.cpu}), ${(machine.memoryBytes / 1e9).toFixed(0)} GB`,
-    `- Hash of the rows: ${rowsSha256.slice(0, 16)}; everything as data: [${manifestFile}](${manifestFile})`,
-    `- Time for each row: ${times.join(', ')}`,
+    `- Hash of the results: ${rowsSha256.slice(0, 16)}; raw data: [${manifestFile}](${manifestFile})`,
+    `- Time per check: ${times.join(', ')}`,
     ''
   ]
 }
