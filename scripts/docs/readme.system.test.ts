@@ -2,62 +2,15 @@
  * Runs the commands of the README in network namespaces, as a newcomer would type them: the demo, two machines that
  * offer GPUs, and a friend who runs a script on both. `adapt` changes what has to be different here.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import { Running, withTimeout } from '../../testnet/local/_running.ts'
+import { withTimeout } from '../../testnet/local/_running.ts'
 import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
 import type { NodePlan } from '../../testnet/local/plan.ts'
-import { inNamespace, testnetEnvironment } from '../../testnet/local/process.ts'
 import { Testnet } from '../../testnet/local/testnet.ts'
-import { ROOT } from '../suite.ts'
+import { clone, shell } from './_shell.ts'
 import { commandsOf, readmeBlock } from './readme.ts'
-
-/**
- * Makes a folder in which the README's commands work. Its paths lead to this clone, and results stay in the folder.
- * `bin/sudo` only runs its command, since the tests are root already.
- */
-function clone(t: ExecutionContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'swarm-readme-'))
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
-  for (const name of ['scripts', 'testnet', 'package.json', 'node_modules'])
-    symlinkSync(join(ROOT, name), join(folder, name))
-  mkdirSync(join(folder, 'bin'))
-  writeFileSync(join(folder, 'bin', 'sudo'), '#!/bin/sh\nexec "$@"\n')
-  chmodSync(join(folder, 'bin', 'sudo'), 0o755)
-  return folder
-}
-
-/** Runs commands in a shell, which has a process group of its own. */
-function shell(
-  cwd: string,
-  lines: string[],
-  env: Record<string, string>,
-  namespace?: string
-): Running & { child: ChildProcess } {
-  const argv = ['sh', '-ec', lines.join('\n')]
-  const [file = '', ...args] = namespace === undefined ? argv : inNamespace(namespace, argv)
-  const PATH = `${join(cwd, 'bin')}:${process.env['PATH']}`
-  return new Running(
-    spawn(file, args, {
-      cwd,
-      env: testnetEnvironment({ ...env, PATH }),
-      stdio: ['ignore', 'pipe', 'pipe'],
-      detached: true
-    })
-  )
-}
 
 /** Replaces parts of commands. @param pairs each part, which must be in the commands, and its replacement */
 function adapt(t: ExecutionContext, commands: string[], pairs: Array<[string | RegExp, string]>): string[] {
@@ -102,7 +55,7 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
     invitations.push(/swarm-friend-\w+/.exec(stdout)?.[0] ?? '')
   }
 
-  const commands = commandsOf(readmeBlock(/^swarm run/m)).filter((command) => command !== 'npm ci')
+  const commands = commandsOf(readmeBlock(/^swarm join/m)).filter((command) => command !== 'npm ci')
   const run = adapt(t, commands, [
     [/^swarm join swarm-friend-…$/, invitations.map((text) => `swarm join ${text}`).join('\n')],
     ['swarm run ', 'swarm run --accept-claimed ']

@@ -1,0 +1,70 @@
+/** Runs the commands of the tutorial, and finds each line that it shows in their output. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
+import { ROOT } from '../suite.ts'
+import { clone, shell } from './_shell.ts'
+import { codeBlocks } from './markdown.ts'
+
+const SEPARATOR = '-- next step --'
+const OPENS_SHELL = /swarm-testnet exec requester$/m
+
+const blocks = codeBlocks(readFileSync(join(ROOT, 'docs', 'tutorial.md'), 'utf8'))
+const steps = blocks.flatMap(({ language, text }, at) => {
+  const next = blocks[at + 1]
+  return language === 'sh' ? [{ commands: text, shown: next?.language === 'text' ? next.text : '' }] : []
+})
+
+/** The lines of a text, without what differs from run to run: times, job ids and which provider did what. */
+function linesOf(text: string): string[] {
+  return text
+    .replaceAll(/\b[\d.]+ s\b/g, 'TIME')
+    .replaceAll(/j-[0-9a-f]{16}/g, 'JOB')
+    .replaceAll(/navy-finch|kelp-puffin/g, 'PROVIDER')
+    .split('\n')
+    .map((line) => line.trim().replaceAll(/ +/g, ' '))
+}
+
+/** The shown lines that the output lacks, or has in another order. */
+function missingLines(shown: string, output: string): string[] {
+  const lines = linesOf(output)
+  return linesOf(shown)
+    .filter((line) => line !== '' && line !== '…')
+    .filter((line) => {
+      const pattern = new RegExp(
+        `^${line
+          .split('…')
+          .map((part) => RegExp.escape(part))
+          .join('.*')}$`
+      )
+      const at = lines.findIndex((printed) => pattern.test(printed))
+      lines.splice(0, at + 1)
+      return at === -1
+    })
+}
+
+it(`${NEEDS} the tutorial works as printed`, async (t) => {
+  t.timeout(600_000)
+  const folder = clone(t)
+  const run = async (lines: string[]) => {
+    const here = lines.map((line) => line.replaceAll(/swarm-testnet (\w+)/g, `$& --dir ${join(folder, 'net')}`))
+    return await shell(folder, ['exec 2>&1', ...here], {}).ended
+  }
+  t.teardown(async () => await run(['scripts/swarm-testnet down']))
+
+  // The steps between the one that opens a shell and the last one are typed in that shell.
+  const typed = steps.map(({ commands }) => `echo '${SEPARATOR}'\n${commands.trimEnd()}`)
+  const opening = typed.findIndex((commands) => OPENS_SHELL.test(commands))
+  const inside = join(folder, 'inside.sh')
+  writeFileSync(inside, [`export TMPDIR=${folder}`, ...typed.slice(opening + 1, -1)].join('\n'))
+  const { code, stdout } = await run([
+    ...typed.slice(0, opening),
+    `${typed[opening]} sh -e ${inside}`,
+    ...typed.slice(-1)
+  ])
+
+  t.is(code, 0, stdout)
+  const outputs = stdout.split(SEPARATOR).slice(1)
+  t.is(outputs.length, steps.length)
+  for (const [at, { shown }] of steps.entries()) t.deepEqual(missingLines(shown, outputs[at] ?? ''), [], outputs[at])
+})
