@@ -1,9 +1,13 @@
-/** Runs the test suites for `npm test` and `npm run test:unit`. The last line of the output is `N passed, N failed`. */
+/** Runs the tests of a tier or a suite, for `npm test` and the like. The last line of the output is `N passed, N failed`. */
 import { addTotals, closingLine } from './tap.ts'
 import { type Failure, findTests, runSuite, type SuiteName, type SuiteResult } from './suite.ts'
+import { tierOf } from './tiers.ts'
 
+const ALL: SuiteName[] = ['unit', 'python', 'network', 'system']
 const SUITES: Record<string, SuiteName[]> = {
-  all: ['unit', 'python', 'network', 'system'],
+  quick: ALL,
+  slow: ALL,
+  all: ALL,
   unit: ['unit'],
   python: ['python'],
   network: ['network'],
@@ -14,9 +18,11 @@ async function main(which: string, paths: string[]): Promise<void> {
   const suites = SUITES[which]
   if (suites === undefined)
     throw new Error(`unknown suite '${which}'; accepted: ${Object.keys(SUITES).join(', ')}, then files or folders`)
+  // Files and folders that are named run whole, whatever their tier.
+  const isTier = (which === 'quick' || which === 'slow') && paths.length === 0
   const results: SuiteResult[] = []
   for (const suite of suites) {
-    const files = findTests(suite, paths)
+    const files = findTests(suite, paths).filter((file) => !isTier || tierOf(file) === which)
     if (files.length === 0) continue
     const started = performance.now()
     console.log(`${suite}: ${files.length} files`)

@@ -1,0 +1,17 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { ROOT } from './suite.ts'
+import { QUICK, tierOf } from './tiers.ts'
+
+test('every file that a tier names exists', (t) => {
+  t.deepEqual(
+    QUICK.filter((file) => !existsSync(join(ROOT, file))),
+    []
+  )
+})
+
+test('a new unit test is quick, and any other new test is slow', (t) => {
+  const files = ['node/a.test.ts', 'node/a.python.test.ts', 'node/a.network.test.ts', 'node/a.system.test.ts']
+  t.deepEqual(files.map(tierOf), ['quick', 'slow', 'slow', 'slow'])
+})
