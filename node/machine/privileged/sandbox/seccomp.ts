@@ -3,52 +3,82 @@
  * that have served to escape from sandboxes. All others are allowed, since Ray, Python and CUDA use most of them.
  */
 
-/**
- * Numbers of system calls on one architecture, from the kernel's asm/unistd.h. Calls that the architecture lacks are
- * left out.
- */
-interface SyscallTable {
-  /** AUDIT_ARCH_* of linux/audit.h. */
-  arch: number
-  /** They fail with EPERM, as most of them do anyway for a process without privileges. */
-  denied: number[]
-  clone: number
-  clone3: number
-  socket: number
-  ioctl: number
-  /** First number of the x32 ABI, through which the numbers above could be bypassed. */
-  x32?: number
-}
+type Machine = 'x64' | 'arm64'
+
+/** AUDIT_ARCH_* of linux/audit.h. */
+const AUDIT_ARCH: Record<Machine, number> = { x64: 0xc000003e, arm64: 0xc00000b7 }
 
 /**
- * The denied calls in order: other namespaces and mounts (mount, umount2, pivot_root, chroot, setns, unshare, open_tree
- * to mount_setattr), kernel keys (keyctl, add_key, request_key), bpf, perf_event_open, userfaultfd, io_uring, ptrace,
- * files by handle, fanotify, the kernel's log, modules, kexec, clocks, swap, quota, accounting, reboot.
+ * Calls that fail with EPERM, as most of them do anyway for a process without privileges. The numbers are from the
+ * kernel's asm/unistd.h. A call has no number on an architecture that lacks it.
  */
-const X86_64: SyscallTable = {
-  arch: 0xc000003e,
-  denied: [
-    165, 166, 155, 161, 308, 272, 428, 429, 430, 431, 432, 433, 442, 250, 248, 249, 321, 298, 323, 425, 426, 427, 101,
-    304, 300, 103, 175, 313, 176, 246, 320, 164, 227, 305, 159, 167, 168, 179, 443, 163, 169, 172, 173, 154, 153, 212
-  ],
-  clone: 56,
-  clone3: 435,
-  socket: 41,
-  ioctl: 16,
-  x32: 0x40000000
+const DENIED: Record<string, Partial<Record<Machine, number>>> = {
+  // Mounts and other namespaces
+  mount: { x64: 165, arm64: 40 },
+  umount2: { x64: 166, arm64: 39 },
+  pivot_root: { x64: 155, arm64: 41 },
+  chroot: { x64: 161, arm64: 51 },
+  setns: { x64: 308, arm64: 268 },
+  unshare: { x64: 272, arm64: 97 },
+  open_tree: { x64: 428, arm64: 428 },
+  move_mount: { x64: 429, arm64: 429 },
+  fsopen: { x64: 430, arm64: 430 },
+  fsconfig: { x64: 431, arm64: 431 },
+  fsmount: { x64: 432, arm64: 432 },
+  fspick: { x64: 433, arm64: 433 },
+  mount_setattr: { x64: 442, arm64: 442 },
+  // Kernel keys
+  keyctl: { x64: 250, arm64: 219 },
+  add_key: { x64: 248, arm64: 217 },
+  request_key: { x64: 249, arm64: 218 },
+  // Interfaces with a history of kernel exploits
+  bpf: { x64: 321, arm64: 280 },
+  perf_event_open: { x64: 298, arm64: 241 },
+  userfaultfd: { x64: 323, arm64: 282 },
+  io_uring_setup: { x64: 425, arm64: 425 },
+  io_uring_enter: { x64: 426, arm64: 426 },
+  io_uring_register: { x64: 427, arm64: 427 },
+  // Other processes, and files outside the mounts
+  ptrace: { x64: 101, arm64: 117 },
+  open_by_handle_at: { x64: 304, arm64: 265 },
+  fanotify_init: { x64: 300, arm64: 262 },
+  // The kernel's log and code
+  syslog: { x64: 103, arm64: 116 },
+  init_module: { x64: 175, arm64: 105 },
+  finit_module: { x64: 313, arm64: 273 },
+  delete_module: { x64: 176, arm64: 106 },
+  kexec_load: { x64: 246, arm64: 104 },
+  kexec_file_load: { x64: 320, arm64: 294 },
+  // Clocks
+  settimeofday: { x64: 164, arm64: 170 },
+  clock_settime: { x64: 227, arm64: 112 },
+  clock_adjtime: { x64: 305, arm64: 266 },
+  adjtimex: { x64: 159, arm64: 171 },
+  // Administration of the host
+  swapon: { x64: 167, arm64: 224 },
+  swapoff: { x64: 168, arm64: 225 },
+  quotactl: { x64: 179, arm64: 60 },
+  quotactl_fd: { x64: 443, arm64: 443 },
+  acct: { x64: 163, arm64: 89 },
+  reboot: { x64: 169, arm64: 142 },
+  // Hardware access and obsolete calls
+  iopl: { x64: 172 },
+  ioperm: { x64: 173 },
+  modify_ldt: { x64: 154 },
+  vhangup: { x64: 153, arm64: 58 },
+  lookup_dcookie: { x64: 212, arm64: 18 }
 }
 
-const AARCH64: SyscallTable = {
-  arch: 0xc00000b7,
-  denied: [
-    40, 39, 41, 51, 268, 97, 428, 429, 430, 431, 432, 433, 442, 219, 217, 218, 280, 241, 282, 425, 426, 427, 117, 265,
-    262, 116, 105, 273, 106, 104, 294, 170, 112, 266, 171, 224, 225, 60, 443, 89, 142, 58, 18
-  ],
-  clone: 220,
-  clone3: 435,
-  socket: 198,
-  ioctl: 29
-}
+/** Calls with a rule of their own in `instructions`. */
+const RESTRICTED = {
+  clone: { x64: 56, arm64: 220 },
+  clone3: { x64: 435, arm64: 435 },
+  socket: { x64: 41, arm64: 198 },
+  ioctl: { x64: 16, arm64: 29 }
+} as const
+
+/** First number of the x32 ABI on x64, through which the numbers above could be bypassed. */
+const X32_SYSCALL_BIT = 0x40000000
 
 const EPERM = 1
 /** On ENOSYS glibc falls back from clone3 to clone. */
@@ -90,30 +120,30 @@ type Instruction = [code: number, jumpTrue: number, jumpFalse: number, k: number
 
 /** The filter for a machine. Undefined on an architecture without a table, where bwrap runs without a filter. */
 export function seccompProgram(machine: string = process.arch): Buffer | undefined {
-  const table = machine === 'x64' ? X86_64 : machine === 'arm64' ? AARCH64 : undefined
-  return table === undefined ? undefined : encode(instructions(table))
+  return machine === 'x64' || machine === 'arm64' ? encode(instructions(machine)) : undefined
 }
 
-function instructions(table: SyscallTable): Instruction[] {
+function instructions(machine: Machine): Instruction[] {
+  const denied = Object.values(DENIED).flatMap((numbers) => numbers[machine] ?? [])
   return [
     [LOAD, 0, 0, ARCH],
-    [JEQ, 1, 0, table.arch],
+    [JEQ, 1, 0, AUDIT_ARCH[machine]],
     [RETURN, 0, 0, errno(ENOSYS)],
     [LOAD, 0, 0, NR],
-    ...(table.x32 === undefined ? [] : failIf(JGE, table.x32, ENOSYS)),
-    ...table.denied.flatMap((nr) => failIf(JEQ, nr, EPERM)),
-    ...failIf(JEQ, table.clone3, ENOSYS),
-    [JEQ, 0, 4, table.clone],
+    ...(machine === 'x64' ? failIf(JGE, X32_SYSCALL_BIT, ENOSYS) : []),
+    ...denied.flatMap((nr) => failIf(JEQ, nr, EPERM)),
+    ...failIf(JEQ, RESTRICTED.clone3[machine], ENOSYS),
+    [JEQ, 0, 4, RESTRICTED.clone[machine]],
     [LOAD, 0, 0, ARG0],
     [JSET, 0, 1, CLONE_NAMESPACES],
     [RETURN, 0, 0, errno(EPERM)],
     [RETURN, 0, 0, ALLOW],
-    [JEQ, 0, ALLOWED_FAMILIES.length + 3, table.socket],
+    [JEQ, 0, ALLOWED_FAMILIES.length + 3, RESTRICTED.socket[machine]],
     [LOAD, 0, 0, ARG0],
     ...ALLOWED_FAMILIES.map((family, index): Instruction => [JEQ, ALLOWED_FAMILIES.length - index, 0, family]),
     [RETURN, 0, 0, errno(EAFNOSUPPORT)],
     [RETURN, 0, 0, ALLOW],
-    [JEQ, 0, 1 + 2 * TERMINAL_IOCTLS.length, table.ioctl],
+    [JEQ, 0, 1 + 2 * TERMINAL_IOCTLS.length, RESTRICTED.ioctl[machine]],
     [LOAD, 0, 0, ARG1],
     ...TERMINAL_IOCTLS.flatMap((request) => failIf(JEQ, request, EPERM)),
     [RETURN, 0, 0, ALLOW]
