@@ -9,7 +9,6 @@ import { appendFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ExecutionContext } from 'ava'
-import '../node/app/cli/lighter-modules.ts'
 
 /** AVA's `test` function with its properties, such as `test.serial`. */
 type Test = ((...args: unknown[]) => unknown) & { meta: { file: string } }

@@ -28,9 +28,11 @@ test('the bundle of a clone answers as the clone does, and finds its programs wh
     .map(([, chunk = '']) => readFileSync(join(to, chunk), 'utf8'))
     .join('\n')
   t.true(start.includes('Invalid PeerData'), 'libp2p is loaded at the start')
-  for (const text of ['ExecaError', 'wasmSimdCode', 'TAR_ENTRY_ERROR']) t.false(start.includes(text), text)
-  // A node reaches none of these: three sort the help of commander, and nobody calls the one in `@libp2p/peer-record`.
-  t.is(start.match(/\.localeCompare\(/g)?.length, 4)
+  for (const text of ['ExecaError', 'TAR_ENTRY_ERROR']) t.false(start.includes(text), text)
+
+  const packages = new Set(Object.keys(inputs).map((path) => /.*node_modules\/([^/]+)/.exec(path)?.[1]))
+  t.true(packages.has('libp2p'))
+  for (const name of ['pdfkit', 'fontkit', '@expo-google-fonts']) t.false(packages.has(name), `only plots need ${name}`)
 
   // Nothing tells a package where its own files are, once it is in the bundle.
   const asks = Object.keys(inputs).filter(

@@ -5,7 +5,6 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild'
-import { lighterPackages } from './bundle-packages.ts'
 import { joinStart } from './bundle-start.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
 
@@ -61,7 +60,7 @@ function common(folder: string, to: string): BuildOptions {
     legalComments: 'none',
     logLevel: 'error',
     external: [...WITH_BINARIES, ...LATE_COMMON_JS],
-    plugins: [ownPlaces(folder, to), lighterPackages]
+    plugins: [ownPlaces(folder, to)]
   }
 }
 

@@ -40,6 +40,18 @@ test('maps, pipelines and the base of the workloads import nothing of serving', 
   )
 })
 
+test("no import leads from the node to the simulator's PDF libraries, not even a dynamic one", (t) => {
+  const pdf = ['npm:pdfkit', 'npm:fontkit', 'npm:@expo-google-fonts/noto-sans']
+  const byFile = Map.groupBy(edges, ({ file }) => file)
+  const librariesFrom = (folder: string): string[] => {
+    const reached = new Set([...repository.keys()].filter((file) => file.startsWith(folder) && !isTestFile(file)))
+    for (const file of reached) for (const { target } of byFile.get(file) ?? []) reached.add(target)
+    return pdf.filter((name) => reached.has(name))
+  }
+  t.deepEqual(librariesFrom('node/'), [])
+  t.true(librariesFrom('testnet/cli/').includes('npm:pdfkit'), 'the search finds them where they are used')
+})
+
 test('every import of this repository is allowed', (t) => {
   t.deepEqual(
     checkImports(repository, readDeclared(), (path) => existsSync(join(ROOT, path))),

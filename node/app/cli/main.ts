@@ -1,8 +1,7 @@
-/** The main file of `swarm`. `v8-settings.ts`, `lighter-modules.ts` and `start/memory.ts` keep an idle node small. */
+/** The main file of `swarm`. `v8-settings.ts` and `start/memory.ts` keep an idle node small. */
 import '../../core/no-inspector.ts'
 import { enableCompileCache } from 'node:module'
 import { mendUserFolders } from '../../core/disk/user-folders.ts'
-import './lighter-modules.ts'
 import './v8-settings.ts'
 
 mendUserFolders()

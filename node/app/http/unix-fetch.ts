@@ -3,10 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/**
- * An import would also load Node's own `fetch`, which costs 70 ms of a core. `lighter-modules.ts` prevents that in commands, but
- * not in programs that use `swarm/client`.
- */
+/** An `import` of `node:http` would also load Node's `fetch`, which costs every command 70 ms of CPU time. */
 export const { request } = process.getBuiltinModule('node:http')
 
 /** No node answers at the socket, because it is not running, is still starting, or hangs. */

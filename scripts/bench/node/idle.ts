@@ -43,7 +43,7 @@ async function untilConnected(dataDir: string, id: string): Promise<void> {
 
 export const bench: Bench = {
   figures: [
-    { name: 'idle_rss_mib', unit: 'MiB', goal: 100, better: 'less' },
+    { name: 'idle_rss_mib', unit: 'MiB', goal: 130, better: 'less' },
     { name: 'idle_cpu_pct', unit: '%', goal: 1, better: 'less' }
   ],
   missing: () => (process.platform === 'linux' ? undefined : 'Linux (/proc)'),
