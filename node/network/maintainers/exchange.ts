@@ -96,7 +96,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
     const chosen: PeerId[] = []
     for (const peer of shuffled(node.getPeers())) {
       if (chosen.length === most) break
-      const known = await node.peerStore.get(peer).catch(() => undefined)
+      const known = await node.peerStore.get(peer).catch(node.services.storeErrors.log)
       if (known?.protocols.includes(NETWORK_FILE_PROTOCOL) === true) chosen.push(peer.toString())
     }
     return chosen

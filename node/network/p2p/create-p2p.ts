@@ -70,7 +70,9 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const bans = createBans({ onBan: hangUp })
   const relaying = options.transport === undefined ? createRelayTransport() : undefined
   const remembered =
-    typeof options.datastore === 'string' ? createPeerStore(options.datastore, options.onUnwritten) : undefined
+    typeof options.datastore === 'string'
+      ? createPeerStore(options.datastore, options.onUnwritten, options.onStoreError)
+      : undefined
   const node = await composeLibp2p({
     network: { name: network, secret: options.secret },
     identity,
@@ -81,6 +83,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     listen,
     announce: [...announce, ...own],
     datastore: remembered?.datastore ?? (options.datastore as Datastore | undefined),
+    onStoreError: options.onStoreError,
     mdns: options.mdns ?? false,
     registry: options.registry,
     version: options.version ?? '0.0.0',
@@ -111,7 +114,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   }
   /** Tells connected peers that this node has other addresses than before. */
   const tellAddresses = (): void =>
-    void node.peerStore.patch(node.peerId, { multiaddrs: node.getMultiaddrs() }).catch(() => undefined)
+    void node.peerStore.patch(node.peerId, { multiaddrs: node.getMultiaddrs() }).catch(node.services.storeErrors.log)
   const memory = createPeerMemory(node, rules)
   const publicPeers = createPublicPeers(node, profileName)
   const openStream = createOpenStream(node, memory, publicPeers.relays)

@@ -30,7 +30,7 @@ export function createOpenStream(
 ): OpenStream {
   const isUnknown = async (to: Libp2pPeerId): Promise<boolean> => {
     if (node.getPeers().length > 0) return false
-    const known = await node.peerStore.get(to).catch(() => undefined)
+    const known = await node.peerStore.get(to).catch(node.services.storeErrors.log)
     return (known?.addresses.length ?? 0) === 0
   }
   /**

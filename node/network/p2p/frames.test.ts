@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
+import { yamux } from '@libp2p/yamux'
 import test, { type ExecutionContext } from 'ava'
 import { chunks, readFrames, sendAll, sendFrame, WINDOW_BYTES } from './frames.ts'
-import { quietYamux } from './connections/quiet-yamux.ts'
 
 const BLOCK = new Uint8Array(65_536)
 const BLOCKS = 256
@@ -12,7 +12,7 @@ const BLOCKS = 256
 /** Both ends of a stream in memory, and a function that closes the connection under them. */
 async function open(t: ExecutionContext): Promise<[Stream, Stream, () => Promise<void>]> {
   const [near, far] = multiaddrConnectionPair()
-  const muxer = quietYamux({ streamOptions: { maxStreamWindowSize: WINDOW_BYTES, maxWriteBufferLength: 4 << 20 } })()
+  const muxer = yamux({ streamOptions: { maxStreamWindowSize: WINDOW_BYTES, maxWriteBufferLength: 4 << 20 } })()
   const [sender, receiver] = [muxer.createStreamMuxer(near), muxer.createStreamMuxer(far)]
   t.teardown(() => {
     for (const one of [sender, receiver]) one.abort(new Error('the test is over'))

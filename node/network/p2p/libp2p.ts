@@ -2,8 +2,10 @@
 import { identify, identifyPush } from '@libp2p/identify'
 import type { Libp2p } from '@libp2p/interface'
 import { kadDHT } from '@libp2p/kad-dht'
+import { noise } from '@libp2p/noise'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { ping } from '@libp2p/ping'
+import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import type { Registry } from 'prom-client'
@@ -16,9 +18,9 @@ import type { Identity } from './identity.ts'
 import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
 import { packedTcp } from './connections/packed-tcp.ts'
 import { cachePeers } from './peers/cache.ts'
+import { createStoreErrors } from './peers/store-errors.ts'
 import type { Profile } from './profile.ts'
-import { quickNoise, noiseCrypto } from './connections/quick-noise.ts'
-import { quietYamux } from './connections/quiet-yamux.ts'
+import { noiseCrypto } from './connections/noise-crypto.ts'
 import { RELAYED_LISTEN_ADDRESS } from './relay/relay-transport.ts'
 import {
   type Datastore,
@@ -39,6 +41,7 @@ export interface CompositionOptions {
   listen: string[]
   announce: readonly Multiaddr[]
   datastore: Datastore | undefined
+  onStoreError?: ((reason: string) => void) | undefined
   mdns: boolean
   registry: Registry | undefined
   version: string
@@ -83,9 +86,9 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       options.transport ?? packedTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }),
       ...(relayTransport === undefined ? [] : [relayTransport])
     ],
-    connectionEncrypters: [quickNoise({ prologueBytes: prologueOf(network), crypto: noiseCrypto })],
+    connectionEncrypters: [noise({ prologueBytes: prologueOf(network), crypto: noiseCrypto })],
     streamMuxers: [
-      quietYamux({
+      yamux({
         maxInboundStreams: 256,
         streamOptions: { maxStreamWindowSize: WINDOW_BYTES, maxWriteBufferLength: 4 << 20 }
       })
@@ -133,7 +136,12 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
         maxOutboundStreams: 64
       }),
       pubsub: gossipService(profile, bans, await gossipMetricsOf(options.registry)),
-      upgrader: ({ upgrader }) => upgrader
+      upgrader: ({ upgrader }) => upgrader,
+      storeErrors: () =>
+        createStoreErrors((reason) => {
+          // The store may be closed under calls that are still pending.
+          if (node.status !== 'stopped') options.onStoreError?.(reason)
+        })
     }
   })
   cachePeers(node.peerStore)

@@ -34,6 +34,8 @@ export interface P2pOptions {
   datastore?: string | Datastore
   /** Called if the peer store cannot be written, for example because the disk is full. */
   onUnwritten?: (reason: string) => void
+  /** Called with other errors of the peer store, such as a record that cannot be read. The node keeps running. */
+  onStoreError?: (reason: string) => void
   mdns?: boolean
   /**
    * Most connections at the same time.

@@ -6,6 +6,11 @@ import type { Ping } from '@libp2p/ping'
 import type { Libp2pOptions } from 'libp2p'
 import type { RoutedDht } from './closest.ts'
 
+/** Takes the errors of peer store calls that the node can do without: `peerStore.get(peer).catch(storeErrors.log)`. */
+export interface StoreErrors {
+  log: (error: unknown) => undefined
+}
+
 /** The services of a node by the names under which libp2p has them. */
 export type Services = {
   identify: Identify
@@ -15,6 +20,7 @@ export type Services = {
   pubsub: GossipSub
   /** libp2p's own, for connections that no transport makes (`direct/`). */
   upgrader: Upgrader
+  storeErrors: StoreErrors
 }
 /** The libp2p of a node, with the services that Swarm uses. */
 export type SwarmLibp2p = Libp2p<Services>

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { defaultCrypto } from '@libp2p/noise/crypto'
 import test from 'ava'
-import { noiseCrypto } from './quick-noise.ts'
+import { noiseCrypto } from './noise-crypto.ts'
 
 const [key, nonce, data] = [randomBytes(32), randomBytes(12), randomBytes(16)]
 

@@ -16,6 +16,7 @@ function setUp(protocols: string[], options: { ageMs?: number; hears?: boolean; 
     getConnections: () => [connection],
     peerStore: { get: async () => ({ protocols }) },
     services: {
+      storeErrors: { log: () => undefined },
       identify: {
         identify: async () => {
           did.push('identify')

@@ -11,7 +11,10 @@ const IDENTIFY_MS = 10_000
 export interface GossipRepairNode {
   getConnections: SwarmLibp2p['getConnections']
   peerStore: Pick<SwarmLibp2p['peerStore'], 'get'>
-  services: { identify: Pick<SwarmLibp2p['services']['identify'], 'identify'> }
+  services: {
+    identify: Pick<SwarmLibp2p['services']['identify'], 'identify'>
+    storeErrors: SwarmLibp2p['services']['storeErrors']
+  }
 }
 
 /**
@@ -26,7 +29,7 @@ export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 
   const close = (connection: Connection): Promise<void> =>
     connection.close({ signal: AbortSignal.timeout(2000) }).catch((error: Error) => connection.abort(error))
   const protocolsOf = async (connection: Connection): Promise<string[]> =>
-    (await node.peerStore.get(connection.remotePeer).catch(() => undefined))?.protocols ?? []
+    (await node.peerStore.get(connection.remotePeer).catch(node.services.storeErrors.log))?.protocols ?? []
 
   const repair = async (connection: Connection): Promise<void> => {
     const protocols = await protocolsOf(connection)

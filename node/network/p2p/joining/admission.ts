@@ -63,7 +63,8 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
       // The peer has gone already, or says nothing.
     }
     if (stopped.signal.aborted || connection.status !== 'open' || isInUse(connection)) return
-    const { tags } = await node.peerStore.get(remotePeer)
+    const tags = (await node.peerStore.get(remotePeer).catch(node.services.storeErrors.log))?.tags
+    if (tags === undefined) return
     // kad-dht stays connected to the peers that are closest to this node, and would dial them again.
     if ([...tags.keys()].some((tag) => tag.startsWith(KEEP_ALIVE))) return
     const links = node.getConnections().length

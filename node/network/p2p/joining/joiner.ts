@@ -98,7 +98,10 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       const { remotePeer } = await (isList ? connectAny(multiaddr(key), limitMs) : connect(key, limitMs))
       step({ type: 'reached', key, peer: remotePeer.toString() })
       // Keeps the bootstrap connected. libp2p's own bootstrap tag neither reconnects nor lasts.
-      if (isPinned) await node.peerStore.merge(remotePeer, { tags: { [KEEP_TAG]: { value: 50 } } })
+      if (isPinned)
+        await node.peerStore
+          .merge(remotePeer, { tags: { [KEEP_TAG]: { value: 50 } } })
+          .catch(node.services.storeErrors.log)
     } catch (error) {
       step({ type: 'failed', key, reason: dialProblem(error) })
     }
@@ -155,7 +158,7 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       step({ type: 'sentOn', peer: by })
       // libp2p reconnects to peers with these tags. kad-dht gives one to the closest peers, which a newcomer's few peers all are.
       const tags = { [KEEP_TAG]: undefined, [`${KEEP_ALIVE}-kad-dht`]: undefined }
-      node.peerStore.merge(peerIdFromString(by), { tags }).catch(() => undefined)
+      node.peerStore.merge(peerIdFromString(by), { tags }).catch(node.services.storeErrors.log)
     },
     /** Whether a peer is a configured bootstrap, to which this node stays connected. */
     isBootstrap: (peer: PeerId) => machine.isPinned(peer)

@@ -39,7 +39,7 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
   const store = (changes: readonly WorthChange[]): void => {
     for (const [peer, worth] of changes) {
       const tags = { [GOOD_TAG]: worth === 0 ? undefined : { value: worth } }
-      node.peerStore.merge(peerIdFromString(peer), { tags }).catch(() => undefined)
+      node.peerStore.merge(peerIdFromString(peer), { tags }).catch(node.services.storeErrors.log)
     }
   }
   /** Forgets the peers that were not heard of for longest, if there are too many. */
@@ -71,8 +71,8 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
         if (worth !== undefined) good.load(id.toString(), worth)
       }
       // Joining does not wait for it.
-      void tidy(stored).catch(() => undefined)
-      timer = setInterval(() => void everyHour().catch(() => undefined), HOUR_MS).unref()
+      void tidy(stored).catch(node.services.storeErrors.log)
+      timer = setInterval(() => void everyHour().catch(node.services.storeErrors.log), HOUR_MS).unref()
     },
     stop: () => clearInterval(timer),
     /** This node has connected to a peer without a relay. */
@@ -82,7 +82,8 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
     /** Peers that are not connected, in the order in which they are to be dialled. */
     candidates: async (): Promise<Candidate[]> => {
       const connected = new Set([node.peerId, ...node.getPeers()].map(String))
-      const peers = new Map((await node.peerStore.all()).map((peer) => [peer.id.toString(), peer]))
+      const stored = (await node.peerStore.all().catch(node.services.storeErrors.log)) ?? []
+      const peers = new Map(stored.map((peer) => [peer.id.toString(), peer]))
       const isAlone = connected.size === 1
       const best = isAlone ? good.list() : []
       const order = [...best.slice(0, ANCHORS), ...preferred(), ...best, ...shuffled(peers.keys())]

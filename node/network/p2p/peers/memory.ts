@@ -39,7 +39,9 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
     return false
   }
   const merge = (peer: PeerId, change: Parameters<typeof node.peerStore.merge>[1]): void => {
-    writing.take(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change)).catch(() => undefined)
+    writing
+      .take(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change))
+      .catch(node.services.storeErrors.log)
   }
   const touch = (peer: PeerId): boolean => {
     const had = providers.delete(peer)

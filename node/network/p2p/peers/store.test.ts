@@ -33,11 +33,13 @@ test('a damaged store is moved aside and replaced by an empty one', async (t) =>
   await sound.close()
 
   writeFileSync(join(folder, readFileSync(join(folder, 'CURRENT'), 'utf8').trim()), 'rubbish')
-  const damaged = createPeerStore(folder)
+  const logged: string[] = []
+  const damaged = createPeerStore(folder, undefined, (reason) => logged.push(reason))
   await damaged.open()
   t.deepEqual(await keysOf(damaged), [])
   await damaged.close()
   t.true(existsSync(`${folder}.damaged`))
+  t.deepEqual(logged, [`the peer store was corrupt and was moved to ${folder}.damaged`])
 })
 
 test('a store that is in use is not moved', async (t) => {

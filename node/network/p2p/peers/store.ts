@@ -61,7 +61,11 @@ class PeerDatastore extends LevelDatastore {
  * If the store is damaged, `open` moves it to `FOLDER.damaged` and begins an empty one. Its content comes back from
  * bootstraps and mDNS, so this must not keep a node from starting.
  */
-export function createPeerStore(folder: string, onFailure: (reason: string) => void = () => {}) {
+export function createPeerStore(
+  folder: string,
+  onFailure: (reason: string) => void = () => {},
+  onDamage: (reason: string) => void = () => {}
+) {
   const db = new Level<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
   return {
     datastore: new PeerDatastore(db, onFailure),
@@ -72,6 +76,7 @@ export function createPeerStore(folder: string, onFailure: (reason: string) => v
         if (!isDamage(error)) throw error
         await rm(`${folder}.damaged`, { recursive: true, force: true })
         await rename(folder, `${folder}.damaged`)
+        onDamage(`the peer store was corrupt and was moved to ${folder}.damaged`)
         await db.open()
       }
     },

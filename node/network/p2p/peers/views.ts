@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { PeerView } from '../p2p.ts'
-import { roundTripOf } from '../connections/quiet-yamux.ts'
+import { roundTripOf } from '../connections/round-trip.ts'
 
 /** Most disconnected peers that are listed. */
 const MAX_GONE = 256

@@ -7,7 +7,7 @@ import { ipKind } from '../../ip-kinds.ts'
 import { hostOf, isRelayed } from '../addresses.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { ProfileName } from '../profile.ts'
-import { measureRoundTrip, roundTripOf } from '../connections/quiet-yamux.ts'
+import { measureRoundTrip, roundTripOf } from '../connections/round-trip.ts'
 import { HOP_PROTOCOL, STOP_PROTOCOL } from './relay-wire.ts'
 
 /** Streams with which members of a job ask for a relay of their tunnel. */

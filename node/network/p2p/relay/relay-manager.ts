@@ -140,9 +140,8 @@ const DIAL_MS = 5000
 export function createRelaySearch(node: SwarmLibp2p, closest: ClosestFinder): (signal: AbortSignal) => Promise<void> {
   return async (signal) => {
     const here = new Set([node.peerId.toString(), ...node.getPeers().map(String)])
-    const relays = (await node.peerStore.all()).filter(
-      ({ id, protocols }) => protocols.includes(HOP_PROTOCOL) && !here.has(id.toString())
-    )
+    const stored = (await node.peerStore.all().catch(node.services.storeErrors.log)) ?? []
+    const relays = stored.filter(({ id, protocols }) => protocols.includes(HOP_PROTOCOL) && !here.has(id.toString()))
     const remembered = shuffled(relays).slice(0, MAX_REMEMBERED)
     const { peers } = await closest.find(randomBytes(16).toString('hex'), signal)
     const found = peers.filter((peer) => !here.has(peer))

@@ -68,7 +68,8 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     const host = hostOf(connection.remoteAddr)?.host ?? ''
     if (!hasRoom(peer, host)) return encodeHopStatus(RelayStatus.reservationRefused)
     reservations.set(peer, { host, endsAt: performance.now() + RESERVATION_MS })
-    await node.peerStore.merge(connection.remotePeer, { tags: { [RELAYED_TAG]: { value: 10, ttl: RESERVATION_MS } } })
+    const tags = { [RELAYED_TAG]: { value: 10, ttl: RESERVATION_MS } }
+    await node.peerStore.merge(connection.remotePeer, { tags }).catch(node.services.storeErrors.log)
     const addrs = node.getMultiaddrs().filter((address) => !isRelayed(address))
     const expire = Math.floor((Date.now() + RESERVATION_MS) / 1000)
     return encodeHopStatus(RelayStatus.ok, { expire, addrs: addrs.slice(0, 8).map(({ bytes }) => bytes) })

@@ -1,0 +1,23 @@
+/**
+ * Round-trip times from yamux's keep-alive pings. libp2p's public `connection.rtt` needs its connection monitor, which opens a
+ * stream for each ping and took half of an idle node's CPU time.
+ */
+import type { Connection } from '@libp2p/interface'
+
+/** The shortest round trip of some connections in ms, if one is known. yamux pings when it begins, and then every 30 s. */
+export function roundTripOf(connections: readonly Connection[]): { rttMs?: number } {
+  const known = connections.map((connection) => muxerOf(connection).getRTT()).filter((ms) => ms >= 0)
+  return known.length === 0 ? {} : { rttMs: Math.min(...known) }
+}
+
+/** Measures the round trip of a connection now. yamux's first ping may have waited for the end of the handshake. */
+export function measureRoundTrip(connection: Connection): void {
+  muxerOf(connection)
+    .ping()
+    .catch(() => undefined)
+}
+
+/** A private part of libp2p's connection, whose version is pinned. `getRTT` is -1 until a ping was answered. */
+function muxerOf(connection: Connection): { getRTT: () => number; ping: () => Promise<number> } {
+  return (connection as unknown as { muxer: ReturnType<typeof muxerOf> }).muxer
+}
