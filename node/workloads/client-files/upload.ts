@@ -1,7 +1,7 @@
 /** Takes an upload in the form in which browsers and OpenAI's clients send files. It goes to the disk while it comes. */
 import { type FileHandle, open } from 'node:fs/promises'
 import { BATCH_FILE_S, type ClientFiles, type FileObject } from './client-files.ts'
-import { partsOf } from './form.ts'
+import { readForm } from './form.ts'
 import { RefusedError } from '../base/api-errors.ts'
 
 const MIB = 1024 * 1024
@@ -9,7 +9,6 @@ const MIB = 1024 * 1024
 const MAX_BATCH_BYTES = 200 * MIB
 /** Of all others. Those for fine-tuning are read whole. */
 const MAX_FILE_BYTES = 100 * MIB
-const MAX_FIELD_BYTES = 1024
 /** An hour and thirty days, as for OpenAI. */
 const [LEAST_KEPT_S, MOST_KEPT_S] = [3600, BATCH_FILE_S]
 
@@ -17,27 +16,14 @@ const [LEAST_KEPT_S, MOST_KEPT_S] = [3600, BATCH_FILE_S]
 export type Check = (path: string, file: { filename: string; purpose: string }) => Promise<void>
 
 /** @throws RefusedError */
-export async function receive(
-  files: ClientFiles,
-  { headers, body }: Request,
-  owner: string,
-  check: Check
-): Promise<FileObject> {
-  const fields = new Map<string, string>()
+export async function receive(files: ClientFiles, request: Request, owner: string, check: Check): Promise<FileObject> {
   // It is known when all of the form has come, and the file may stand first.
   const file = { filename: '', purpose: '', owner, keptS: undefined as number | undefined }
   return await files.store(file, async (path) => {
-    let bytes: number | undefined
-    for await (const { name, filename, content } of partsOf(
-      body ?? new Blob().stream(),
-      headers.get('content-type') ?? ''
-    )) {
-      if (name === 'file' && filename !== undefined && bytes === undefined) {
-        file.filename = filename
-        bytes = await write(path, content)
-      } else if (filename === undefined && name !== '') fields.set(name, (await textOf(content, MAX_FIELD_BYTES)) ?? '')
-    }
-    if (bytes === undefined) throw new RefusedError(400, 'invalid_request', 'the field file has no file', 'file')
+    const { fields, upload } = await readForm(request, async (content) => await write(path, content))
+    if (upload === undefined) throw new RefusedError(400, 'invalid_request', 'the field file has no file', 'file')
+    const { filename, bytes } = upload
+    file.filename = filename
     file.purpose = fields.get('purpose') ?? ''
     if (file.purpose === '')
       throw new RefusedError(400, 'invalid_request', 'the field purpose is missing; use batch or fine-tune', 'purpose')
