@@ -117,7 +117,7 @@ async function startDaemon(host: string, link: string): Promise<ChildProcess> {
   while (!existsSync(`/var/run/wireguard/${link}.sock`) || !(await answers(link))) {
     if (daemon.exitCode !== null || performance.now() > deadline) {
       daemon.kill('SIGKILL')
-      throw new Error('wireguard-go of the baseline did not answer: is /dev/net/tun usable?')
+      throw new Error('the baseline wireguard-go process did not respond: is /dev/net/tun usable?')
     }
     await sleep(10)
   }

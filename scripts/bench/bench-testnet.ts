@@ -58,7 +58,7 @@ export async function startBenchTestnet({
     testnet = await Testnet.up({ dir: join(base, 'testnet'), requesters: 1, seed: 1, ...settings })
     const requester = testnet.nodes.find(({ role }) => role === 'requester')
     const providers = testnet.nodes.filter(({ role }) => role === 'provider')
-    if (requester === undefined) throw new Error('a testnet for benches has a requester')
+    if (requester === undefined) throw new Error('the benchmark testnet has no requester')
     // At homes the requester may know a provider only over a public node.
     const connected = options.homes === undefined ? providers.length : 1
     await waitForProviders(testnet, requester, { matched: providers.length, connected })
@@ -98,7 +98,7 @@ async function waitForProviders(
     if (matched >= wanted.matched && connectedPeers >= wanted.connected) return
     if (performance.now() > deadline)
       throw new Error(
-        `the requester knows ${matched} providers of ${wanted.matched} and is connected to ${connectedPeers}`
+        `the requester found ${matched} of ${wanted.matched} providers and is connected to ${connectedPeers}`
       )
     await sleep(250)
   }
@@ -191,7 +191,7 @@ export class EventReader {
       if (found !== undefined) return found
       if (performance.now() > deadline) {
         const last = events.slice(-12).map(({ event }) => event)
-        throw new Error(`${what}: not within ${timeoutMs / 1000} s; last: ${last.join(', ')}`)
+        throw new Error(`${what}: timed out after ${timeoutMs / 1000} s; last events: ${last.join(', ')}`)
       }
       await sleep(READ_INTERVAL_MS)
     }

@@ -54,4 +54,6 @@ test('whether a goal is reached depends on whether more or less is better', (t) 
   t.false(reaches({ ...figure, value: 11 }))
   t.true(reaches({ ...figure, value: 11, better: 'more' }))
   t.is(reaches({ ...figure, value: undefined }), undefined)
+  const { goal: _, ...baseline } = figure
+  t.is(reaches(baseline), undefined)
 })

@@ -7,7 +7,8 @@ export type Better = 'less' | 'more'
 export interface Figure {
   name: string
   unit: string
-  goal: number
+  /** Absent if the value is only reported, as for a baseline. */
+  goal?: number
   better: Better
   /** The value of each run, in order. */
   runs: number[]
@@ -108,7 +109,7 @@ export async function takeFigures(bench: Bench, report: (line: string) => void):
         ...spec,
         runs,
         value: runs.length === 0 ? undefined : pick(runs),
-        reason: runs.length === 0 ? 'no run ended' : ''
+        reason: runs.length === 0 ? 'no run completed' : ''
       }
     })
   } catch (error) {
@@ -116,8 +117,8 @@ export async function takeFigures(bench: Bench, report: (line: string) => void):
   }
 }
 
-/** Whether a figure reaches its goal; undefined if it has no value. */
+/** Whether a figure reaches its goal; undefined if it has no value or no goal. */
 export function reaches({ value, goal, better }: Figure): boolean | undefined {
-  if (value === undefined) return undefined
+  if (value === undefined || goal === undefined) return undefined
   return better === 'less' ? value <= goal : value >= goal
 }

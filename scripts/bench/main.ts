@@ -31,11 +31,11 @@ function asJson(figures: Figure[]): string {
 }
 
 function asTable(figures: Figure[]): string {
-  const table = new Table({ head: ['figure', 'value', 'goal', '', 'runs'], style: { head: [], border: [] } })
+  const table = new Table({ head: ['metric', 'value', 'goal', '', 'runs'], style: { head: [], border: [] } })
   for (const figure of figures) {
     const { name, value, unit, goal, better, runs, reason } = figure
-    const verdict = { true: 'reached', false: 'missed', undefined: reason }[String(reaches(figure))] ?? ''
-    const bound = `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
+    const verdict = { true: 'met', false: 'not met', undefined: reason }[String(reaches(figure))] ?? ''
+    const bound = goal === undefined ? '' : `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
     table.push([name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)])
   }
   return table.toString()

@@ -50,7 +50,7 @@ export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<N
   const ended = once(child, 'exit')
   const first = await Promise.race([once(child, 'message').then(() => 'ready'), ended.then(() => 'ended')])
   const readyMs = performance.now() - started
-  if (first === 'ended') throw new Error(`\`swarm start\` ended before it was ready:\n${output}`)
+  if (first === 'ended') throw new Error(`\`swarm start\` exited before it was ready:\n${output}`)
   return { child, readyMs, stop: () => stop(child, ended) }
 }
 

@@ -35,6 +35,17 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/second.ts')).bench
   },
   {
+    names: [
+      'cold_answer_s',
+      'cold_exit_s',
+      'submit_answer_s',
+      'submit_exit_s',
+      'cold_answer_over_submit',
+      'cold_exit_over_submit'
+    ],
+    load: async () => (await import('./job/cold.ts')).bench
+  },
+  {
     names: ['python_call_more_s', 'python_import_ms'],
     load: async () => (await import('./job/python.ts')).bench
   }
@@ -49,8 +60,8 @@ export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   train: TRAIN_BENCHES,
   serve: SERVE_BENCHES,
   net: NET_BENCHES,
-  page: DASHBOARD_BENCHES,
+  dashboard: DASHBOARD_BENCHES,
   sim: SIM_BENCHES,
   placement: PLACEMENT_BENCHES,
-  standing: REPUTATION_BENCHES
+  reputation: REPUTATION_BENCHES
 }

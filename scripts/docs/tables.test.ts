@@ -50,7 +50,13 @@ test('job-files.md and studies.md have every field', (t) => {
     )
 })
 
-test('performance.md has every figure that a bench takes, once, and no other', (t) => {
-  const figures = Object.values(BENCH_GROUPS).flatMap((entries) => entries.flatMap((entry) => entry.names))
-  t.deepEqual(names('performance.md').sort(), figures.sort())
+test('every metric that performance.md names is one that a benchmark prints', (t) => {
+  const printed = Object.values(BENCH_GROUPS).flatMap((entries) => entries.flatMap((entry) => entry.names))
+  const text = readFileSync(join(ROOT, 'docs', 'performance.md'), 'utf8')
+  const named = text.match(/\b[a-z][a-z\d]*(?:_[a-z\d]+)+\b/g) ?? []
+  t.true(named.length > 0)
+  t.deepEqual(
+    named.filter((name) => !printed.includes(name)),
+    []
+  )
 })

@@ -1,4 +1,4 @@
-/** Benches of `npm run bench:page`: the page in the browser. */
+/** Benches of `npm run bench:dashboard`. */
 import type { Entry } from '../bench.ts'
 
 export const DASHBOARD_BENCHES: Entry[] = [

@@ -40,7 +40,7 @@ export const bench: Bench = {
       const { manifest, file, folder, bytes } = material
       const blob = await source.request({ do: 'serve', address, manifest, file, folder: join(folder, 'source') })
       const raw = await source.request({ do: 'serveRaw', address, bytes })
-      report(`the tunnel is ready, by ${device}; ${SIZE_MIB} MiB each`)
+      report(`tunnel ready (${device}); ${SIZE_MIB} MiB per transfer`)
 
       const ways = {
         blob: async () =>
@@ -53,7 +53,7 @@ export const bench: Bench = {
         const order = run % 2 === 0 ? (['blob', 'raw'] as const) : (['raw', 'blob'] as const)
         for (const way of order) taken[way] = (await ways[way]()).ms ?? 0
         const rate = (ms: number): string => ((bytes / 1e6 / ms) * 1000).toFixed(0)
-        report(`${run === 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: ${rate(taken.blob)} over ${rate(taken.raw)} MB/s`)
+        report(`${run === 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: ${rate(taken.blob)} vs. ${rate(taken.raw)} MB/s`)
         if (run > 0) ratios.push(taken.raw / taken.blob)
       }
       return { blob_over_tcp: ratios }

@@ -168,6 +168,6 @@ async function swarm({ requester }: BenchTestnet, args: readonly string[]): Prom
   const code = await new Promise<number>((resolve, reject) =>
     child.once('error', reject).once('close', (status) => resolve(status ?? -1))
   )
-  if (code !== 0) throw new Error(`a run ended with ${code}:\n${log.slice(-2000)}`)
+  if (code !== 0) throw new Error(`a run exited with code ${code}:\n${log.slice(-2000)}`)
   return { job: /j-[0-9a-f]{16}/.exec(log)?.[0] ?? '', log }
 }

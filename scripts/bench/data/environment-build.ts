@@ -32,7 +32,7 @@ export const bench: Bench = {
         overCold.push(second.ms / cold.ms)
         const seconds = [cold, second, pip].map(({ ms }) => (ms / 1000).toFixed(1))
         report(
-          `round ${round} of ${ROUNDS}: ${seconds[0]} s cold, ${seconds[1]} s for the second, ${seconds[2]} s with pip`
+          `round ${round} of ${ROUNDS}: ${seconds[0]} s cold, ${seconds[1]} s for the second member, ${seconds[2]} s with pip`
         )
         rmSync(dir, { recursive: true, force: true })
       }

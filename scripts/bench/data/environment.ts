@@ -42,7 +42,7 @@ export const bench: Bench = {
       const requirements = join(world.folder, 'requirements.txt')
       writeFileSync(requirements, 'tiny_dep\n')
       const built = await timed(world, dir, requirements)
-      report(`the build: ${Math.round(built.ms)} ms`)
+      report(`build: ${Math.round(built.ms)} ms`)
       const [differences, spans]: [number[], number[]] = [[], []]
       for (let pair = 1; pair <= PAIRS; pair++) {
         const first = pair % 2 === 0 ? await timed(world, dir, requirements) : undefined
@@ -53,8 +53,8 @@ export const bench: Bench = {
         report(`pair ${pair} of ${PAIRS}: ${Math.round(having.ms)} ms with, ${Math.round(without.ms)} ms without`)
       }
       const [low, high] = medianInterval(differences).map(Math.round)
-      report(`the median difference lies between ${low} and ${high} ms (95 %)`)
-      report(`a member's environment took ${Math.round(median(spans))} ms, beside its sandbox`)
+      report(`median difference: ${low} to ${high} ms (95% confidence interval)`)
+      report(`environment setup per member: ${Math.round(median(spans))} ms, in parallel with the sandbox`)
       return { environment_warm_ms: differences }
     } finally {
       await world.down()

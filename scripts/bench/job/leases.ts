@@ -47,7 +47,7 @@ async function inNetwork(
     const dir = join(world.folder, 'program')
     mkdirSync(dir)
     writeFileSync(join(dir, 'main.py'), 'print("never started: the job is stopped before")\n')
-    return await series(world, nodes, find, (line) => report(`gang of ${nodes}, ${line}`))
+    return await series(world, nodes, find, (line) => report(`${nodes}-node job, ${line}`))
   } finally {
     await world.down()
   }
@@ -94,7 +94,7 @@ export function grantToPacket(events: LogEvent[]): number | undefined {
 
 function failed(events: LogEvent[]): undefined {
   const ended = events.find(({ event }) => event === 'job:ended')
-  if (ended !== undefined) throw new Error(`a job ended before its figure was taken: ${String(ended['detail'])}`)
+  if (ended !== undefined) throw new Error(`a job ended before it was measured: ${String(ended['detail'])}`)
 }
 
 /** Whether the job has ended and every provider has stopped its work for it. */

@@ -52,7 +52,7 @@ export const bench: Bench = {
       cleanup.push(() => removeBaselinePair(pair))
       const [to, from] = pair.map(({ namespace }) => `/run/netns/${namespace}`)
       const hand = await openWay(to ?? '', from ?? '', pair[0]?.address ?? '', cleanup)
-      report(`both tunnels are ready, by ${device}`)
+      report(`both tunnels ready (${device})`)
       return { mesh_over_wireguard: await compareWays(job, hand, RUNS, report) }
     } finally {
       await runCleanup(cleanup)
@@ -75,7 +75,7 @@ export async function compareWays(
       sum.set(way, (sum.get(way) ?? 0) + (await throughput(way)))
     const [mine = 0, theirs = 0] = [sum.get(job), sum.get(hand)]
     report(
-      `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(mine / 4).toFixed(0)} over ${(theirs / 4).toFixed(0)} Mbit/s`
+      `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(mine / 4).toFixed(0)} vs. ${(theirs / 4).toFixed(0)} Mbit/s`
     )
     if (run > 0) ratios.push(mine / theirs)
   }
@@ -98,7 +98,7 @@ export interface JobWayOptions {
  */
 export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: Cleanup): Promise<Way> {
   const [a, b] = await Promise.all([0, 1].map((index) => jobMember(underlay, options, index, cleanup)))
-  if (a === undefined || b === undefined) throw new Error('a mesh of two has two members')
+  if (a === undefined || b === undefined) throw new Error('expected a mesh with two members')
   const presharedKey = randomBytes(32)
   await a.mesh.open({ ...b.peer, presharedKey })
   await b.mesh.open({ ...a.peer, presharedKey, initiate: true })

@@ -69,8 +69,10 @@ export const bench: Bench = {
         const plain = await swarmRun(world, workDir, ['--ray', 'none'])
         const hand = await runByHand(world, workDir, environment)
         const shown = [ray.line, ray.answer, plain.line, hand.answer].map((ms) => (ms / 1000).toFixed(2))
-        const name = turn === 0 ? 'first run, not counted' : `turn ${turn} of ${TURNS}`
-        report(`${name}: line ${shown[0]} s, answer ${shown[1]} s; plain line ${shown[2]} s; by hand ${shown[3]} s`)
+        const name = turn === 0 ? 'warm-up' : `round ${turn} of ${TURNS}`
+        report(
+          `${name}: first line ${shown[0]} s, answer ${shown[1]} s; first line without Ray ${shown[2]} s; answer without Swarm ${shown[3]} s`
+        )
         if (turn === 0) continue
         runs['second_line_s']?.push(ray.line / 1000)
         runs['second_answer_s']?.push(ray.answer / 1000)
@@ -136,6 +138,6 @@ async function timed([file = '', ...args]: string[], cwd: string, env: NodeJS.Pr
   const code = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve))
   const { line, answer = Number.NaN } = times
   if (code !== 0 || line === undefined || (Number.isNaN(answer) && !args.includes('plain')))
-    throw new Error(`a run ended with ${String(code)}:\n${lines.slice(-20).join('\n')}`)
+    throw new Error(`a run exited with code ${String(code)}:\n${lines.slice(-20).join('\n')}`)
   return { line, answer }
 }

@@ -117,7 +117,7 @@ class EmbedWorld {
     const startedAt = performance.now()
     const vectors = (await command()).trimEnd().split('\n')
     const tookS = (performance.now() - startedAt) / 1000
-    if (vectors.length !== TEXTS) throw new Error(`${vectors.length} vectors came back of ${TEXTS} texts`)
+    if (vectors.length !== TEXTS) throw new Error(`received ${vectors.length} embeddings for ${TEXTS} texts`)
     return tookS
   }
 
@@ -183,7 +183,7 @@ export const bench: Bench = {
     try {
       await fetchModel(MODEL, model)
       await world.start()
-      report(`the first map, which also fetches the model, took ${(await world.map()).toFixed(1)} s`)
+      report(`the first map, which also downloads the model, took ${(await world.map()).toFixed(1)} s`)
       const [, second] = net.providers
       if (second === undefined) throw new Error('there is no second provider')
       const two = await world.map()
@@ -194,7 +194,7 @@ export const bench: Bench = {
       const one = await world.map()
       await world.pause(second, false)
       report(
-        `two ${two.toFixed(1)} s, one ${one.toFixed(1)} s, GNU parallel on two ${parallel.toFixed(1)} s, with halves ${halves.toFixed(1)} s`
+        `two providers ${two.toFixed(1)} s, one provider ${one.toFixed(1)} s, GNU parallel on two ${parallel.toFixed(1)} s, with the input split in half ${halves.toFixed(1)} s`
       )
       return { [TWO_OVER_ONE]: [two / one], [OVER_PARALLEL]: [two / parallel], [OVER_HALVES]: [two / halves] }
     } finally {

@@ -55,7 +55,7 @@ export const bench: Bench = {
         view = await maps.wait('lines', view.version, AbortSignal.timeout(10_000))
         report(`${view.done} of ${view.pieces} lines`)
       }
-      if (view.done !== LINES) throw new Error(`${view.done} lines are done: ${view.reason}`)
+      if (view.done !== LINES) throw new Error(`only ${view.done} lines completed: ${view.reason}`)
       const { user, system } = process.cpuUsage(before)
       return {
         map_million_lines_mib: [process.resourceUsage().maxRSS / 1024],

@@ -62,8 +62,8 @@ export const bench: Bench = {
         const env = testnetEnvironment(requester.env)
         const { stdout } = await execa(file, args, { cwd: folder, env, stdin: 'ignore' })
         const pieces = stdout.split('\n').map((line) => JSON.parse(line) as Piece)
-        if (pieces.length !== count) throw new Error(`${pieces.length} results came back of ${count}`)
-        report(`${new Set(pieces.map(([worker]) => worker)).size} leases did ${count} pieces`)
+        if (pieces.length !== count) throw new Error(`received ${pieces.length} of ${count} results`)
+        report(`${new Set(pieces.map(([worker]) => worker)).size} leases processed ${count} pieces`)
         return { tookMs: cpuMs(pid) - before, pieces }
       }
       const many = await run(PIECES)

@@ -52,7 +52,7 @@ async function compareWithPublic(report: (line: string) => void): Promise<Record
   try {
     const home = await startNetwork('easy', cleanup)
     const open = await startNetwork('open', cleanup)
-    report('two networks are up: behind easy routers, and on public addresses')
+    report('two networks are up: one behind NAT that allows hole punching, one with public addresses')
     const pairs: Array<[Taken, Taken]> = []
     for (let run = 1 - WARM_UPS; run <= PAIRS; run++) {
       // The order alternates, so that what one job leaves to do does not always slow the other.
@@ -60,13 +60,15 @@ async function compareWithPublic(report: (line: string) => void): Promise<Record
       const one = await runJob(first)
       const other = await runJob(first === home ? open : home)
       const pair: [Taken, Taken] = first === home ? [one, other] : [other, one]
-      report(`${run <= 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: at home ${words(pair[0])}; public ${words(pair[1])}`)
+      report(
+        `${run <= 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: behind NAT ${words(pair[0])}; public ${words(pair[1])}`
+      )
       if (run > 0) pairs.push(pair)
     }
     const jobs = pairs.map(([job]) => job)
     while (jobs.length < JOBS) {
       jobs.push(await runJob(home))
-      report(`job ${jobs.length} of ${JOBS} at home ${words(jobs.at(-1) ?? { endedWell: false })}`)
+      report(`job ${jobs.length} of ${JOBS} behind NAT: ${words(jobs.at(-1) ?? { endedWell: false })}`)
     }
     return {
       home_jobs_ended_well: jobs.map(({ endedWell }) => Number(endedWell)),
@@ -85,7 +87,7 @@ async function relayed(report: (line: string) => void): Promise<number[]> {
     const taken: number[] = []
     for (let run = 1 - WARM_UPS; run <= RELAYED_JOBS; run++) {
       const job = await runJob(world)
-      report(`${run <= 0 ? 'warm-up' : `job ${run} of ${RELAYED_JOBS}`} behind hard routers: ${words(job)}`)
+      report(`${run <= 0 ? 'warm-up' : `job ${run} of ${RELAYED_JOBS}`} through a relay: ${words(job)}`)
       // A pair that never had a packet must not make the figure better.
       if (run > 0) taken.push(job.packetMs ?? Number.POSITIVE_INFINITY)
     }
@@ -136,7 +138,7 @@ function ratios(pairs: ReadonlyArray<[Taken, Taken]>, name: 'startMs' | 'packetM
 }
 
 function words({ endedWell, startMs, packetMs }: Taken): string {
-  const times = `started after ${startMs?.toFixed(0) ?? '–'} ms, packet ${packetMs?.toFixed(0) ?? '–'} ms after the grant`
+  const times = `started after ${startMs?.toFixed(0) ?? '–'} ms, first packet ${packetMs?.toFixed(0) ?? '–'} ms after the grant`
   return endedWell ? times : `failed (${times})`
 }
 

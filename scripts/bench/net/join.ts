@@ -23,7 +23,7 @@ async function runLab(task: JoinTask, report: (line: string) => void): Promise<R
     report(line)
   })
   const [code] = (await ended) as [number | null]
-  if (code !== 0) throw new Error(`the nodes ended with code ${code}`)
+  if (code !== 0) throw new Error(`the nodes exited with code ${code}`)
   return taken
 }
 

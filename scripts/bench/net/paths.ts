@@ -93,7 +93,7 @@ export const bench: Bench = {
       const world = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: 1024, homes: { nat: 'easy' } })
       cleanup.push(async () => await world.down())
       const pings = await Pings.start(world, cleanup)
-      report('the job runs')
+      report('the job is running')
       return await changes(world, pings, report)
     } finally {
       await runCleanup(cleanup)
@@ -117,7 +117,9 @@ async function changes(
     })
     const moved = await pings.silenceAfter(async () => await testnet.changeAddress(a))
     await sleep(SETTLE_MS)
-    report(`round ${round} of ${ROUNDS}: cut ${cut} s, back to direct ${lost} lost, new address ${moved} s`)
+    report(
+      `round ${round} of ${ROUNDS}: failover to relay ${cut} s, ${lost} pings lost on return to the direct path, address change ${moved} s`
+    )
     taken.path_cut_s.push(cut)
     taken.path_upgrade_lost_pings.push(lost)
     taken.new_address_s.push(moved)

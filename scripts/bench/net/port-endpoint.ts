@@ -108,7 +108,7 @@ async function readPort(port: number, expected: number): Promise<PortReply> {
   let bytes = 0
   socket.on('data', (piece) => (bytes += piece.length))
   await once(socket, 'end')
-  if (bytes !== expected) throw new Error(`${bytes} of ${expected} bytes came`)
+  if (bytes !== expected) throw new Error(`received ${bytes} of ${expected} bytes`)
   return { ms: performance.now() - startMs }
 }
 

@@ -26,7 +26,7 @@ async function prompt(command: readonly string[], env: NodeJS.ProcessEnv): Promi
     seen += String(text)
     if (seen.includes('$ ')) return void child.kill()
   }
-  throw new Error(`no prompt came, but: ${seen}`)
+  throw new Error(`no shell prompt; output: ${seen}`)
 }
 
 export const bench: Bench = {
@@ -49,7 +49,7 @@ export const bench: Bench = {
         const startMs = performance.now()
         await prompt([process.execPath, cliMain, 'job', 'exec', job], env)
         const ms = performance.now() - startMs
-        report(`${turn === 0 ? 'first turn, not counted' : `turn ${turn} of ${TURNS}`}: ${ms.toFixed(0)} ms`)
+        report(`${turn === 0 ? 'warm-up' : `run ${turn} of ${TURNS}`}: ${ms.toFixed(0)} ms`)
         // The first one compiles the code.
         if (turn > 0) runs.push(ms)
       }

@@ -44,7 +44,7 @@ async function list(history: History, query: string, count: number): Promise<voi
   const response = await jobRoutes({ node } as unknown as ApiContext).request(`/?${query}`)
   let bytes = 0
   for await (const chunk of response.body ?? []) bytes += chunk.length
-  if (bytes < count * 500) throw new Error(`only ${bytes} bytes of jobs came back`)
+  if (bytes < count * 500) throw new Error(`received only ${bytes} bytes of jobs`)
 }
 
 export const bench: Bench = {
@@ -68,7 +68,7 @@ export const bench: Bench = {
         await work()
         const most = turns.end()
         const seconds = (performance.now() - started) / 1000
-        report(`${what}: ${seconds.toFixed(1)} s in all, ${most.toFixed(1)} ms in the longest turn`)
+        report(`${what}: ${seconds.toFixed(1)} s total, longest event loop stall ${most.toFixed(1)} ms`)
         runs.push(most)
       }
     } finally {

@@ -60,7 +60,7 @@ async function list(receipts: Receipts, count: number): Promise<number> {
   let bytes = 0
   for await (const chunk of response.body ?? []) bytes += chunk.length
   const most = turns.end()
-  if (bytes < count * 100) throw new Error(`only ${bytes} bytes of receipts came back`)
+  if (bytes < count * 100) throw new Error(`received only ${bytes} bytes of receipts`)
   return most
 }
 
@@ -86,7 +86,7 @@ export const bench: Bench = {
           const started = performance.now()
           const most = await list(await open(store), count)
           const seconds = (performance.now() - started) / 1000
-          report(`${count} ${state}: ${seconds.toFixed(1)} s in all, ${most.toFixed(1)} ms in the longest turn`)
+          report(`${count} ${state}: ${seconds.toFixed(1)} s total, longest event loop stall ${most.toFixed(1)} ms`)
           runs.push(most)
         } finally {
           await store.close()

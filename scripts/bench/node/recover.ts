@@ -54,7 +54,7 @@ async function recover(dir: string): Promise<number> {
   machine.decide(state, { type: 'restarted' }, { monoMs: 0, wallMs: Date.now(), rng: createRng(1) })
   const ms = performance.now() - started
   await store.close()
-  if (replay.records !== RECORDS) throw new Error(`${replay.records} records came back of ${RECORDS}`)
+  if (replay.records !== RECORDS) throw new Error(`recovered ${replay.records} of ${RECORDS} records`)
   return ms
 }
 

@@ -60,7 +60,7 @@ export const bench: Bench = {
     const runs = Object.fromEntries(names.map((name) => [name, seeds.map((values) => values[name] ?? Number.NaN)]))
     for (const [name, values] of Object.entries(runs)) {
       const { value, low, high } = meanInterval(values)
-      report(`${name}: ${value.toFixed(3)} (95 % interval ${low.toFixed(3)} to ${high.toFixed(3)})`)
+      report(`${name}: ${value.toFixed(3)} (95% confidence interval ${low.toFixed(3)} to ${high.toFixed(3)})`)
     }
     return { ...runs, placement_eta_off: runs['placement_eta_held'] ?? [] }
   }

@@ -21,12 +21,12 @@ export const bench: Bench = {
     const run = (name: string, onlyGivers: boolean): ReputationMarketResult => {
       const onHour = (hour: number): void => report(`${name}: hour ${hour} of ${HOURS}`)
       const result = runReputationNetwork({ seed: SEED, days: DAYS, hours: HOURS, onlyGivers, onHour })
-      report(`${name}: givers wait ${result.waitP50.toFixed(1)} min, p95 ${result.waitP95.toFixed(0)}`)
+      report(`${name}: contributors wait ${result.waitP50.toFixed(1)} min, p95 ${result.waitP95.toFixed(0)}`)
       return result
     }
-    run('only givers', true)
-    const { waitP50, waitP95, fakes, newcomers } = run('everybody', false)
-    report(`${(100 * newcomers).toFixed(0)} % of the newcomers were served`)
+    run('contributors only', true)
+    const { waitP50, waitP95, fakes, newcomers } = run('all peers', false)
+    report(`${(100 * newcomers).toFixed(0)} % of new peers were served`)
     return {
       standing_network_wait_min: [waitP50],
       standing_network_wait_p95_min: [waitP95],

@@ -98,7 +98,7 @@ class Network {
       if (at % HOUR_MS === 0) this.#options.onHour?.(at / HOUR_MS)
     }
     const { violations } = this.#run.finish()
-    if (violations.length > 0) throw new Error(`${violations.length} invariants were broken`)
+    if (violations.length > 0) throw new Error(`${violations.length} invariant violations`)
     const all = Object.values(this.#taken).reduce((sum, ms) => sum + ms, 0)
     return {
       waitP50: quantile(this.#waits, 0.5) / MINUTE_MS,

@@ -1,4 +1,4 @@
-/** Benches of `npm run bench:standing`: who is served when GPUs are short. */
+/** Benches of `npm run bench:reputation`: queueing when GPUs are scarce. */
 import type { Entry } from '../bench.ts'
 
 /** The benches in the order in which they run. Each is a file that exports `bench`. */

@@ -13,8 +13,8 @@ const less = (name: string, unit: string, goal: number): FigureSpec => ({ name, 
 const more = (name: string, goal: number): FigureSpec => ({ name, unit: '1', goal, better: 'more', pick })
 
 function textOf({ waitP50, waitP95, fakes, newcomers }: ReputationMarketResult): string {
-  const waits = `givers wait ${waitP50.toFixed(1)} min, p95 ${waitP95.toFixed(0)}`
-  return `${waits}; fakes take ${(100 * fakes).toFixed(1)} %; ${(100 * newcomers).toFixed(0)} % of newcomers are served`
+  const waits = `contributors wait ${waitP50.toFixed(1)} min, p95 ${waitP95.toFixed(0)}`
+  return `${waits}; Sybil identities get ${(100 * fakes).toFixed(1)} %; ${(100 * newcomers).toFixed(0)} % of new peers are served`
 }
 
 export const bench: Bench = {

@@ -71,12 +71,16 @@ export const bench: Bench = {
         const least = meanMs(leastOutstanding)
         const [own, best] = [meanMs(ours) / least, meanMs(allKnowing) / least]
         runs[name]?.push(own)
-        report(`a question every ${gapMs} ms: ${own.toFixed(2)}, and ${best.toFixed(2)} if all were known before`)
+        report(
+          `one request every ${gapMs} ms: ${own.toFixed(2)}, and ${best.toFixed(2)} with all requests known in advance`
+        )
       }
       const talks = conversations(seed)
       const [two, one] = [serve(talks, [2, 2], ours).keptShare, serve(talks, [4], ours).keptShare]
       runs[KEPT]?.push(two / one)
-      report(`kept of prompts: ${(two * 100).toFixed(0)} % with two engines, ${(one * 100).toFixed(0)} % with one`)
+      report(
+        `prefix cache hit rate: ${(two * 100).toFixed(0)} % with two engines, ${(one * 100).toFixed(0)} % with one`
+      )
     }
     return runs
   }

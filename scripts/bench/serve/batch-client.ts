@@ -79,7 +79,7 @@ async function carryOut(order: BatchOrder): Promise<number[]> {
     await sleep(HEAD_START_MS)
     const tookMs = await person(client, model, order.questions)
     const { status } = await client.batches.cancel(id)
-    if (status !== 'cancelling') throw new Error('the batch was over too soon')
+    if (status !== 'cancelling') throw new Error('the batch finished too early')
     return tookMs
   }
   const startMs = performance.now()

@@ -45,12 +45,12 @@ export const bench: Bench = {
         const batchMs = await ask({ do: 'batch', prompts: PROMPTS } as BatchOrder)
         overClients.push(batchMs / loopMs)
         report(
-          `${PROMPTS} prompts: ${(loopMs / 1000).toFixed(1)} s by clients, ${(batchMs / 1000).toFixed(1)} s as a batch`
+          `${PROMPTS} prompts: ${(loopMs / 1000).toFixed(1)} s with concurrent clients, ${(batchMs / 1000).toFixed(1)} s as a batch`
         )
         const aloneMs = await ask({ do: 'person', questions: QUESTIONS, prompts: 0 } as BatchOrder)
         const besideMs = await ask({ do: 'person', questions: QUESTIONS, prompts: PROMPTS } as BatchOrder)
         beside.push(besideMs / aloneMs)
-        report(`a person waits ${aloneMs.toFixed(0)} ms, and ${besideMs.toFixed(0)} ms beside a batch`)
+        report(`interactive latency: ${aloneMs.toFixed(0)} ms alone, ${besideMs.toFixed(0)} ms during a batch`)
       }
       return { [OVER_CLIENTS]: overClients, [BESIDE]: beside }
     } finally {

@@ -49,7 +49,7 @@ async function startRouters(world: ServeWorld, engine: string, report: (line: st
       await untilAnswers(world, target)
       started.push({ router, target })
     } catch (error) {
-      report(`without ${router.name}, which did not answer: ${(error as Error).message}`)
+      report(`skipping ${router.name}, which did not respond: ${(error as Error).message}`)
     }
   }
   return started

@@ -83,7 +83,7 @@ export const bench: Bench = {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const [aloneS, besideS] = [await serve(seed, false), await serve(seed, true)]
       ratios.push(besideS / aloneS)
-      report(`answers after ${aloneS.toFixed(2)} s, and ${besideS.toFixed(2)} s beside the batch`)
+      report(`latency: ${aloneS.toFixed(2)} s alone, ${besideS.toFixed(2)} s during the batch`)
     }
     return { [OVER_ALONE]: ratios }
   }

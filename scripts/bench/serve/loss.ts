@@ -1,5 +1,5 @@
 /**
- * A service under load: how soon another replica is wanted after requests have risen, and how many requests fail when one of three
+ * A service under load: how soon scale-up decision after requests have risen, and how many requests fail when one of three
  * providers is killed. Those that had a part of their answer break off, and are not counted. The engines have no model, and run
  * in the sandboxes of real providers.
  */
@@ -32,7 +32,7 @@ export const bench: Bench = {
       const asked = world.ask({ do: 'streams', ...order })
       await until('another replica to be wanted', async () => (await world.view()).wanted > 1 || undefined)
       const decisionS = (performance.now() - startMs) / 1000
-      report(`another replica is wanted after ${decisionS.toFixed(1)} s`)
+      report(`scale-up decision after ${decisionS.toFixed(1)} s`)
       await world.scale(3)
       await sleep(LOAD_MS)
       const [lost = ''] = (await world.view()).replicas[0]?.providers ?? []
@@ -40,9 +40,9 @@ export const bench: Bench = {
       await sleep(LOAD_MS)
       world.stopStreams()
       const { streams } = await asked
-      if (streams === undefined) throw new Error('the client did not say what became of its requests')
+      if (streams === undefined) throw new Error('the client reported no request outcomes')
       const { whole, broken, failed } = streams
-      report(`${whole} requests answered, ${broken} broken off in their answer, ${failed.length} failed`)
+      report(`${whole} requests completed, ${broken} interrupted mid-response, ${failed.length} failed`)
       for (const why of new Set(failed)) report(why)
       return { [DECISION]: [decisionS], [FAILED]: [failed.length] }
     } finally {

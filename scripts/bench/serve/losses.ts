@@ -38,14 +38,14 @@ export const bench: Bench = {
         const node = testnet.node(lost)
         await testnet.kill(node)
         await testnet.start(node)
-        report(`${lost} was killed, and is back`)
+        report(`${lost} was killed and restarted`)
       }
       await untilAsked(REQUESTS)
       world.stopStreams()
       const { streams } = await asked
-      if (streams === undefined) throw new Error('the client did not say what became of its requests')
+      if (streams === undefined) throw new Error('the client reported no request outcomes')
       const { whole, broken, unexplained, failed } = streams
-      report(`${whole} answered, ${broken} broken off with their replica, ${failed.length} refused`)
+      report(`${whole} completed, ${broken} interrupted by a lost replica, ${failed.length} rejected`)
       for (const why of new Set(failed)) report(why)
       // A request without an end would keep the client from replying at all.
       return { [WITHOUT_END]: [unexplained] }

@@ -29,7 +29,7 @@ export async function installRouters(folder: string, report: (line: string) => v
       found.push({ name, command: (port, engine) => [join(bin, name), ...first, ...flags(port, engine)] })
     } catch (error) {
       const [why = ''] = (error as Error & { stderr?: string }).stderr?.match(/ERROR: .*/) ?? [(error as Error).message]
-      report(`without ${name}, which could not be installed: ${why}`)
+      report(`skipping ${name}, which could not be installed: ${why}`)
     }
   }
   return found

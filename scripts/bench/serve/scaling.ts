@@ -108,7 +108,7 @@ export const bench: Bench = {
       const plain = days.map(({ serve }) => serve(startS, PLAIN))
       for (const [rule, told] of Object.entries(RULES).toReversed()) {
         const outcomes = days.map(({ serve }) => serve(startS, told))
-        report(`starts of ${startS} s, ${rule}, over plain keep-alive`)
+        report(`startup time ${startS} s, ${rule}, relative to plain keep-alive`)
         for (const [at, { name }] of days.entries()) show(`  ${name}`, overPlain(outcomes[at] ?? [], plain[at] ?? []))
         show('  all', overPlain(outcomes.flat(), plain.flat()))
         spare = Array.from({ length: SEEDS }, (_, seed) => {

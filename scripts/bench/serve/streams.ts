@@ -41,7 +41,9 @@ export const bench: Bench = {
         failed.push(lost)
         memory.push(memoryMib(testnet.pid(requester)))
         const [why = ''] = streams.failed
-        report(`wave ${wave}: ${streams.mostAtOnce} at once, ${lost} failed ${why}; ${memory.at(-1)?.toFixed(0)} MiB`)
+        report(
+          `wave ${wave}: ${streams.mostAtOnce} concurrent, ${lost} failed ${why}; ${memory.at(-1)?.toFixed(0)} MiB`
+        )
       }
       return { [FAILED]: failed, [GROWTH]: [(memory.at(-1) ?? 0) / (memory[1] ?? 0)] }
     } finally {

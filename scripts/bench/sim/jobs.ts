@@ -60,7 +60,8 @@ export const bench: Bench = {
   run: (report) => {
     const found = Array.from({ length: RUNS }, (_, index) => {
       const [quick, whole] = [measure(index + 1, true), measure(index + 1, false)]
-      if (quick.trace !== whole.trace) throw new Error(`seed ${index + 1}: ${quick.trace} is not ${whole.trace}`)
+      if (quick.trace !== whole.trace)
+        throw new Error(`seed ${index + 1}: trace ${quick.trace} differs from ${whole.trace}`)
       const hours = MEASURED_MS / HOUR_MS / quick.seconds
       report(
         `run ${index + 1} of ${RUNS}: ${hours.toFixed(2)} h/s, ${(whole.seconds / quick.seconds).toFixed(2)} times`

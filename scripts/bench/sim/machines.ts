@@ -128,7 +128,7 @@ export const bench: Bench = {
       const args = ['--expose-gc', import.meta.filename]
       const { stdout } = await promisify(execFile)(process.execPath, args)
       const one = JSON.parse(stdout) as Found
-      if (one.violations > 0) throw new Error(`${one.violations} invariants were broken`)
+      if (one.violations > 0) throw new Error(`${one.violations} invariant violations`)
       found.push(one)
       report(
         `run ${run} of ${RUNS}: ${Math.round(one.eventsPerS)} events/s, ${Math.round(one.turnsPerS)} turns/s; ` +

@@ -46,9 +46,9 @@ export const bench: Bench = {
   run: async (report) => {
     const loops = loopsPerSecond()
     const idle = await measure(false)
-    report(`${NODES} idle nodes: ${idle.speed.toFixed(1)} times real time after a start of ${idle.startS.toFixed(0)} s`)
+    report(`${NODES} idle nodes: ${idle.speed.toFixed(1)} times real time after ${idle.startS.toFixed(0)} s of startup`)
     const pinging = await measure(true)
-    report(`${NODES} idle nodes that ping: ${pinging.speed.toFixed(1)} times real time`)
+    report(`${NODES} idle nodes with pings: ${pinging.speed.toFixed(1)} times real time`)
     return {
       r_idle_60_speed: [idle.speed],
       r_idle_60_pings_speed: [pinging.speed],

@@ -73,12 +73,13 @@ export async function stepRatios({ world, start, hand, report }: StepsOptions): 
     const deadline = performance.now() + PAIRS_MS
     for (let swarmFirst = false; ratios.length < PAIRS && performance.now() < deadline; swarmFirst = !swarmFirst) {
       const [mine, theirs] = swarmFirst ? await pairOf(swarm, bare) : (await pairOf(bare, swarm)).toReversed()
-      if (mine === undefined || theirs === undefined) report('a pair did not count, because the host was busy')
-      else report(`pair ${ratios.push(mine / theirs)} of ${PAIRS}: ${mine.toFixed(1)} ms over ${theirs.toFixed(1)} ms`)
+      if (mine === undefined || theirs === undefined) report('discarded a pair because the host was busy')
+      else report(`pair ${ratios.push(mine / theirs)} of ${PAIRS}: ${mine.toFixed(1)} ms vs. ${theirs.toFixed(1)} ms`)
     }
-    if (ratios.length < PAIRS_AT_LEAST) throw new Error(`the host was too busy: only ${ratios.length} pairs counted`)
+    if (ratios.length < PAIRS_AT_LEAST)
+      throw new Error(`the host was too busy: only ${ratios.length} pairs were usable`)
     const [low, high] = medianInterval(ratios).map((end) => end.toFixed(3))
-    report(`the median ratio lies between ${low} and ${high} (95 %)`)
+    report(`median ratio: ${low} to ${high} (95% confidence interval)`)
     return ratios
   } finally {
     await runCleanup(cleanup)
@@ -128,7 +129,7 @@ async function bareSide(hand: BaselineRanks, cleanup: Cleanup): Promise<Side> {
   const heard = listener()
   const { ended, freezer } = hand.start({}, heard.onLine, cleanup)
   const cut = ended.then(() => {
-    throw new Error(`the processes of the baseline ended; their output was:\n${heard.text().slice(-2000)}`)
+    throw new Error(`the baseline processes exited; their output was:\n${heard.text().slice(-2000)}`)
   })
   await Promise.race([heard.until('steps of the baseline', () => heard.steps[0]), cut])
   return { steps: heard.steps, freezers: [freezer] }

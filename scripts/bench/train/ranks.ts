@@ -148,12 +148,12 @@ async function bareStart(bare: BaselineRanks): Promise<Start> {
 }
 
 function startIn(lines: string[], code: number, startedAt: number): Start {
-  if (code !== 0) throw new Error(`a run ended with ${code}:\n${lines.join('\n').slice(-2000)}`)
+  if (code !== 0) throw new Error(`a run exited with code ${code}:\n${lines.join('\n').slice(-2000)}`)
   const last = (word: string): number =>
     Math.max(...lines.flatMap((line) => (line.startsWith(`${word} `) ? [Number(line.slice(word.length + 1))] : [])))
   return { first: last('first') - startedAt / 1000, up: last('up') - startedAt / 1000 }
 }
 
 function inWords({ first, up }: Start): string {
-  return `first line after ${first.toFixed(2)} s, group after ${up.toFixed(2)} s`
+  return `first line after ${first.toFixed(2)} s, process group after ${up.toFixed(2)} s`
 }

@@ -58,7 +58,7 @@ export const bench: Bench = {
         const [saved = Number.NaN, plain = Number.NaN] = [steps.get(true), steps.get(false)]
         ratios.push(saved / plain)
         report(
-          `turn ${turn} of ${TURNS}: a step takes ${(saved * 1000).toFixed(1)} ms, without saving ${(plain * 1000).toFixed(1)} ms`
+          `round ${turn} of ${TURNS}: a step takes ${(saved * 1000).toFixed(1)} ms, without checkpoint copies ${(plain * 1000).toFixed(1)} ms`
         )
       }
       return { saved_step_over_plain: ratios }

@@ -55,7 +55,7 @@ export const bench: Bench = {
         await network.rememberPeers()
         const { seconds, lost } = await recovery(network, join(dir, `out-${kill}`))
         runs.push(seconds)
-        report(`kill ${kill} of ${KILLS}: the next epoch after ${seconds.toFixed(1)} s`)
+        report(`kill ${kill} of ${KILLS}: next epoch after ${seconds.toFixed(1)} s`)
         await testnet.start(lost)
       }
       return { train_recovery_s: runs, train_recovery_worst_s: runs }
@@ -83,7 +83,7 @@ async function recovery(network: ExampleNetwork, output: string): Promise<{ seco
   })
   try {
     const failed = ended.then(({ stderr }) => {
-      throw new Error(`the run ended before its time:\n${stderr.slice(-2000)}`)
+      throw new Error(`the run ended early:\n${stderr.slice(-2000)}`)
     })
     return await Promise.race([watch.recovered.promise, failed])
   } finally {

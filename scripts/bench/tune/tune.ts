@@ -66,11 +66,11 @@ export const bench: Bench = {
       const whole = TRIALS * MAX_STEP
       ratios.push(asha.steps / whole)
       report(
-        `seed ${seed}: best ${found.toFixed(4)} against random's ${byChance.toFixed(4)}; ${asha.steps} of ${whole} steps`
+        `seed ${seed}: best ${found.toFixed(4)} vs. random search ${byChance.toFixed(4)}; ${asha.steps} of ${whole} steps`
       )
     }
     const [low, high] = interval(differences)
-    report(`best minus random's best: 95 % interval ${low.toFixed(4)} to ${high.toFixed(4)}`)
+    report(`best loss minus that of random search: 95% confidence interval ${low.toFixed(4)} to ${high.toFixed(4)}`)
     return { tune_best_minus_random: differences, tune_compute: ratios }
   }
 }

@@ -1,0 +1,171 @@
+/**
+ * Compares `swarm run`, which leases a provider and starts a new Ray cluster on it, with `ray job submit` to a cluster
+ * that is already running. `cold_*` is Swarm and `submit_*` is Ray, from the start of the command until it prints the
+ * program's answer and until it exits. The ratios are medians of the ratios within a pair.
+ *
+ * Both sides have one Ray node with all cores, the same Python environment and the same working directory. The
+ * baseline has no sandbox and submits over loopback. Each side stays idle while the other is measured.
+ */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpus } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { findEnvironment } from '../../../node/lease/environment/environment.ts'
+import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
+import { leaseLimits, objectStoreBytes } from '../../../node/lease/sandbox/limits.ts'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
+import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
+
+const PAIRS = 6
+const CPUS = cpus().length
+const MEMORY_MIB = 2048
+const RUN_LIMIT_MS = 120_000
+/** How long to wait for an idle machine before each command. */
+const IDLE_WAIT_MS = 4_000
+
+const COMMAND = ['python', 'prog.py']
+const PROGRAM = `import ray
+
+
+@ray.remote
+def double(x):
+    return 2 * x
+
+
+ray.init()
+print("answer", ray.get(double.remote(21)), flush=True)
+`
+
+/** A command line with its environment variables. */
+interface Command {
+  argv: string[]
+  env: NodeJS.ProcessEnv
+}
+
+/** Seconds from the start of a command. */
+interface Times {
+  answer: number
+  exit: number
+}
+
+export const bench: Bench = {
+  figures: [
+    { name: 'cold_answer_s', unit: 's', better: 'less' },
+    { name: 'cold_exit_s', unit: 's', better: 'less' },
+    { name: 'submit_answer_s', unit: 's', better: 'less' },
+    { name: 'submit_exit_s', unit: 's', better: 'less' },
+    { name: 'cold_answer_over_submit', unit: 'ratio', goal: 1, better: 'less' },
+    { name: 'cold_exit_over_submit', unit: 'ratio', goal: 1, better: 'less' }
+  ],
+  missing: async () => {
+    if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
+    return (await whyNot()) || undefined
+  },
+  run: async (report) => {
+    const world = await startBenchTestnet({ providers: 1, cpus: CPUS, memoryMib: MEMORY_MIB })
+    const cleanup: Cleanup = [world.down]
+    try {
+      const workDir = join(world.folder, 'program')
+      mkdirSync(workDir)
+      writeFileSync(join(workDir, 'prog.py'), PROGRAM)
+      const submitCommand = await startCluster(join(world.folder, 'ray'), workDir, cleanup)
+      const pairs: Array<{ cold: Times; submit: Times }> = []
+      for (let pair = 0; pair <= PAIRS; pair++) {
+        const first = pair % 2 === 0 ? await timed(world, submitCommand) : undefined
+        const cold = await timed(world, swarmRun(world, workDir))
+        const submit = first ?? (await timed(world, submitCommand))
+        const name = pair === 0 ? 'warm-up' : `pair ${pair} of ${PAIRS}`
+        report(`${name}: swarm run ${format(cold)}; ray job submit ${format(submit)}`)
+        if (pair > 0) pairs.push({ cold, submit })
+      }
+      return {
+        cold_answer_s: pairs.map(({ cold }) => cold.answer),
+        cold_exit_s: pairs.map(({ cold }) => cold.exit),
+        submit_answer_s: pairs.map(({ submit }) => submit.answer),
+        submit_exit_s: pairs.map(({ submit }) => submit.exit),
+        cold_answer_over_submit: pairs.map(({ cold, submit }) => cold.answer / submit.answer),
+        cold_exit_over_submit: pairs.map(({ cold, submit }) => cold.exit / submit.exit)
+      }
+    } finally {
+      await runCleanup(cleanup)
+    }
+  }
+}
+
+function format({ answer, exit }: Times): string {
+  return `answer ${answer.toFixed(2)} s, exit ${exit.toFixed(2)} s`
+}
+
+function swarmRun({ folder, requester }: BenchTestnet, workDir: string): Command {
+  const output = join(folder, 'results')
+  rmSync(output, { recursive: true, force: true })
+  const flags = ['--cpus', String(CPUS), '--memory', `${MEMORY_MIB}MiB`, '--output', output, '-y']
+  const argv = [process.execPath, cliMain, 'run', ...flags, '--working-dir', workDir, '--', ...COMMAND]
+  return { argv: inNamespace(requester.namespace, argv), env: testnetEnvironment(requester.env) }
+}
+
+/** Starts a Ray head in namespaces that have only loopback, and returns the command that submits the program to it. */
+async function startCluster(home: string, workDir: string, cleanup: Cleanup): Promise<Command> {
+  const environment = (await findEnvironment()) as PythonEnvironment
+  mkdirSync(home)
+  const env = {
+    HOME: home,
+    RAY_TMPDIR: home,
+    LANG: 'C.UTF-8',
+    PATH: `${environment.path}/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
+    PYTHONUNBUFFERED: '1',
+    RAY_USAGE_STATS_ENABLED: '0'
+  }
+  const store = objectStoreBytes(leaseLimits(MEMORY_MIB, CPUS))
+  const script = [
+    'ip link set lo up',
+    'mount -t tmpfs -o size=1g tmpfs /dev/shm',
+    `ray start --head --include-dashboard=true --num-cpus=${CPUS} --object-store-memory=${store}`,
+    'echo cluster ready',
+    'exec sleep infinity'
+  ].join(' && ')
+  const isolated = ['--net', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc']
+  const head = spawn('unshare', [...isolated, 'sh', '-c', `exec 2>&1; ${script}`], {
+    env,
+    stdio: ['ignore', 'pipe', 'ignore']
+  })
+  const closed = once(head, 'close')
+  cleanup.push(async () => {
+    head.kill('SIGKILL')
+    await closed
+  })
+  const lines: string[] = []
+  for await (const line of createInterface({ input: head.stdout, signal: AbortSignal.timeout(RUN_LIMIT_MS) })) {
+    lines.push(line)
+    if (line === 'cluster ready') break
+  }
+  head.stdout.resume()
+  if (lines.at(-1) !== 'cluster ready') throw new Error(`ray start failed:\n${lines.slice(-20).join('\n')}`)
+  const submit = ['ray', 'job', 'submit', '--address', 'http://127.0.0.1:8265', '--working-dir', workDir]
+  return { argv: ['nsenter', `--net=/proc/${head.pid}/ns/net`, ...submit, '--', ...COMMAND], env }
+}
+
+/** Runs a command once the machine is idle. @throws Error if it fails or does not print the answer */
+async function timed(world: BenchTestnet, { argv: [file = '', ...args], env }: Command): Promise<Times> {
+  await waitForSpareNetworks(world)
+  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+  const started = performance.now()
+  const elapsed = (): number => (performance.now() - started) / 1000
+  const child = spawn(file, args, { cwd: world.folder, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: RUN_LIMIT_MS })
+  const times: Partial<Times> = {}
+  const lines: string[] = []
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on('line', (line) => {
+      lines.push(line)
+      if (line.endsWith('answer 42')) times.answer ??= elapsed()
+    })
+  }
+  const [code] = await once(child, 'close')
+  if (code !== 0 || times.answer === undefined)
+    throw new Error(`a run exited with code ${String(code)}:\n${lines.slice(-20).join('\n')}`)
+  return { answer: times.answer, exit: elapsed() }
+}
