@@ -1,4 +1,4 @@
-/** Connects programs to a node, in the way in which the command line does it. */
+/** Connects a program to a node, the same way as the CLI. */
 import { join, resolve } from 'node:path'
 import picocolors from 'picocolors'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
@@ -14,22 +14,22 @@ import type { Swarm } from './swarm.ts'
 import type { JobFields } from './types.ts'
 import { mapOf, serviceOf, studyOf } from './work.ts'
 
-/** Which node, and what happens if it does not run. */
+/** Selects the node, and what to do if it is not running. */
 export interface ConnectOptions {
-  /** The node's data folder. Default: that of `swarm`, which `SWARM_DATA_DIR` can change */
+  /** The node's data directory. Default: the same as the CLI's, which `SWARM_DATA_DIR` overrides */
   dataDir?: string
-  /** The node's socket, if it is not in its folder. */
+  /** The node's API socket, if it is not in the data directory. */
   socket?: string
-  /** Whether to start a node in the background if none runs. It offers nothing of this machine. Default: true */
+  /** Whether to start a node in the background if none is running. It does not offer this machine. Default: true */
   start?: boolean
-  /** Called with what takes time or may surprise. Default: only files that were left out are reported, on stderr */
+  /** Receives progress messages and warnings. Default: only files excluded from the upload are reported, on stderr */
   onNote?: (note: string) => void
 }
 
 /** The user's own program may run on a Node that is too old for a node. */
 const PROGRAM = [join(COMMANDS_FOLDER, 'swarm')]
 
-/** @throws SwarmError if there is no node, and none can be started */
+/** @throws SwarmError if no node is running and none can be started */
 export async function connect({
   dataDir,
   socket: apiSocket,

@@ -1,4 +1,4 @@
-/** `import { connect } from 'swarm/client'`: Swarm for programs in JavaScript and TypeScript. */
+/** `import { connect } from 'swarm/client'`: the JavaScript and TypeScript client. */
 export { connect, type ConnectOptions } from './connect.ts'
 export { SwarmError } from '../../../protocol/errors.ts'
 export { JobFailedError } from './job-failed.ts'

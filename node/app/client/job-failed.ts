@@ -1,9 +1,9 @@
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { JobState } from './types.ts'
 
-/** A program has not succeeded. The message says why, and has its last lines. */
+/** Thrown when a job does not succeed. The message includes the reason and the last lines of the log. */
 export class JobFailedError extends SwarmError<'ERR_JOB_FAILED'> {
-  /** `state.outcome` has the exit code. */
+  /** `state.outcome` contains the exit code. */
   readonly state: JobState
 
   constructor(why: string, state: JobState) {

@@ -1,4 +1,4 @@
-/** Jobs as `swarm/client` has them. */
+/** The client's handle for a job. */
 import { join } from 'node:path'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { SwarmError } from '../../../protocol/errors.ts'

@@ -1,85 +1,85 @@
-/** What `swarm/client` gives to programs. These types stand alone: they need neither zod nor Swarm's own code. */
+/** The public types of `swarm/client`. They depend on neither zod nor Swarm's internals. */
 import type { JobFields, JobState, MapState, Operations, ServiceState, StudyState } from './types.ts'
 
-/** What an operation takes. */
+/** The input of an API operation. */
 export type Asked<Name extends keyof Operations> = Omit<Operations[Name], 'answer'>
 
-/** The fields of a map: its `inputs`, as `swarm map` takes them, and the `job` that is done for each. */
+/** The fields of a map: its `inputs`, as for `swarm map`, and the `job` to run for each. */
 export type MapFields = Omit<Operations['POST /v1/run/map']['body'], 'folder' | 'alsoFrom' | 'imports'>
 /** The fields of a study file. */
 export type StudyFields = Omit<Operations['POST /v1/run/study']['body'], 'folder'>
-/** The fields of a service file, or a `model` by its name. */
+/** The fields of a service file, or the name of a `model`. */
 export type ServiceFields = Omit<Operations['POST /v1/run/service']['body'], 'folder'>
 
 /**
- * A node, which runs programs on its own machine and on those of others. Paths are relative to the current folder, which is
- * also what providers get unless `workingDir` names another one. All errors are a `SwarmError`.
+ * A connection to a node, which runs programs locally or on remote providers. Paths are relative to the current directory,
+ * which is also uploaded as the working directory unless `workingDir` is set. All errors are instances of `SwarmError`.
  */
 export interface Swarm {
   /** The path of the node's socket. */
   readonly socket: string
   /** Runs a program. */
   run: (job: JobFields) => Promise<Job>
-  /** A job that began earlier, here or with `swarm run`. */
+  /** Returns an existing job, submitted by this client or by `swarm run`. */
   job: (id: string) => Job
-  /** Runs a program for many files, lines or numbers. A map with the same name does only what is missing. */
+  /** Runs a program over many files, lines or numbers. Reusing a name processes only the remaining pieces. */
   map: (fields: MapFields) => Promise<Work<MapState>>
-  /** Searches for the best parameters of a program. A study with the same name goes on. */
+  /** Starts a hyperparameter study. Reusing a name resumes that study. */
   tune: (fields: StudyFields) => Promise<Work<StudyState>>
-  /** Keeps a model or a program running that answers requests. One with the same name is changed without a break. */
+  /** Serves a model or an HTTP server. Reusing a name updates that service without downtime. */
   serve: (fields: ServiceFields) => Promise<Work<ServiceAddress>>
-  /** Calls any operation of the API by its name, such as `GET /v1/jobs/:job`. What is no JSON comes as bytes. */
+  /** Calls any API operation by name, such as `GET /v1/jobs/:job`. Non-JSON responses are returned as bytes. */
   call: <Name extends keyof Operations>(
     name: Name,
     ...asked: object extends Asked<Name> ? [asked?: Asked<Name>] : [asked: Asked<Name>]
   ) => Promise<Operations[Name]['answer']>
 }
 
-/** A program that runs, or has run. It goes on if your program ends. */
+/** A running or finished job. It keeps running if your process exits. */
 export interface Job {
-  /** As `swarm job` takes it. */
+  /** The job ID, as accepted by `swarm job`. */
   readonly id: string
   state: () => Promise<JobState>
-  /** The lines that the program prints, from the first one to its end. */
+  /** Streams the program's log line by line, from the beginning until it exits. */
   logs: () => AsyncIterableIterator<string>
   /**
-   * Resolves once the program has succeeded and its files are here.
-   * @throws JobFailedError if it has not
+   * Resolves once the program has succeeded and its output files are downloaded.
+   * @throws JobFailedError otherwise
    */
   wait: () => Promise<JobState>
-  /** The files that came back, once the job has ended. */
+  /** The downloaded output files, once the job has finished. */
   files: () => Promise<ResultFile[]>
-  /** Ends the program, and resolves when that is under way. */
+  /** Stops the job. Resolves once stopping has started. */
   stop: () => Promise<JobState>
 }
 
-/** A file that a program has left. */
+/** An output file of a job. */
 export interface ResultFile {
-  /** On this machine. */
+  /** The local path. */
   path: string
-  /** As the program called it, below its folder for results or its working directory. */
+  /** The path relative to the job's output directory or working directory. */
   name: string
   sizeBytes: number
-  /** The machine on which it was made. */
+  /** The provider that produced the file. */
   provider: string
 }
 
-/** A map, a study or a service. It goes on if your program ends. */
+/** A map, a study or a service. It keeps running if your process exits. */
 export interface Work<State> {
   readonly name: string
   state: () => Promise<State>
   /**
-   * Resolves once a map or a study is complete, or a service answers.
+   * Resolves once a map or a study is complete, or a service is ready.
    * @throws SwarmError if that does not happen
    */
   wait: () => Promise<State>
-  /** Ends it and its jobs. */
+  /** Stops the workload and its jobs. */
   stop: () => Promise<void>
 }
 
-/** Where a service stands, and how programs of this machine reach it. */
+/** A service's state and its local endpoint. */
 export interface ServiceAddress extends ServiceState {
-  /** Where all models of this node answer, as clients of OpenAI take it. They are told apart by their names. */
+  /** The OpenAI-compatible base URL for all models on this node. Requests are routed by model name. */
   address: string
   key: string
 }

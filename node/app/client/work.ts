@@ -1,4 +1,4 @@
-/** Maps, studies and services as `swarm/client` has them. */
+/** The client's handles for maps, studies and services. */
 import { SwarmError } from '../../../protocol/errors.ts'
 import { isSettled } from '../cli/serve/text.ts'
 import { answer, type ApiClient } from '../http/client.ts'

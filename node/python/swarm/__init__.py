@@ -1,6 +1,6 @@
-"""Runs programs and functions on other machines, and lets what runs there talk to its node.
+"""Run programs and functions on remote machines, and communicate with the node from inside a job.
 
-Importing this needs nothing but the standard library.
+Importing this package requires only the standard library.
 """
 
 from __future__ import annotations
@@ -71,12 +71,12 @@ _warned: set[str] = set()
 
 
 def report(step: SupportsInt = 0, **metrics: SupportsFloat) -> bool:
-    """Reports the program's progress to whoever started the job: `swarm.report(step=20, loss=0.25, epoch=2)`.
+    """Reports progress and metrics to the requester: `swarm.report(step=20, loss=0.25, epoch=2)`.
 
-    Metrics are numbers, or anything else that `float()` accepts. There can be 32, with names of at most 64 ASCII
-    characters without spaces. `swarm job show` and `swarm run` show the latest report, and a tuning study bases its
-    decisions on it. About two reports a second are sent; if there are more, only the latest is. A report never makes
-    the program fail: invalid values are left out, with one warning on stderr. Outside of Swarm this does nothing.
+    Metrics are numbers, or anything else that `float()` accepts. Up to 32 are allowed, with names of at most 64 ASCII
+    characters and no spaces. `swarm job show` and `swarm run` display the latest report, and studies use it to make
+    decisions. Reports are throttled to about two per second, keeping the latest. Reporting never fails the program:
+    invalid values are dropped, with one warning on stderr. Outside Swarm, this does nothing.
     Returns whether the node accepted the report.
     """
     return _send(step, metrics)

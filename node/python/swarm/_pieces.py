@@ -1,6 +1,6 @@
-"""The pieces of a map (`swarm map`), for a program that starts once and does many of them.
+"""The pieces of a map (`swarm map`), for a program that starts once and processes many of them.
 
-`swarm.pieces()` is for programs that load a model first. Others are simply started for each piece.
+Use `swarm.pieces()` in programs that load a model first. Other programs are simply started once per piece.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _ROW = re.compile(r'(?:[^\n"]+|(?<![^,;\t\n])"[^"]*(?:""[^"]*)*"(?![^,;\t\r\n])|
 
 
 class Piece:
-    """One piece of work: a file, some lines of one, a number or a word."""
+    """One piece of work: a file, a range of lines from a file, a number or a word."""
 
     def __init__(
         self,
@@ -52,7 +52,7 @@ class Piece:
 
     @property
     def data(self) -> bytes:
-        """Its content as bytes: that of the file, the lines, or the word."""
+        """The content as bytes: the file, the lines or the word."""
         source = self.path or self._source
         if source is None:
             return self.word.encode()
@@ -64,13 +64,13 @@ class Piece:
 
     @property
     def text(self) -> str:
-        """Its content as text: UTF-8, or UTF-16 with a byte-order mark. The mark is left out."""
+        """The content as text, decoded from UTF-8, or from UTF-16 with a byte-order mark. The mark is stripped."""
         data = self.data
         return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 
     @property
     def lines(self) -> list[str]:
-        """Its lines without their ends. As for `--chunk`, only LF and CRLF end a line, but not in a quoted field of a table."""
+        """The lines, without line endings. As with `--chunk`, only LF and CRLF end a line, except in a table's quoted fields."""
         text = self.text
         lines = text.replace("\r\n", "\n").split("\n")
         lines = lines if lines[-1] else lines[:-1]
@@ -80,11 +80,11 @@ class Piece:
         return lines
 
     def done(self, result: Any = None) -> None:
-        """Sends its result: text and bytes as they are, anything else as a line of JSON."""
+        """Submits the piece's result. Text and bytes are sent unchanged, and anything else as a line of JSON."""
         self._end(0, _as_bytes(result))
 
     def failed(self, reason: object) -> None:
-        """Says that it cannot be done. Another provider tries it, and the program goes on here."""
+        """Marks the piece as failed. It is retried on another provider, and this program continues."""
         self._end(1, f"{reason}\n".encode())
 
     def _end(self, status: int, data: bytes) -> None:
@@ -100,10 +100,10 @@ class Piece:
 
 
 def pieces() -> Iterator[Piece]:
-    """Yields each piece that this program is to do, until the map is over.
+    """Yields the pieces assigned to this program until the map is finished.
 
-    One that is left without `done()` counts as done, without a result. Outside of a map, the only piece is the standard input,
-    and its result is printed. In a map, what the program prints goes to the log, and is no part of any result.
+    A piece for which `done()` is not called counts as done, with no result. Outside a map, the only piece is stdin, and
+    its result is printed. Inside a map, the program's output goes to the log and is not part of any result.
     """
     address = os.environ.get("SWARM_PIECES")
     if not address:

@@ -1,9 +1,9 @@
-"""Reads the data sets of a job, also while they are still being downloaded.
+"""Read a job's datasets, even while they are still downloading.
 
-A data set given with ``--data NAME=PATH`` is in the folder ``$SWARM_DATA/NAME`` on every member, even if PATH is a
-single file. All names are there from the start, and opening a file waits until it has arrived. ``files(NAME)`` waits
-for each file in turn. ``urls(NAME)`` returns at once: when a program reads from a URL, the missing part is downloaded
-first. This module needs only the standard library.
+A dataset passed with ``--data NAME=PATH`` is in the directory ``$SWARM_DATA/NAME`` on every member, even if PATH is a
+single file. All file names are visible from the start, and opening a file blocks until it is downloaded. ``files(NAME)``
+waits for each file in turn. ``urls(NAME)`` returns immediately, and reading from a URL downloads the missing range
+first. This module requires only the standard library.
 """
 
 from __future__ import annotations
@@ -27,31 +27,31 @@ _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class DataError(RuntimeError):
-    """Raised if a data set does not exist or cannot be downloaded. The message names the file and the reason."""
+    """Raised if a dataset does not exist or cannot be downloaded. The message includes the file and the reason."""
 
 
 def folder(name: str) -> str:
-    """Returns the folder of a data set. It has a file ``.complete`` once all others have arrived."""
+    """Returns a dataset's directory. A ``.complete`` file appears in it once all files are downloaded."""
     return os.path.join(os.environ.get("SWARM_DATA", "/data"), name)
 
 
 def sets() -> list[dict[str, Any]]:
-    """Lists the job's data sets: dicts with ``name``, ``sizeBytes`` and ``haveBytes``, which this member has so far."""
+    """Lists the job's datasets as dicts with ``name``, ``sizeBytes`` and ``haveBytes`` (downloaded to this member so far)."""
     return _get("/")["sets"]
 
 
 def names() -> list[str]:
-    """Lists the names of the job's data sets."""
+    """Lists the names of the job's datasets."""
     return [each["name"] for each in sets()]
 
 
 def listing(name: str) -> list[dict[str, Any]]:
-    """Lists the files of a data set, sorted by path: dicts with ``path``, ``sizeBytes``, ``complete`` and ``url``."""
+    """Lists a dataset's files, sorted by path, as dicts with ``path``, ``sizeBytes``, ``complete`` and ``url``."""
     return _get("/" + urllib.parse.quote(name, safe="") + "/")["files"]
 
 
 def wait(name: str, path: str) -> str:
-    """Waits for a file and returns its local path. The file is downloaded before others that nobody waits for."""
+    """Prioritizes the download of a file, waits for it and returns its local path."""
     address = "/" + urllib.parse.quote(name, safe="") + "/" + urllib.parse.quote(path)
     # The node answers 202 after at most two minutes if the file is not complete yet.
     while _open("HEAD", address + "?whole").status == 202:
@@ -60,26 +60,26 @@ def wait(name: str, path: str) -> str:
 
 
 def wait_all(name: str) -> str:
-    """Waits for all files of a data set and returns its folder."""
+    """Waits for all files of a dataset and returns its directory."""
     while _open("HEAD", "/" + urllib.parse.quote(name, safe="") + "/?whole").status == 202:
         pass
     return folder(name)
 
 
 def files(name: str, rank: int = 0, world: int = 1) -> Iterator[str]:
-    """Yields the local paths of a data set's files in order, each as soon as it is complete.
+    """Yields the local paths of a dataset's files in order, each as soon as it is downloaded.
 
-    To split the files among several readers, set ``world`` to their number and ``rank`` to each one's number from 0.
+    To shard the files across readers, set ``world`` to the number of readers and ``rank`` to this reader's zero-based index.
     """
     for each in _share(listing(name), rank, world):
         yield wait(name, each["path"])
 
 
 def urls(name: str, rank: int = 0, world: int = 1) -> list[str]:
-    """Lists the URLs of a data set's files in order. They are the same on every member.
+    """Lists the URLs of a dataset's files in order. The URLs are the same on every member.
 
-    Programs can read them at once, also with range requests, as fsspec, pyarrow and urllib do. ``rank`` and ``world``
-    are those of ``files``.
+    They can be read immediately and support range requests, for example from fsspec, pyarrow or urllib. ``rank`` and
+    ``world`` work as in ``files``.
     """
     return [each["url"] for each in _share(listing(name), rank, world)]
 

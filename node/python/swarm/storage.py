@@ -1,7 +1,7 @@
-"""The run's storage: files that all members of a job share, and that a later attempt of the job finds again.
+"""Shared storage for a job: its files are visible to all members and persist across restarts of the job.
 
-Two members keep a copy of each file. Most functions need only the standard library. `filesystem()` is for pyarrow, Ray
-Train and other programs that use fsspec, which is part of `ray[train]`.
+Each file is replicated on two members. Most functions require only the standard library. `filesystem()` is for pyarrow,
+Ray Train and other users of fsspec, which is included in `ray[train]`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _RETRY_STATUSES = (429, 502, 503)
 
 
 class StorageError(OSError):
-    """Raised if the storage refuses a request. The message tells what to do."""
+    """Raised if the storage rejects a request. The message suggests a fix."""
 
 
 def url() -> str:
@@ -45,7 +45,7 @@ def filesystem() -> Any:
 
 
 def put(path: str, data: str | bytes | BinaryIO) -> None:
-    """Writes bytes, text or an open binary file. Returns once the members that keep it have all of it."""
+    """Writes bytes, text or an open binary file. Returns once the members that store it have a complete copy."""
     body = data.encode() if isinstance(data, str) else data
     # A file object is sent in blocks. The socket's timeout then applies to each block instead of the whole body.
     _request("PUT", path, body if hasattr(body, "seek") else io.BytesIO(body))
@@ -60,7 +60,7 @@ def get(path: str, start: int | None = None, end: int | None = None) -> bytes:
 
 
 def info(path: str) -> dict[str, Any]:
-    """Returns the `name`, `size`, `type` and `mtime` of a file or folder as a dict. Raises FileNotFoundError."""
+    """Returns the `name`, `size`, `type` and `mtime` of a file or directory as a dict. Raises FileNotFoundError."""
     name = _clean(path)
     _, headers = _request("HEAD", path, want_headers=True)
     kind = headers.get("x-swarm-type", "file")
@@ -69,7 +69,7 @@ def info(path: str) -> dict[str, Any]:
 
 
 def exists(path: str) -> bool:
-    """Whether a file or folder exists."""
+    """Returns whether a file or directory exists."""
     try:
         info(path)
         return True
@@ -78,23 +78,23 @@ def exists(path: str) -> bool:
 
 
 def ls(path: str = "", deep: bool = False) -> list[dict[str, Any]]:
-    """Lists a folder, with `deep` also its subfolders. Entries are like those of `info`. Raises FileNotFoundError."""
+    """Lists a directory, recursively if `deep` is set. Entries have the same form as in `info`. Raises FileNotFoundError."""
     entries = json.loads(_request("GET", path, query="list&deep" if deep else "list"))
     return [{**each, "mtime": each["mtime"] / 1000} for each in entries]
 
 
 def makedirs(path: str) -> None:
-    """Creates a folder. Only an empty one needs this: writing a file creates its folders."""
+    """Creates a directory. Needed only for empty directories, because writing a file creates its parents."""
     _request("PUT", f"{_clean(path)}/", b"")
 
 
 def remove(path: str, deep: bool = False) -> None:
-    """Removes a file or an empty folder, with `deep` also a folder and its contents. Raises FileNotFoundError."""
+    """Removes a file or an empty directory. With `deep`, removes a directory recursively. Raises FileNotFoundError."""
     _request("DELETE", path, query="deep" if deep else "")
 
 
 def download(path: str, into: str | os.PathLike[str]) -> None:
-    """Copies a file or folder to a local path. To make it part of the job's results, copy it to `$SWARM_OUTPUT`."""
+    """Downloads a file or directory to a local path. To include it in the job's results, download it to `$SWARM_OUTPUT`."""
     root = _clean(path)
     if info(root)["type"] == "file":
         _save(root, into)
@@ -110,7 +110,7 @@ def download(path: str, into: str | os.PathLike[str]) -> None:
 
 
 def upload(source: str | os.PathLike[str], path: str) -> None:
-    """Copies a local file or folder into the storage."""
+    """Uploads a local file or directory to the storage."""
     if os.path.isfile(source):
         with open(source, "rb") as file:
             put(path, file)

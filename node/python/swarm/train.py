@@ -1,6 +1,6 @@
-"""Settings with which Ray Train keeps checkpoints in the run's storage and recovers from lost members.
+"""Ray Train configuration that saves checkpoints to the job's storage and recovers from lost members.
 
-Needs `ray[train]` and torch:
+Requires `ray[train]` and torch:
 
     trainer = TorchTrainer(
         train_loop,
@@ -23,10 +23,10 @@ _KEPT_CHECKPOINTS = 2
 
 
 def run_config(name: str, max_failures: int = _MAX_FAILURES, **settings: Any) -> Any:
-    """Returns a `RunConfig` that keeps the last two checkpoints in the run's storage.
+    """Returns a `RunConfig` that keeps the last two checkpoints in the job's storage.
 
-    A later attempt of the job finds them there by `name`. `swarm job show` shows the metrics that the workers report.
-    Other settings of `RunConfig` can be added and replace those of Swarm, except for `callbacks`, which are added.
+    A restarted job finds them by `name`. `swarm job show` displays the metrics that the workers report.
+    Additional `RunConfig` arguments override Swarm's defaults, except `callbacks`, which are added to Swarm's.
     """
     from ray import train
 
@@ -44,7 +44,7 @@ def _run_config(library: Any, callback: Any, max_failures: int, settings: dict[s
 
 
 def storage_filesystem() -> Any:
-    """Returns the run's storage as a file system for pyarrow and Ray Train."""
+    """Returns the job's storage as a file system for pyarrow and Ray Train."""
     from pyarrow.fs import FSSpecHandler, PyFileSystem
 
     from swarm import storage
@@ -53,7 +53,7 @@ def storage_filesystem() -> Any:
 
 
 def scaling_config(fewest: int, most: int, **settings: Any) -> Any:
-    """Returns a `ScalingConfig` for `most` workers. After a loss, training goes on with as few as `fewest`."""
+    """Returns a `ScalingConfig` for `most` workers. If workers are lost, training continues with as few as `fewest`."""
     from ray.train import ScalingConfig
 
     workers = most if fewest == most else (fewest, most)
@@ -62,16 +62,16 @@ def scaling_config(fewest: int, most: int, **settings: Any) -> Any:
 
 
 def torch_config(**settings: Any) -> Any:
-    """Returns a `TorchConfig` with which workers notice the loss of a member after 10 s instead of 30 minutes."""
+    """Returns a `TorchConfig` that makes workers detect a lost member after 10 s instead of 30 minutes."""
     from ray.train.torch import TorchConfig
 
     return TorchConfig(**{"timeout_s": _TORCH_TIMEOUT_S, **settings})
 
 
 def metrics_callback() -> Any:
-    """Returns a Ray Train callback that passes on the metrics of the first worker to `swarm.report`.
+    """Returns a Ray Train callback that forwards the first worker's metrics to `swarm.report`.
 
-    The step is the metric `step` if there is one, otherwise `epoch`, otherwise the number of reports.
+    The step is the `step` metric if present, otherwise `epoch`, otherwise the number of reports.
     """
     from swarm._ray_train import MetricsCallback
 

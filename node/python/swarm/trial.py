@@ -1,15 +1,15 @@
-"""For the program of a tuning study (`swarm tune study.yaml`): the trial's parameters, reports and checkpoints.
+"""Hyperparameters, reports and checkpoints for a trial of a study (`swarm tune study.yaml`).
 
     from swarm import trial
 
-    p = trial.params(rate=0.1, width=16)          # defaults for use outside of a study
-    step, state = trial.load() or (0, None)       # continues a trial whose provider was lost
+    p = trial.params(rate=0.1, width=16)          # defaults for use outside a study
+    step, state = trial.load() or (0, None)       # resumes a trial whose provider was lost
     while step < trial.max_step(27):
         step += 1
         ...                                       # one step of training
         trial.report(step, loss=loss, state=lambda: pack(weights))
 
-This module needs only the standard library. Outside of Swarm the program runs as usual, without reports or checkpoints.
+This module requires only the standard library. Outside Swarm, the program runs as usual, without reports or checkpoints.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _KEY = "swarm-trial/checkpoint"
 
 
 class TrialError(RuntimeError):
-    """Raised if a checkpoint cannot be saved or read. The message tells why."""
+    """Raised if a checkpoint cannot be saved or read. The message includes the reason."""
 
 
 def _trial() -> Any:
@@ -40,17 +40,17 @@ def params(**defaults: Any) -> dict[str, Any]:
 
 
 def number(default: int = 0) -> int:
-    """Returns the trial's number in its study, from 0."""
+    """Returns the trial's zero-based index in its study."""
     return _trial().get("number", default)
 
 
 def max_step(default: int) -> int:
-    """Returns the last step of the trial, which is `max` of the study's scheduler."""
+    """Returns the trial's final step: the `max` setting of the study's scheduler."""
     return _trial().get("maxStep", default)
 
 
 def rungs() -> list[int]:
-    """Lists the steps after which the study decides whether the trial goes on. Empty without a scheduler."""
+    """Lists the steps after which the study decides whether to stop the trial early. Empty if there is no scheduler."""
     return _trial().get("rungs", [])
 
 
@@ -71,7 +71,7 @@ def report(step: int, state: bytes | Callable[[], bytes] | None = None, **metric
 
 
 def save(step: int, state: bytes) -> None:
-    """Saves `state` (bytes) as the trial's checkpoint and replaces the previous one. Does nothing outside of Swarm."""
+    """Saves `state` (bytes) as the trial's checkpoint, replacing the previous one. Does nothing outside Swarm."""
     if not os.environ.get("SWARM_API"):
         return
     header = json.dumps({"step": int(step)}).encode() + b"\n"
@@ -82,7 +82,7 @@ def save(step: int, state: bytes) -> None:
 
 
 def load() -> tuple[int, bytes] | None:
-    """Returns the latest checkpoint as (step, bytes), or None. Waits if it still has to come from another node."""
+    """Returns the latest checkpoint as (step, bytes), or None. Blocks while it is downloaded from another node."""
     if not os.environ.get("SWARM_API"):
         return None
     try:

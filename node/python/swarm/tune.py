@@ -1,6 +1,6 @@
-"""Settings with which Ray Tune keeps a search in the run's storage, so that a later attempt of the job goes on with it.
+"""Ray Tune configuration that saves an experiment to the job's storage, so that a restarted job can resume it.
 
-Needs `ray[tune]`:
+Requires `ray[tune]`:
 
     tuner = swarm.tune.restore("my-search", objective) or tune.Tuner(
         objective,
@@ -19,11 +19,11 @@ _MAX_FAILURES = 3
 
 
 def run_config(name: str, max_failures: int = _MAX_FAILURES, **settings: Any) -> Any:
-    """Returns a `RunConfig` that keeps the search and the last two checkpoints of each trial in the run's storage.
+    """Returns a `RunConfig` that keeps the experiment and each trial's last two checkpoints in the job's storage.
 
-    A trial whose provider is lost starts again from its last checkpoint, up to `max_failures` times. `swarm job show`
-    shows the newest result of all trials. Other settings of `RunConfig` can be added and replace those of Swarm, except
-    for `callbacks`, which are added.
+    A trial whose provider is lost resumes from its last checkpoint, up to `max_failures` times. `swarm job show`
+    displays the most recent result across all trials. Additional `RunConfig` arguments override Swarm's defaults,
+    except `callbacks`, which are added to Swarm's.
     """
     from ray import tune
 
@@ -33,9 +33,9 @@ def run_config(name: str, max_failures: int = _MAX_FAILURES, **settings: Any) ->
 
 
 def restore(name: str, trainable: Any, **settings: Any) -> Any:
-    """Returns a `Tuner` that goes on with the search of an earlier attempt, or None if there is none.
+    """Returns a `Tuner` that resumes the experiment of an earlier attempt, or None if there is none.
 
-    `settings` are those of `Tuner.restore`. Trials that had ended are kept, and trials that failed are resumed.
+    `settings` are passed to `Tuner.restore`. Finished trials are kept, and failed trials are resumed.
     """
     from ray.tune import Tuner
 
@@ -48,9 +48,9 @@ def restore(name: str, trainable: Any, **settings: Any) -> Any:
 
 
 def metrics_callback() -> Any:
-    """Returns a Ray Tune callback that passes on the results of trials to `swarm.report`.
+    """Returns a Ray Tune callback that forwards trial results to `swarm.report`.
 
-    The step is the number of results so far. `trials` and `trials_ended` are added to the metrics of the newest result.
+    The step is the number of results so far. `trials` and `trials_ended` are added to the latest result's metrics.
     """
     from swarm._ray_tune import MetricsCallback
 

@@ -1,4 +1,4 @@
-"""Errors of jobs and their functions."""
+"""Exceptions for jobs and remote functions."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 class JobError(RuntimeError):
-    """Raised for a job that has not succeeded. `job` is that job, with its log and files."""
+    """Raised when a job does not succeed. The `job` attribute gives access to its log and files."""
 
     def __init__(self, job: Job[Any]) -> None:
         self.job = job
@@ -17,7 +17,7 @@ class JobError(RuntimeError):
 
 
 class RemoteTraceback(Exception):
-    """The cause of an exception that comes from a job: its traceback there."""
+    """The remote traceback of an exception that was raised in a job, attached as the exception's cause."""
 
     def __str__(self) -> str:
         return f'\n"""\n{self.args[0]}"""'

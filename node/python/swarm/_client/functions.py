@@ -39,7 +39,7 @@ C = TypeVar("C")
 
 
 class Function(Generic[P, R, C]):
-    """A function that runs in a job of its own when it is called. `__wrapped__` is the function itself."""
+    """A remote function: each call runs in a separate job. `__wrapped__` is the original function."""
 
     def __init__(self, function: Callable[..., Any], fields: dict[str, Any]) -> None:
         self.__qualname__: str
@@ -48,9 +48,9 @@ class Function(Generic[P, R, C]):
         self._fields = fields
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> C:
-        """Runs it elsewhere, shows what it prints, and returns its result or raises its exception.
+        """Runs the function remotely, streams its output, and returns its result or raises its exception.
 
-        Ctrl+C ends the job too. Inside of a job, the function runs right there.
+        Ctrl+C also cancels the job. Inside a job, the function runs locally.
         """
         from swarm._client.following import follow
 
@@ -66,7 +66,7 @@ class Function(Generic[P, R, C]):
         return follow(job, RAISED)
 
     def start(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        """Runs it elsewhere, and does not wait for it. The job's `result()` does."""
+        """Starts the function remotely without waiting. Call `result()` on the returned job to wait for it."""
         return self._pack(args, kwargs)()
 
     def _pack(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Callable[[], Job[R]]:
@@ -82,19 +82,19 @@ class Function(Generic[P, R, C]):
         return lambda: Job(submission.submit_call(packed, fields)["job"], read)
 
     async def call_async(self, *args: P.args, **kwargs: P.kwargs) -> R:
-        """Calls it in async code, and prints nothing. If the task is cancelled, the job ends too."""
+        """Calls the function from async code, without printing its output. Canceling the task cancels the job."""
         job = await in_thread(self._pack(args, kwargs))
         job._is_awaited = True
         return await result_or_stop(job)
 
     def map(self, items: Iterable[Any], chunksize: int | None = None) -> Map[R]:
-        """Calls it for each item, on as many machines as there are: see `swarm.map`."""
+        """Calls the function for each item, in parallel on all available providers. See `swarm.map`."""
         from swarm._client.maps import start_map
 
         return start_map(self.__wrapped__, items, chunksize, self._fields)
 
     def needs(self, **fields: Unpack[Fields]) -> Function[P, R, C]:
-        """The same function, with other fields for its jobs: `train.needs(gpus="A100")(x)`."""
+        """Returns a copy of the function with different job options: `train.needs(gpus="A100")(x)`."""
         return Function(self.__wrapped__, {**self._fields, **fields})
 
     def __get__(self, instance: Any, owner: Any = None) -> Any:
@@ -120,9 +120,9 @@ def job(function: Callable[P, R], /) -> Function[P, R, R]: ...
 @overload
 def job(**fields: Unpack[Fields]) -> _Decorator: ...
 def job(function: Any = None, /, **fields: Any) -> Any:
-    """Makes a function run on another machine when it is called.
+    """Decorator that makes a function run on a remote machine.
 
-    `@swarm.job(gpus="24GB..")` says what it needs, with the names of the flags of `swarm run`. See `Function`.
+    Keyword arguments are named after the flags of `swarm run`: `@swarm.job(gpus="24GB..")`. See `Function`.
     """
     submission.check_names(fields)
     if function is None:

@@ -1,4 +1,4 @@
-"""A job of this machine's node: its state, log, files and result."""
+"""A job submitted through the local node: its state, log, files and result."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ U = TypeVar("U")
 
 
 class Job(Generic[T]):
-    """A program or function that runs on other machines. It goes on if this program ends.
+    """A program or function that runs remotely. It keeps running if this process exits.
 
-    In async code, `await job` is `job.result()`, and `async for line in job.logs()` reads the log.
+    In async code, `await job` is equivalent to `job.result()`, and `async for line in job.logs()` streams the log.
     """
 
     def __init__(self, id: str, result: Callable[[Job[T]], T]) -> None:
@@ -39,7 +39,7 @@ class Job(Generic[T]):
 
     @property
     def view(self) -> dict[str, Any]:
-        """All that the node knows of the job now, as `GET /v1/jobs/{job}` has it."""
+        """The job's current details, as returned by `GET /v1/jobs/{job}`."""
         found: dict[str, Any] = self._ended or node.ask("GET", f"jobs/{node.part(self.id)}")
         return found
 
@@ -49,25 +49,25 @@ class Job(Generic[T]):
 
     @property
     def state(self) -> str:
-        """`offered`, `running`, `finishing` and others while it goes on, then how it has ended: `succeeded`, `failed`, …"""
+        """The job's state: `offered`, `running`, `finishing`, … while it is active, then `succeeded`, `failed`, …"""
         view = self.view
         return str(view["outcome"]["cause"] if view["phase"] == "ended" else view["phase"])
 
     @property
     def progress(self) -> dict[str, float]:
-        """What the program has reported last with `swarm.report`, with its `step`."""
+        """The program's latest `swarm.report`, including its `step`."""
         last = self.view.get("progress")
         return {} if last is None else {"step": last["step"], **last["metrics"]}
 
     @property
     def exit_code(self) -> int | None:
-        """That of the program. None while it runs, and if it never ran."""
+        """The program's exit code. None while it is running, or if it never ran."""
         view = self.view
         return view["outcome"]["exitCode"] if view["phase"] == "ended" and "startedAt" in view else None
 
     @property
     def output(self) -> pathlib.Path:
-        """The folder of this machine in which the log and the files are once the job has ended."""
+        """The local directory that contains the log and output files once the job has finished."""
         return pathlib.Path(self.view["output"])
 
     @property
@@ -75,9 +75,9 @@ class Job(Generic[T]):
         return bool(self.view["command"][: len(COMMAND)] == COMMAND)
 
     def wait(self, timeout: float | None = None) -> Job[T]:
-        """Waits until the job has ended, in whatever way, for at most `timeout` seconds. Raises TimeoutError after that.
+        """Waits for the job to finish, successfully or not. Raises TimeoutError after `timeout` seconds.
 
-        The job goes on if this is interrupted.
+        Interrupting the wait does not cancel the job.
         """
         if self._ended is None:
             try:
@@ -87,18 +87,18 @@ class Job(Generic[T]):
         return self
 
     def result(self, timeout: float | None = None) -> T:
-        """What the function returned, or the files of a program. Raises what the function raised, or a JobError.
+        """Returns the function's return value, or a program's output files. Raises the function's exception, or a JobError.
 
-        Waits for it as `wait` does.
+        Blocks like `wait`.
         """
         return self._result(self.wait(timeout))
 
     def logs(self) -> Log:
-        """The lines that the program prints, from the first one on, as they come."""
+        """Streams the program's log line by line, from the beginning."""
         return Log(self.id)
 
     def files(self) -> Files:
-        """The files that came back, once the job has ended."""
+        """Returns the downloaded output files, once the job has finished."""
         from swarm._client.pictures import Files
 
         answer = node.ask("GET", f"jobs/{node.part(self.wait().id)}/files")
@@ -107,11 +107,11 @@ class Job(Generic[T]):
         return Files(path for path in paths if not (path.name == RESULT and self._is_call))
 
     def stop(self) -> None:
-        """Ends the job. What it has saved comes back."""
+        """Stops the job. The files that it has saved are downloaded."""
         node.ask("POST", f"jobs/{node.part(self.id)}/stop")
 
     def check(self) -> Job[T]:
-        """Waits for the end, and raises a JobError unless the program has succeeded."""
+        """Waits for the job to finish, and raises a JobError unless it succeeded."""
         if self.wait().state != "succeeded":
             raise JobError(self)
         return self
@@ -129,13 +129,13 @@ class Job(Generic[T]):
 
 
 class Log:
-    """The lines of a log. `str()` of it is the whole text once the program has ended."""
+    """The lines of a log. `str()` returns the full text once the program has exited."""
 
     def __init__(self, job: str) -> None:
         self._job = job
 
     def texts(self) -> Iterator[str]:
-        """The text in pieces as they come, which may end within a line."""
+        """Streams the text in chunks, which may end in the middle of a line."""
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
         for data in node.read_log(self._job):
             yield decoder.decode(data)

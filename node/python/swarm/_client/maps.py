@@ -1,4 +1,4 @@
-"""`swarm.map`: a function for many items, on as many machines as there are."""
+"""`swarm.map`: apply a function to many items in parallel."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ _CLOSE_S = 60
 def map(
     function: Callable[[T], R], items: Iterable[T], *, chunksize: int | None = None, **fields: Unpack[Fields]
 ) -> Map[R]:
-    """Calls a function for each item, on as many machines as there are, and yields the results in the order of the items.
+    """Calls a function for each item, in parallel on all available providers, and yields the results in input order.
 
-    `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. An item that is a `pathlib.Path` of a file brings that file along.
-    `chunksize` items at a time are done on one machine. If the loop is left or interrupted, the rest is not done.
+    `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. If the items are `pathlib.Path`s of files, the files are uploaded.
+    Each provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the remaining items.
     """
     if isinstance(function, Function):
         return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields})
@@ -46,7 +46,7 @@ def map(
 
 
 class Map(Generic[R], Iterator[R]):
-    """The results of a map as they come. In async code, `async for` yields them, and `await` returns all in a list."""
+    """An iterator over a map's results. In async code, `async for` yields them, and `await` returns them as a list."""
 
     def __init__(self, name: str, output: str, count: int, is_own: bool, computed: Mapping[str, str] | None = None) -> None:
         """`is_own` says that the folder of the results is there for this map alone. `computed` is that of `Packed`."""
@@ -89,12 +89,12 @@ class Map(Generic[R], Iterator[R]):
 
     @property
     def view(self) -> dict[str, Any]:
-        """All that the node knows of the map now, as `GET /v1/maps/{map}` has it."""
+        """The map's current details, as returned by `GET /v1/maps/{map}`."""
         found: dict[str, Any] = node.ask("GET", f"maps/{node.part(self.name)}")
         return found
 
     def stop(self) -> None:
-        """Ends the map and its jobs."""
+        """Stops the map and its jobs."""
         node.ask("POST", f"maps/{node.part(self.name)}/stop")
 
     async def __aiter__(self) -> AsyncIterator[R]:

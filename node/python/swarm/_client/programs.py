@@ -1,4 +1,4 @@
-"""`swarm.run` and `swarm.start`: programs on other machines."""
+"""`swarm.run` and `swarm.start`: run programs on remote machines."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ if TYPE_CHECKING:
 
 
 def start(program: str | os.PathLike[str], *args: Any, **fields: Unpack[Fields]) -> Job[Files]:
-    """Starts a program on other machines, and does not wait for it: `swarm.start("train.py", nodes=2, gpus="24GB..")`.
+    """Starts a program remotely without waiting for it: `swarm.start("train.py", nodes=2, gpus="24GB..")`.
 
-    `program` is a Python file, or a command as it is typed in a terminal. What it needs has the names of the flags of `swarm run`.
+    `program` is a Python file or a command line. Keyword arguments are named after the flags of `swarm run`.
     """
     return _job(submission.submit(_command(program, args), fields))
 
 
 def run(program: str | os.PathLike[str], *args: Any, **fields: Unpack[Fields]) -> Job[Files]:
-    """Like `start`, but shows what the program prints and waits for its end. Raises a JobError if it fails.
+    """Like `start`, but streams the program's output and waits for it to exit. Raises a JobError if it fails.
 
-    Ctrl+C ends the program too.
+    Ctrl+C also cancels the job.
     """
     from swarm._client.following import follow
 
@@ -38,19 +38,19 @@ def run(program: str | os.PathLike[str], *args: Any, **fields: Unpack[Fields]) -
 
 
 async def run_async(program: str | os.PathLike[str], *args: Any, **fields: Unpack[Fields]) -> Job[Files]:
-    """Like `run`, for async code, and prints nothing. If the task is cancelled, the program ends too."""
+    """Async version of `run` that prints nothing. Canceling the task cancels the job."""
     job = await in_thread(lambda: start(program, *args, **fields))
     await result_or_stop(job)
     return job
 
 
 def find(job: str) -> Job[Any]:
-    """A job of this machine's node by its id, whoever has started it."""
+    """Returns a job of the local node by its ID, regardless of which client submitted it."""
     return _job(node.ask("GET", f"jobs/{node.part(job)}")["job"])
 
 
 def jobs(limit: int = 20) -> list[Job[Any]]:
-    """The latest jobs of this machine's node, the newest first."""
+    """Lists the local node's recent jobs, newest first."""
     return [_job(each["job"]) for each in node.ask("GET", "jobs", limit=limit)["jobs"]]
 
 
