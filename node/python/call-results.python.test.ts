@@ -18,7 +18,7 @@ except pickle.UnpicklingError as error:
 `
   })
   const { stdout, stderr } = await node.python(['main.py'])
-  t.regex(stdout, /^True\nthe result has a builtins\.getattr, /, stderr)
+  t.regex(stdout, /^True\nthe result contains a builtins\.getattr, /, stderr)
 })
 
 test('__file__ leads to the uploaded folder, and an absolute path in a string is named', async (t) => {
@@ -37,7 +37,7 @@ print(here("data", second=os.path.abspath("data")))
   })
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout, '/work/main.py', stderr)
-  t.is(stderr.match(/(?<=^swarm: ).*(?= is an absolute path)/gm)?.join(), '`BASE`,argument `second`')
+  t.is(stderr.match(/(?<=^swarm: ).*(?= is a local absolute path)/gm)?.join(), '`BASE`,argument `second`')
 })
 
 test('a configuration of logging that the job lacks is named, and a method of a library’s value is not', async (t) => {
@@ -65,6 +65,6 @@ node.ask, node.ensure = lambda *_, **__: {}, lambda: False
 swarm.map(str, pathlib.Path("../data").rglob(sys.argv[1]))
 `
   })
-  t.regex((await node.python(['main.py', '*'])).stderr, /data\/more'\) is no file, so no item brings its file along/)
+  t.regex((await node.python(['main.py', '*'])).stderr, /data\/more'\) is not a file, so no input files are uploaded/)
   t.like(await node.python(['main.py', '*.txt']), { stderr: '', exitCode: 0 })
 })

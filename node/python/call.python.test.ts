@@ -117,7 +117,10 @@ for function in (lambda: settings, lambda: (each for each in [1])):
   const [own, other, variable, result] = said.split('\n')
   t.is(own, 'Mine too short 0 | True')
   t.is(other, 'Refused wrong 5 | True')
-  t.regex(variable ?? '', /^the variable `settings`, in it `lock` cannot travel .* a _thread.lock: make it inside/)
+  t.regex(
+    variable ?? '',
+    /^the variable `settings`, member `lock` cannot be pickled, .* a _thread.lock: create it inside/
+  )
   t.regex(result ?? '', /generator/)
 })
 
@@ -168,7 +171,7 @@ for call in attempts:
             results.loads(pickle.dumps(value))
             print("accepted", call)
         except pickle.UnpicklingError as error:
-            assert "may only be data" in str(error)
+            assert "must be plain data" in str(error)
 # A result that names the function for tensors, and then tries to give it other arguments.
 class torch:
     class cuda:
@@ -191,7 +194,7 @@ except TypeError as error:
   )
   t.is(
     said,
-    "trusts False\nrefused\nFalse [1, {'a': (2.5, None, b'c')}, {3}, 4j]\nno data. Return numbers, texts, lists or arrays\n"
+    "trusts False\nrefused\nFalse [1, {'a': (2.5, None, b'c')}, {3}, 4j]\nnot plain data. Return numbers, strings, lists or arrays\n"
   )
 })
 

@@ -37,7 +37,7 @@ async function run(program: string, ray = RAY): Promise<string> {
 test('the size that a program gives its own cluster is left out, and it is told what the job has', async (t) => {
   t.is(
     await run('import ray; ray.init(num_cpus=8, num_gpus=0, namespace="n")'),
-    'init None None None n\nswarm: ray.init(num_cpus=8, num_gpus=0) changes nothing: the job has what was leased, 2 CPUs and 0 GPUs.'
+    'init None None None n\nswarm: ray.init(num_cpus=8, num_gpus=0) has no effect: the job uses its leased resources, 2 CPUs and 0 GPUs.'
   )
   t.is(await run('import ray; ray.init(); print(ray.init.__doc__)'), "init None None None None\nRay's own text.")
 })
@@ -51,7 +51,7 @@ test('an address of this machine without a cluster leads to the job', async (t) 
   for (const address of ['127.0.0.1:1', 'ray://localhost:1', '[::1]:1'])
     t.is(
       await run(`import ray; ray.init("${address}")`),
-      `swarm: there is no Ray at ${address}. The program uses the job's cluster, which \`ray.init()\` finds.\ninit None None None None`
+      `swarm: no Ray cluster at ${address}. Using the job's cluster, which \`ray.init()\` finds automatically.\ninit None None None None`
     )
 })
 

@@ -104,7 +104,7 @@ test('a release of DeepSpeed that needs SSH is left alone, and the user is told 
   t.deepEqual(argv, ['train.py'])
   t.regex(
     stderr,
-    /^swarm: DeepSpeed 0\.14\.4 trains on each provider alone\. Type `torchrun` in place of `deepspeed`$/m
+    /^swarm: DeepSpeed 0\.14\.4 trains separately on each provider\. Use `torchrun` instead of `deepspeed`$/m
   )
 })
 
@@ -116,7 +116,7 @@ test('torchrun needs no flags; with those for one machine it does not wait for t
     t.is(nodes, 'None', 'Lightning does not look for others')
     t.is(
       stderr,
-      `swarm: each of the 2 providers trains by itself because of ${flag}. Without it, they make one training\n`
+      `swarm: each of the 2 providers trains separately because of ${flag}. Remove it for multi-node training\n`
     )
   }
 })

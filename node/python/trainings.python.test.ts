@@ -22,7 +22,7 @@ class Optimizer:
   'lightning/pytorch/trainer/trainer.py': ''
 }
 const TRAIN = 'import torch; own = torch.optim.optimizer.Optimizer([7], defaults={}); assert own.parameters == [7]'
-const APART = 'swarm: each of the 2 providers trains a model of its own. For one training, '
+const APART = 'swarm: each of the 2 providers trains a separate model. For multi-node training, '
 
 /** Runs a program as one of two members, and resolves with what it was told. */
 async function run(program: string, { rank = 0, env = {} }: { rank?: number; env?: Record<string, string> } = {}) {
@@ -43,7 +43,7 @@ async function run(program: string, { rank = 0, env = {} }: { rank?: number; env
 
 test('the user is told how to make one training, if Lightning or torch trains on each member alone', async (t) => {
   const lightning = await run(`import lightning.pytorch.trainer.trainer\n${TRAIN}`)
-  t.true(lightning.startsWith(`${APART}leave \`num_nodes\` out of Lightning's \`Trainer\``), lightning)
+  t.true(lightning.startsWith(`${APART}remove \`num_nodes\` from Lightning's \`Trainer\``), lightning)
   const torch = await run(`${TRAIN}\ntorch.distributed.world = 1`)
   t.true(torch.startsWith(`${APART}start the program with \`torchrun\``), torch)
 })

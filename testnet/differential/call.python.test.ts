@@ -24,6 +24,6 @@ test('a remote call gives what the local call gives', async (t) => {
     const remote = await node.python(['main.py', 'swarm'])
     t.is(remote.exitCode, 0, remote.stderr)
     t.deepEqual(remote.stdout.split('\n'), local.stdout.split('\n'), remote.stderr)
-    t.notRegex(remote.stderr, /another value|cannot be sent/)
+    t.notRegex(remote.stderr, /a different value|cannot be sent/)
   }
 })

@@ -37,7 +37,7 @@ it(`${NEEDS} remote calls and maps give what local ones give`, async (t) => {
     const remote = await python(cwd, 'main.py', 'swarm')
     t.is(remote.exitCode, 0, remote.stderr)
     t.deepEqual(remote.stdout.split('\n'), local.stdout.split('\n'), remote.stderr)
-    t.notRegex(remote.stderr, /another value|cannot be sent/)
+    t.notRegex(remote.stderr, /a different value|cannot be sent/)
   }
 })
 

@@ -152,7 +152,7 @@ it(`${NEEDS} files that are too large, sockets and links to nothing are named at
     'main.py'
   )
   t.is(code, 125, stderr)
-  t.regex(stderr, /incomplete result: .*model\.bin: 100 MiB, and this provider packs 64 MiB in all/)
+  t.regex(stderr, /incomplete result: .*model\.bin: 100 MiB, and this provider's result limit is 64 MiB/)
   const [folder = ''] = readdirSync(output).filter((name) => name !== 'log.txt')
   t.is(readFileSync(join(output, folder, 'small.txt'), 'utf8'), 'small')
   const sparse = statSync(join(output, folder, 'sparse.bin'))

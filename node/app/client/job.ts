@@ -23,7 +23,7 @@ export function jobOf(client: ApiClient, id: string): Job {
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)
       const missing = missingOutputs(await result())
-      if (missing.length > 0) throw new JobFailedError(`not all files came back: ${missing.join('; ')}`, state)
+      if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
       return state
     },
     async files() {

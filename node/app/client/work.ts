@@ -77,7 +77,7 @@ export function serviceOf(client: ApiClient, name: string): Work<ServiceAddress>
       const state = await lookUntil({ now, next }, isSettled)
       const { takenBack, note } = state
       if (state.state === 'failed' || takenBack !== undefined)
-        throw new SwarmError('WorkError', 'ERR_NOT_READY', `${name} does not run: ${takenBack ?? note}`)
+        throw new SwarmError('WorkError', 'ERR_NOT_READY', `${name} is not running: ${takenBack ?? note}`)
       return await withAddress(state)
     },
     stop: async () => void (await answer(calls.$delete({ param })))

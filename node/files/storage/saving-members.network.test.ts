@@ -115,6 +115,6 @@ print(Member("three", attempt=3).restore())
 `
   )
   t.regex(lines[0]!, /^out\/checkpoint-1, as of /)
-  t.regex(lines[1]!, /^\['checkpoint-1'\] \["not fetched from an earlier attempt: out\/checkpoint-2\/state\.json: /)
+  t.regex(lines[1]!, /^\['checkpoint-1'\] \["not restored from an earlier attempt: out\/checkpoint-2\/state\.json: /)
   t.deepEqual(lines.slice(2), ['4', 'None'])
 })

@@ -167,7 +167,7 @@ print(*one.names())
 print(*sorted(set(one.problems)), sep="\\n")
 writer.communicate(b"\\n")
 `
-  const named = ['again.csv', 'rows.csv', 'the folder of checkpoint-1/model', 'the folder of data/large.h5']
+  const named = ['again.csv', 'rows.csv', 'the directory of checkpoint-1/model', 'the directory of data/large.h5']
   t.deepEqual(await run(t, member!, program), [
     '[]',
     'work/again.csv work/state work/train.log',
@@ -190,7 +190,7 @@ writer.communicate(b"\\n")
 `
   t.deepEqual(await run(t, member!, program), [
     '[]',
-    'the folder of model.pt is not saved for another attempt while that file is open for writing'
+    'the directory of model.pt is not saved for another attempt while that file is open for writing'
   ])
 })
 

@@ -53,6 +53,6 @@ real(
     t.like(first, { isWhole: true, mibOnDisk: 0 })
     t.is(first.lost, undefined)
     t.is(second.isWhole, undefined)
-    t.regex(second.lost, /^model\.bin: the disk of this provider became full while it was sent$/m)
+    t.regex(second.lost, /^model\.bin: the provider's disk filled up during the transfer$/m)
   }
 )

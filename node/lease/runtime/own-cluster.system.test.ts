@@ -53,9 +53,9 @@ real(
     const log = await readFile(logFile, 'utf8')
     t.is(code, 0, log)
     for (const line of [
-      'swarm: ray.init(num_cpus=8) changes nothing: the job has what was leased, 2 CPUs and 0 GPUs.',
+      'swarm: ray.init(num_cpus=8) has no effect: the job uses its leased resources, 2 CPUs and 0 GPUs.',
       'tasks run: yes',
-      "swarm: there is no Ray at 127.0.0.1:6379. The program uses the job's cluster, which `ray.init()` finds.",
+      "swarm: no Ray cluster at 127.0.0.1:6379. Using the job's cluster, which `ray.init()` finds automatically.",
       'short cancelled',
       'long cancelled'
     ])

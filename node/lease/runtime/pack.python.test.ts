@@ -119,7 +119,7 @@ write('large.bin', 'x' * 3000000); write(b'sm\\xe5ll', 'x')
     'pipe: neither a file, a folder nor a link',
     'sock: neither a file, a folder nor a link'
   ])
-  t.is(lost, 'large.bin: 2 MiB, and this provider packs 1 MiB in all\n')
+  t.is(lost, "large.bin: 2 MiB, and this provider's result limit is 1 MiB\n")
 })
 
 test('what the program closed to itself comes back, and so does its own file with the name of a note', async (t) => {
@@ -184,7 +184,7 @@ write("out/model.pt", "m" * 900000)
   t.deepEqual(files, ['data', 'log', 'out'])
   t.is(read('data/part-3').length, 500_000, 'the newest files of the folder come first')
   t.is(lost + leftOut, '')
-  t.regex(leftBehind, /^data: 3 of 4 files, 1 MiB; the first: .*this provider packs 1 MiB in all\n$/)
+  t.regex(leftBehind, /^data: 3 of 4 files, 1 MiB; the first: .*this provider's result limit is 1 MiB\n$/)
 })
 
 test('a hole takes no room in a result', async (t) => {

@@ -113,7 +113,7 @@ class Sending(tarfile.TarFile):
         self.first = None
 
     def give_up(self):
-        sys.exit(f"{self.first[1].removeprefix(ROOT + '/')} has changed while the connection was lost")
+        sys.exit(f"{self.first[1].removeprefix(ROOT + '/')} changed while the connection was down")
 
     def is_sent(self, name):
         """Whether this entry comes before the first one. Folders are sorted."""
@@ -165,7 +165,7 @@ def lines_before(index, position):
         with open(index) as lines:
             return [line for line in lines if line.endswith("\n") and json.loads(line)[0] <= position]
     except FileNotFoundError:
-        sys.exit("the job has started again elsewhere meanwhile")
+        sys.exit("the job has since restarted on another provider")
 
 
 def add(out, path, name, top):
@@ -176,7 +176,7 @@ def add(out, path, name, top):
         # The program has deleted it meanwhile.
         return
     if entry is None or not (entry.isreg() or entry.isdir() or entry.issym() or entry.islnk()):
-        print(f"{path!r} is neither a file, a folder nor a link, and is left out", file=sys.stderr)
+        print(f"{path!r} was skipped: it is not a file, directory or link", file=sys.stderr)
     elif file is not None:
         with file:
             if not out.is_sent(name):
@@ -227,7 +227,7 @@ def receive(path, name):
             signal.signal(number, signal.SIG_IGN)
         received = os.path.join(folder, *os.listdir(folder))
         if named.endswith("/") and not is_folder and not os.path.isdir(received):
-            sys.exit(f"{named} is no folder; make it first; nothing was changed")
+            sys.exit(f"{named} is not a directory; create it first; nothing was changed")
         check(received, target)
         move(received, target)
 

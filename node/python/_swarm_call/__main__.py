@@ -74,7 +74,7 @@ def _packed(value: Any) -> bytes:
     try:
         return pickling.result(value)
     except Exception as error:
-        raise TypeError(f"the result cannot come back: {error}. Return numbers, texts, lists or arrays") from error
+        raise TypeError(f"the result cannot be serialized: {error}. Return numbers, strings, lists or arrays") from error
 
 
 def _given() -> dict[str, Any]:

@@ -32,7 +32,7 @@ def id_of(value: Any) -> str:
     """How the program knows a class that has sent it to this job."""
     found = cloudpickle._DYNAMIC_CLASS_TRACKER_BY_CLASS.get(value) if isinstance(value, type) else None
     if found is None:
-        raise TypeError(f"{value!r} is no data")
+        raise TypeError(f"{value!r} is not plain data")
     return str(found)
 
 

@@ -27,7 +27,7 @@ def _builtin_base(kind: type) -> Any:
 def exception(kind: type[BaseException], args: tuple[Any, ...], members: dict[str, Any]) -> BaseException:
     """Also of a class that takes other arguments than it passes on."""
     if not issubclass(kind, BaseException):
-        raise pickle.UnpicklingError(f"{kind!r} is no exception")
+        raise pickle.UnpicklingError(f"{kind!r} is not an exception")
     try:
         made: BaseException = _builtin_base(kind).__new__(kind, *args)
     except TypeError:
@@ -40,7 +40,7 @@ def exception(kind: type[BaseException], args: tuple[Any, ...], members: dict[st
 def set_exception(error: BaseException, given: tuple[dict[str, Any], dict[str, Any]]) -> None:
     members, fields = given
     if not isinstance(error, BaseException):
-        raise pickle.UnpicklingError(f"{error!r} is no exception")
+        raise pickle.UnpicklingError(f"{error!r} is not an exception")
     error.__dict__.update(members)
     for name, value in fields.items():
         if inspect.ismemberdescriptor(getattr(type(error), name, None)):

@@ -305,8 +305,8 @@ def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | No
         if len(alike) > place.number:
             return alike[place.number]
     raise RuntimeError(
-        "a function was made in Python {}.{}, and Python {}.{} cannot run it without its source text: "
-        "put it into a file".format(*python, *sys.version_info[:2])
+        "a function was defined in Python {}.{}, and Python {}.{} cannot run it without its source code: "
+        "define it in a file".format(*python, *sys.version_info[:2])
     )
 
 

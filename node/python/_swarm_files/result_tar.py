@@ -73,7 +73,7 @@ class ResultTar:
                 entry.pax_headers = {**entry.pax_headers, "linkpath": first}
             return self._write_header(name, entry)
         if key in self._digger.earlier:
-            return self._notes.leave_out(name, "the disk of this provider became full while it was sent", LOST)
+            return self._notes.leave_out(name, "the provider's disk filled up during the transfer", LOST)
         entry = self._entry(name, info, tarfile.REGTYPE)
         entry.size = info.st_size
         parts = holes.pieces(fd, entry.size)
@@ -82,7 +82,7 @@ class ResultTar:
         with self._digger.open(path, key, entry.size) as dig:
             missing = self._copy(fd, entry.size, parts, dig)
         if missing:
-            self._notes.leave_out(name, f"{missing} bytes of it could not be read, and are zeros", LOST)
+            self._notes.leave_out(name, f"{missing} bytes could not be read and were replaced with zeros", LOST)
 
     def _entry(self, name: str, info: os.stat_result, kind: bytes) -> tarfile.TarInfo:
         entry = tarfile.TarInfo(name)
@@ -103,11 +103,11 @@ class ResultTar:
         size = len(header) + entry.size + -entry.size % BLOCK
         max_stream_bytes = _STREAM_FACTOR * self._max_bytes
         if self._entries == self._max_entries:
-            raise TooMuch(f"there are more than {self._max_entries} files and folders")
+            raise TooMuch(f"there are more than {self._max_entries} files and directories")
         if self._bytes + len(header) + room + BLOCK > self._max_bytes:
-            raise TooMuch(f"{room >> 20 or 'less than 1'} MiB, and this provider packs {self._max_bytes >> 20} MiB in all")
+            raise TooMuch(f"{room >> 20 or 'less than 1'} MiB, and this provider's result limit is {self._max_bytes >> 20} MiB")
         if self._stream_bytes + size + BLOCK > max_stream_bytes:
-            raise TooMuch(f"{entry.size >> 20} MiB with its holes, and {max_stream_bytes >> 20} MiB can be sent in all")
+            raise TooMuch(f"{entry.size >> 20} MiB including sparse holes, and the transfer limit is {max_stream_bytes >> 20} MiB")
         self._entries += 1
         self._bytes += len(header) + room + -entry.size % BLOCK
         self._stream_bytes += size

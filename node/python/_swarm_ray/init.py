@@ -47,7 +47,7 @@ def _find_cluster(address):
         return address
     if host not in _THIS_MACHINE:
         raise ConnectionError(f"Failed to connect to Ray cluster at {address}")
-    _say(f"there is no Ray at {address}. The program uses the job's cluster, which `ray.init()` finds.")
+    _say(f"no Ray cluster at {address}. Using the job's cluster, which `ray.init()` finds automatically.")
     return None
 
 
@@ -65,7 +65,7 @@ def _compare(ray, sizes):
         ray.shutdown()
         # Tasks that need a GPU would wait for ever.
         raise ValueError(f"ray.init({asked}) asks for GPUs, and this job has none: add `--gpus` to `swarm run`.")
-    _say(f"ray.init({asked}) changes nothing: the job has what was leased, {cpus} CPUs and {gpus} GPUs.")
+    _say(f"ray.init({asked}) has no effect: the job uses its leased resources, {cpus} CPUs and {gpus} GPUs.")
 
 
 def _say(text):

@@ -19,7 +19,7 @@ def prepare(argv, words=()):
     try:
         _prepare(argv, _name(argv, words))
     except Exception as error:
-        _say(f"the launcher's flags stay as they are: {error!r}")
+        _say(f"could not adjust the launcher's flags: {error!r}")
 
 
 def _name(argv, words):
@@ -101,7 +101,7 @@ def _deepspeed(given, nodes, gpus):
 
     have = version("deepspeed")
     if tuple(map(int, re.findall(r"\d+", have)[:3])) < _DEEPSPEED_WITHOUT_SSH:
-        _say(f"DeepSpeed {have} trains on each provider alone. Type `torchrun` in place of `deepspeed`")
+        _say(f"DeepSpeed {have} trains separately on each provider. Use `torchrun` instead of `deepspeed`")
         return []
     with tempfile.NamedTemporaryFile("w", prefix="swarm-hostfile-", delete=False) as file:
         file.writelines(f"rank{rank} slots={max(1, gpus)}\n" for rank in range(nodes))
@@ -115,7 +115,7 @@ def _torchrun(given, nodes, gpus):
     if not is_local and given.get("nnodes") not in ("1", "1:1"):
         return []
     flag = "--standalone" if "standalone" in given else f"--rdzv-endpoint={endpoint}" if is_local else "--nnodes=1"
-    _say(f"each of the {nodes} providers trains by itself because of {flag}. Without it, they make one training")
+    _say(f"each of the {nodes} providers trains separately because of {flag}. Remove it for multi-node training")
     # The program must not look for the others either.
     for name in ("NNODES", "PL_TRAINER_NUM_NODES", "LT_NUM_NODES"):
         os.environ.pop(name, None)

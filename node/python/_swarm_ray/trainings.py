@@ -58,17 +58,17 @@ class _Watch(threading.Thread):
         self._is_over = True
         advice = _advice(self._nodes)
         if advice is not None:
-            text = f"swarm: each of the {self._nodes} providers trains a model of its own. For one training, {advice}."
-            print(text, "If it is meant so, say it with --env WORLD_SIZE=1", file=sys.stderr, flush=True)
+            text = f"swarm: each of the {self._nodes} providers trains a separate model. For multi-node training, {advice}."
+            print(text, "If this is intended, pass --env WORLD_SIZE=1", file=sys.stderr, flush=True)
 
 
 def _advice(nodes):
     """What makes one training of it, or None if the program uses no library for that."""
     if any(name in sys.modules for name in _LIGHTNING):
-        return f"leave `num_nodes` out of Lightning's `Trainer`, or write num_nodes={nodes}"
+        return f"remove `num_nodes` from Lightning's `Trainer`, or set num_nodes={nodes}"
     distributed = sys.modules.get("torch.distributed")
     state = getattr(sys.modules.get("accelerate.state"), "PartialState", None)
     uses_others = getattr(state, "_shared_state", None) or "deepspeed" in sys.modules
     if uses_others or (distributed is not None and distributed.is_available() and distributed.is_initialized()):
-        return "start the program with `torchrun` in place of `python`"
+        return "start the program with `torchrun` instead of `python`"
     return None

@@ -17,7 +17,7 @@ def fit(group, new, saved, max_bytes):
     free = max_bytes - used + sum(older.values())
     fitting, size, problems = {}, 0, []
     if len(saved) + len(new) > _MOST_FILES:
-        return {}, [], [f"{_name(group, new)} is not saved for another attempt: {_MOST_FILES} files are the most"]
+        return {}, [], [f"{_name(group, new)} is not saved for another attempt: the limit is {_MOST_FILES} files"]
     for path, mark in sorted(new.items(), key=lambda item: item[1][0]):
         if size + mark[0] <= free:
             fitting[path] = mark

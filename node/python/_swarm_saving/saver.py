@@ -65,7 +65,7 @@ class Saver:
         """
         self.saved = index.merge(*index.read_indexes(1, self.attempt - 1))
         self.marks, problems = restore(self.saved, self.watch.place_of)
-        self.problems += [f"not fetched from an earlier attempt: {problem}" for problem in problems]
+        self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
         here = {path: self.saved[path] for path in self.marks}
         return describe(here) if here or not self.saved else None
 
@@ -133,7 +133,7 @@ class Saver:
             if self.marks.get(path) != mark and not (skips_hot and self.watch.is_hot(path)):
                 beside = self._new(self.watch.groups.get(group_of(path), {})).keys() - self.watch.opened.keys()
                 is_waited_for = self.watch.holds_up_group(path) or (beside and path not in self.watch.lingering)
-                whose = "the folder of " if is_waited_for else ""
+                whose = "the directory of " if is_waited_for else ""
                 self.problems.append(f"{whose}{shown(path)} is not saved for another attempt while that file is open for writing")
 
     def _is_saved(self, group, files):

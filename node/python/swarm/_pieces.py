@@ -92,9 +92,9 @@ class Piece:
             if self._on_late is not None:
                 # A thread pool can swallow the exception.
                 self._on_late()
-                raise RuntimeError(f"piece {self.number} is over: call done() before the loop takes the next piece")
+                raise RuntimeError(f"piece {self.number} is no longer active: call done() before the next loop iteration")
             if self.is_done:
-                raise RuntimeError(f"piece {self.number} is done already")
+                raise RuntimeError(f"piece {self.number} is already done")
             self._finish(status, data)
             self.is_done = True
 
@@ -159,7 +159,7 @@ def _ask(url: SplitResult, path: str, body: bytes) -> bytes:
             response = connection.getresponse()
             answer = response.read()
             if response.status != 200:
-                raise RuntimeError(f"the worker of the map has failed: {answer.decode(errors='replace')}")
+                raise RuntimeError(f"the map worker failed: {answer.decode(errors='replace')}")
             return answer
         except (OSError, http.client.HTTPException):
             if left == 0:
@@ -184,7 +184,7 @@ def _plain(value: Any) -> Any:
     # Arrays and tensors have this method.
     if hasattr(value, "tolist"):
         return value.tolist()
-    raise TypeError(f"a result cannot have a {type(value).__name__}: give done() text, bytes, or what JSON can hold")
+    raise TypeError(f"a result cannot contain a {type(value).__name__}: pass text, bytes or a JSON-serializable value to done()")
 
 
 def _print(status: int, data: bytes) -> None:

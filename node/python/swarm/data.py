@@ -107,7 +107,7 @@ def _open(method: str, path: str) -> Any:
             if error.code != 503 or time.monotonic() > deadline:
                 raise DataError(_message(error)) from None
         except OSError as error:
-            raise DataError(f"the node does not answer at {base}: {error}") from error
+            raise DataError(f"the node is not responding at {base}: {error}") from error
         time.sleep(0.5)
 
 
@@ -119,4 +119,4 @@ def _message(error: urllib.error.HTTPError) -> str:
     try:
         return json.load(error)["error"]
     except (ValueError, KeyError, OSError):
-        return f"the node answered {error.code}"
+        return f"the node returned HTTP {error.code}"

@@ -35,7 +35,7 @@ function step(name: string, ...command: string[]): Step {
         ranks.every(({ steps }) => steps === 8),
         ranks.map(({ steps }) => steps).join()
       )
-      expect('nobody is told of two trainings', !stdout.includes('a model of its own'))
+      expect('nobody is told of two trainings', !stdout.includes('trains a separate model'))
     }
   }
 }

@@ -19,7 +19,7 @@ function step(name: string, flags: readonly string[], { command, comesBack, says
     check: ({ find, stdout }, expect) => {
       for (const file of comesBack) expect(`${file} came back`, find(file).length > 0, find('**').join(', '))
       if (says !== undefined) expect(`it says ${says}`, stdout.includes(says))
-      expect('nobody is told of several trainings', !stdout.includes('a model of its own'))
+      expect('nobody is told of several trainings', !stdout.includes('trains a separate model'))
     }
   }
 }

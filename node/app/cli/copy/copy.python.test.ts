@@ -221,7 +221,7 @@ test('a copy from a job goes on after each lost connection, unless its file has 
   await check(t, join(here, 'run'))
   t.true(starts.length > 2)
   await rm(join(here, 'run'), { recursive: true })
-  const isChanged = { message: /large has changed while the connection was lost/ }
+  const isChanged = { message: /large changed while the connection was down/ }
   change = async () => await writeFile(join(job, 'run', 'large'), 'new')
   await t.throwsAsync(copy(), isChanged)
   await rm(join(job, 'run'), { recursive: true })

@@ -154,15 +154,15 @@ def _advice(name: str, value: Any, error: Exception) -> str:
         if found is None or isinstance(value, (type, types.FunctionType, types.ModuleType)):
             break
         key, value = found
-        name = f"{name}, in it `{key}`"
+        name = f"{name}, member `{key}`"
     kind = type(value)
     if isinstance(value, types.GeneratorType):
-        instead = "make a list of it"
+        instead = "convert it to a list"
     elif hasattr(value, "read") or hasattr(value, "write"):
-        instead = "pass the name of the file, and open it inside of the function"
+        instead = "pass the file's path, and open it inside the function"
     else:
-        instead = "make it inside of the function, from values that can travel"
-    return f"{name} cannot travel to another machine, because it is a {kind.__module__}.{kind.__qualname__}: {instead} ({error})"
+        instead = "create it inside the function, from values that can be pickled"
+    return f"{name} cannot be pickled, because it is a {kind.__module__}.{kind.__qualname__}: {instead} ({error})"
 
 
 def _modules_outside(folder: str) -> list[types.ModuleType]:

@@ -70,7 +70,7 @@ class Call:
         self.notices += self._paths_in_text(value)
         self.notices += self._lost_caches()
         self.notices += [
-            f"`globals()` in `{name}` has only the variables that the call names: keep the choices in a dict"
+            f"`globals()` in `{name}` contains only the variables that the call references: use a dict for lookups"
             for name in sorted(self._pickler.searching)
         ]
         self.has_views = reducers.share_memory(self._pickler.arrays)
@@ -101,7 +101,7 @@ class Call:
             texts |= {f"argument `{name}`": each for name, each in value[2].items()}
         for name, each in texts.items():
             if type(each) is str and self._folder != pickling.WORK and f"{each}/".startswith(f"{self._folder}/"):
-                yield f"{name} is an absolute path of this machine, which the job lacks: make it relative, or a pathlib.Path"
+                yield f"{name} is a local absolute path that does not exist in the job: make it relative, or a pathlib.Path"
 
     def _lost_caches(self) -> Iterator[str]:
         """Such as that of `get_settings()`, after `get_settings().rate = 0.5`."""
@@ -160,7 +160,7 @@ class Call:
         snapshot, values = self._snapshots[name], self._values[name]
         if snapshots.source_of(str(self._modules[name].__file__)) != snapshot.source:
             self.notices.append(
-                f"{self._modules[name].__file__} was edited after its import, and the job runs it as it is now"
+                f"{self._modules[name].__file__} was edited after its import, and the job runs the edited version"
             )
         source = sources.read(snapshot.source)
         # `config.RATE = 0.5` may have come before the import of a module that reads it.
@@ -200,10 +200,10 @@ class Call:
                 continue
             why = f"`{'.'.join(path)}` was changed here, and cannot be sent to a job ({error})"
             if self._snapshots[path[0]].variables.get(path, (0,))[0] not in (id(value), _NONE):
-                yield state.withhold, path, f"{why}: set it inside of the function"
+                yield state.withhold, path, f"{why}: set it inside the function"
             elif path[-1] in self.names:
                 # Such as a connection that is opened on first use, which the job can open too.
-                self.notices.append(f"{why}: the job has the value that its import gives it")
+                self.notices.append(f"{why}: the job uses its import-time value")
 
     def _fillings(self, filled: set[int]) -> Iterator[Step]:
         for key, value in list(self._pickler.referenced.items()):
@@ -218,13 +218,13 @@ class Call:
                 kept = {each: item for each, item in content.items() if self._error_of(item) is not None}
                 yield state.fill, value, {**content, **dict.fromkeys(kept)}, set(kept)
                 self.notices += [
-                    f"`{each}` in `{name}` cannot be sent to a job: the job has the value that its import gives it"
+                    f"`{each}` in `{name}` cannot be sent to a job: the job uses its import-time value"
                     for each, item in kept.items()
                     if not isinstance(item, _LOCKS)
                 ]
             else:
                 self.notices.append(
-                    f"`{name}` cannot be sent to a job ({error}): the job has the value that its import gives it"
+                    f"`{name}` cannot be sent to a job ({error}): the job uses its import-time value"
                 )
 
     def _subclasses(self, own: Container[str], listed: set[int]) -> Iterator[Step]:
@@ -268,7 +268,7 @@ def _wrapped_by(function: Any) -> list[Any]:
 
 def _unnamed(path: Path) -> str:
     name = ".".join(path)
-    return f"`{name}` was changed before the call, but not sent, since no code names it: pass it as an argument"
+    return f"`{name}` was changed before the call, but not sent, because no code references it: pass it as an argument"
 
 
 def _can_be_filled(value: Any) -> bool:

@@ -34,11 +34,11 @@ def _text(job: Job[Any]) -> str:
     outcome = view["outcome"]
     what = outcome["detail"] or outcome["cause"]
     if outcome["cause"] == "succeeded":
-        what = f"its result has not come back yet; `swarm job result {job.id}` fetches it"
+        what = f"its result has not been downloaded yet; run `swarm job result {job.id}`"
     elif outcome["cause"] == "no-provider":
-        what = "no provider took it"
+        what = "no provider accepted it"
     elif outcome["cause"] == "failed" and outcome["exitCode"] > 0:
-        what = f"the program ended with exit code {outcome['exitCode']}"
+        what = f"the program exited with code {outcome['exitCode']}"
     advice = node.ask("GET", f"jobs/{node.part(job.id)}/advice")["lines"]
     lines = [f"{view['name']} ({job.id}): {what}", *map(node.python_words, advice)]
-    return "\n".join([*lines, f"`swarm job show {job.id}` says more"])
+    return "\n".join([*lines, f"for details, run `swarm job show {job.id}`"])

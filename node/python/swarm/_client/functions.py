@@ -128,7 +128,7 @@ def job(function: Any = None, /, **fields: Any) -> Any:
     if function is None:
         return lambda given: Function(given, fields)
     if not callable(function):
-        raise TypeError(f"@swarm.job takes a function, and what it needs by name: @swarm.job(gpus={function!r})")
+        raise TypeError(f"@swarm.job takes a function, and options as keyword arguments: @swarm.job(gpus={function!r})")
     return Function(function, fields)
 
 
@@ -151,7 +151,7 @@ def is_inside() -> bool:
 
 def check_outside() -> None:
     if is_inside():
-        raise RuntimeError("a job cannot start others: call the function itself, or use Ray in the job")
+        raise RuntimeError("a job cannot start other jobs: call the function directly, or use Ray in the job")
 
 
 def name_of(function: Callable[..., Any]) -> str:

@@ -83,7 +83,7 @@ class Job(Generic[T]):
             try:
                 self._ended = node.wait_for(f"jobs/{node.part(self.id)}/wait", timeout, until="ended")
             except TimeoutError:
-                raise TimeoutError(f"{self.id} has not ended within {timeout} s; it goes on") from None
+                raise TimeoutError(f"{self.id} did not finish within {timeout} s and is still running") from None
         return self
 
     def result(self, timeout: float | None = None) -> T:

@@ -37,8 +37,8 @@ def map(
 ) -> Map[R]:
     """Calls a function for each item, in parallel on all available providers, and yields the results in input order.
 
-    `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. If the items are `pathlib.Path`s of files, the files are uploaded.
-    Each provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the remaining items.
+    `for vector in swarm.map(embed, texts, gpus="24GB.."): …`. If all items are `pathlib.Path`s of files, the files
+    are uploaded. A provider processes `chunksize` items at a time. Leaving or interrupting the loop cancels the rest.
     """
     if isinstance(function, Function):
         return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields})
@@ -210,7 +210,7 @@ class _Run:
         view = self.view
         reasons = [each["reason"] for each in view["failures"] if each["piece"] == piece]
         why = (reasons or [view["reason"] or f"the map is {view['state']}"])[0]
-        return f"piece {piece} of {self.name} was not done: {why.strip()}"
+        return f"piece {piece} of {self.name} did not complete: {why.strip()}"
 
 
 def start_map(
@@ -248,8 +248,8 @@ def _files_left_behind(items: list[Any]) -> Iterator[str]:
     if any(_is_file(item) for item in items):
         other = next((item for item in items if not _is_file(item)), None)
         yield (
-            f"the item {other!r:.80} is no file, so no item brings its file along, and the function finds only the uploaded "
-            "working directory: give swarm.map only files"
+            f"the item {other!r:.80} is not a file, so no input files are uploaded, and the function sees only the uploaded "
+            "working directory: pass only files to swarm.map"
         )
 
 

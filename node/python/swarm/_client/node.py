@@ -169,7 +169,7 @@ def _error(status: int, data: bytes) -> Exception:
         error = json.loads(data)
         message, hint = error["message"], error.get("hint")
     except (ValueError, KeyError, TypeError):
-        message, hint = f"the node answered {status}", None
+        message, hint = f"the node returned HTTP {status}", None
     text = python_words(f"{message}; {hint}" if hint else message)
     if status == 404:
         return LookupError(text)

@@ -49,28 +49,28 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
     for node in _nodes_of(script, sent):
         if isinstance(node, (ast.Attribute, ast.Subscript)) and isinstance(node.ctx, ast.Store):
             if _library_of(script.get(_root(node))) in used and not ast.unparse(node).startswith("os.environ["):
-                yield f"`{ast.unparse(node)}` belongs to a library and is not sent to the job: set it inside of the function"
+                yield f"`{ast.unparse(node)}` belongs to a library and is not sent to the job: set it inside the function"
         elif isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _SEEDS:
             is_global = isinstance(node.func, ast.Name) or _library_of(script.get(_root(node.func)))
             if is_global and names & _DRAWS and not names & _SEEDS:
-                yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside of the function"
+                yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside the function"
         # A call whose value is used, such as `pd.read_csv(…).set_index(…)`, is no setting.
         elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):
             text, library = ast.unparse(node.value.func), _library_of(script.get(_root(node.value)))
             if _SETTER.search(text) and text.rpartition(".")[2] not in names and library in used:
-                yield f"`{text}(…)` has no effect in the job: call it inside of the function"
+                yield f"`{text}(…)` has no effect in the job: call it inside the function"
 
 
 def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> Iterator[str]:
     """Of what the job has noted. `computed` has the fingerprints that variables had here."""
     for variable, there in ended.get("imported", {}).items():
         if computed.get(variable, there) != there:
-            yield f"`{variable}` has another value in the job, which computes it when it imports the module"
+            yield f"`{variable}` has a different value in the job, which recomputes it on import"
     for what in ended.get("changed", ()):
         if isinstance(what, str) and what.isprintable():
-            yield f"{name} has changed {what} in the job, but not here: return what you need of it"
+            yield f"{name} modified {what} in the job, but not locally: return the values that you need"
     if ended.get("changed") and ended.get("has_views"):
-        yield f"numpy arrays that share memory here are separate copies in the job: make the views inside of {name}"
+        yield f"numpy arrays that share memory here are separate copies in the job: make the views inside {name}"
 
 
 def of_packages(result: Mapping[str, Any]) -> Iterator[str]:

@@ -41,5 +41,5 @@ def socket_path() -> str:
     private = os.path.join(temporary, f"swarm-{os.getuid()}")
     # Somebody else could have made it first, to be asked instead of the node.
     if os.path.exists(private) and os.lstat(private).st_uid != os.getuid():
-        raise PermissionError(f"{private} belongs to another user: choose another data folder with SWARM_DATA_DIR")
+        raise PermissionError(f"{private} belongs to another user: choose another data directory with SWARM_DATA_DIR")
     return os.path.join(private, f"{hashlib.sha256(os.fsencode(folder)).hexdigest()[:16]}.sock")

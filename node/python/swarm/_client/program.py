@@ -20,7 +20,7 @@ _START_S = 120
 
 def start_node() -> None:
     """Starts a node that only requests jobs. It goes on when this program ends, and `swarm stop` ends it."""
-    print("swarm: no node is running; starting one in the background (`swarm stop` ends it)", file=sys.stderr)
+    print("swarm: no node is running; starting one in the background (stop it with `swarm stop`)", file=sys.stderr)
     command = [*_program(), "start", "--detach", "--no-offer"]
     if not os.environ.get("SWARM_LISTEN") and "listen" not in place.settings():
         # A provider on this machine may want the default port.
@@ -45,10 +45,10 @@ def _program() -> list[str]:
     elif address is not None:
         how = f'npm install --global "$(npm pack --silent {address})"'
     else:
-        how = "npm install --global ./swarm-VERSION.tgz, or npm ci in a clone whose folder scripts/ is in PATH"
+        how = "npm install --global ./swarm-VERSION.tgz, or npm ci in a clone whose scripts/ directory is in PATH"
     node = "" if shutil.which("npm") else "Node.js 20 or newer with npm (https://nodejs.org), and then "
     raise FileNotFoundError(
-        f"the program `swarm` is missing, which connects this machine to others. Install {node}it:\n  {how}"
+        f"the `swarm` CLI, which connects this machine to the network, was not found. Install {node}it:\n  {how}"
     )
 
 

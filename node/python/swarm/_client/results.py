@@ -101,8 +101,8 @@ class _Unpickler(pickle.Unpickler):
 
 def _refusal(what: str) -> pickle.UnpicklingError:
     return pickle.UnpicklingError(
-        f"the result has a {what}, and results of other machines may only be data: return numbers, texts, "
-        "arrays or instances of your own classes, or write a file. A class of yours has to be imported here too"
+        f"the result contains a {what}, but remote results must be plain data: return numbers, strings, "
+        "arrays or instances of your own classes, or write a file. Your classes must also be imported locally"
     )
 
 
@@ -123,7 +123,7 @@ def _own_class(id: str, module: str = "", name: str = "") -> type:
         found = getattr(found, part, None)
     if not isinstance(found, type) or not _is_data(found):
         raise pickle.UnpicklingError(
-            f"the result has a {module}.{name}, a class of the program that made the call: define it here too"
+            f"the result contains a {module}.{name}, a class defined by the calling program: define it here too"
         )
     return found
 

@@ -64,8 +64,8 @@ def check_names(fields: Mapping[str, Any]) -> None:
     for name in fields:
         if name not in known:
             near = difflib.get_close_matches(name, known, 1)
-            advice = f"did you mean `{near[0]}`?" if near else f"there are {', '.join(known)}"
-            raise TypeError(f"there is no argument `{name}`: {advice}")
+            advice = f"did you mean `{near[0]}`?" if near else f"valid arguments are {', '.join(known)}"
+            raise TypeError(f"unknown argument `{name}`: {advice}")
 
 
 def _report_left_out(answer: Mapping[str, Any]) -> None:

@@ -126,7 +126,7 @@ class Worker:
             try:
                 result = self.runner.run(self.current, folder(number))
             except Exception as error:
-                result = {"exit": 1, "log": f"this provider could not do the piece: {error!r}"}
+                result = {"exit": 1, "log": f"this provider could not process the piece: {error!r}"}
             with self.news:
                 piece, self.current = self.current, None
                 if piece.get("dropped"):
@@ -239,7 +239,7 @@ class Door(BaseHTTPRequestHandler):
                 except OSError:
                     part = b""
                 if not part:
-                    raise ConnectionAbortedError(f"{path} cannot be read to its end")
+                    raise ConnectionAbortedError(f"{path} cannot be read completely")
                 self.wfile.write(part)
                 size -= len(part)
 

@@ -152,19 +152,19 @@ class Workspace:
             if outside:
                 self._has_named_outside = True
                 warnings.append(
-                    f"files outside of the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
+                    f"files outside the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
                     "write results to the working directory or to $SWARM_OUTPUT"
                 )
         made = sorted(self._new_folders())
         empty = [name for name, path in made if not os.path.basename(path).startswith(".") and _is_empty(path)]
         if empty and not self._has_named_folders:
             self._has_named_folders = True
-            warnings.append(f"empty folders are not returned, such as {', '.join(empty[:MAX_NAMED])}")
+            warnings.append(f"empty directories are not returned, such as {', '.join(empty[:MAX_NAMED])}")
         caches = [name for name, path in made if _is_cache(path) and not path.startswith(f"{self._output}/")]
         if caches and not self._has_named_caches:
             self._has_named_caches = True
             warnings.append(
-                f"caches are not returned, such as {', '.join(caches[:MAX_NAMED])}: write results to another folder"
+                f"caches are not returned, such as {', '.join(caches[:MAX_NAMED])}: write results to another directory"
             )
 
     def _new_folders(self) -> Iterator[tuple[str, str]]:

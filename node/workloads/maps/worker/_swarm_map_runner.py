@@ -23,8 +23,8 @@ CLOSING_S = 300
 # The same when this worker is no longer needed, and all its results are stored.
 ENDING_S = 15
 ONLY_PRINTED = (
-    "the program has printed text, and a piece has no result: with swarm.pieces(), print() goes to "
-    "`swarm job logs`, and the result is what piece.done() is given"
+    "the program printed text, but a piece has no result: with swarm.pieces(), print() goes to "
+    "`swarm job logs`, and the result is the value passed to piece.done()"
 )
 
 
@@ -98,7 +98,7 @@ class Runner:
         if not self._end_loop(program, ENDING_S):
             warnings.append(
                 f"the program was killed {ENDING_S} s after its loop over swarm.pieces(): "
-                "what it does after the loop belongs to no piece and is not returned"
+                "output from after the loop belongs to no piece and is not returned"
             )
         files = [file.name for file in self._workspace.written() if file.path not in logs]
         log = program.take_log()
@@ -139,7 +139,7 @@ class Runner:
         if program.write_error is not None:
             problem = f"the output of this piece cannot be saved: {program.write_error}\n"
         elif program.loops and turn.status is None and exited == 0:
-            problem = "the program ended and has not called done() for this piece\n"
+            problem = "the program exited without calling done() for this piece\n"
         if program.has_printed and turn.status == 0 and not os.path.getsize(os.path.join(turn.folder, "out")):
             turn.warnings.append(ONLY_PRINTED)
         program.has_printed = False
@@ -169,7 +169,7 @@ class Runner:
         if not names:
             return ""
         turn.warnings.append(
-            "the program keeps a file open between pieces, so it is started anew for each piece: "
+            "the program keeps a file open between pieces, so it is restarted for each piece: "
             "to start it only once, open and close its files inside the loop"
         )
         if self._end_loop(program, CLOSING_S):
@@ -212,12 +212,12 @@ class Runner:
                     if piece["command"] != self._command:
                         turn.warnings.append(
                             "a program that loops over swarm.pieces() starts once, so {} stays its first piece: "
-                            "take piece.path or piece.word in the loop, and leave {} out"
+                            "use piece.path or piece.word in the loop, and remove {}"
                         )
                     if stdout != program.stdout_inode and {"|", ">"} & set("".join(self._command)):
                         turn.warnings.append(
                             "the result of piece.done() does not pass through the | or > of the command: "
-                            "put that after `swarm map`, outside of the quotes"
+                            "put that after `swarm map`, outside the quotes"
                         )
                     return {
                         **{key: piece[key] for key in ("piece", "number", "word")},

@@ -132,7 +132,7 @@ test('the end of a map names changed packages, and a result that was only printe
   write({ 'main.py': 'import swarm\nprint(sum(int(piece.word) for piece in swarm.pieces()))' })
   await begin(['1..2'], PYTHON)
   const { warnings = [] } = await ended()
-  t.regex(warnings[0] ?? '', /has printed text, and a piece has no result/)
+  t.regex(warnings[0] ?? '', /printed text, but a piece has no result/)
   t.deepEqual(warnings.slice(1), ['packages differ from those of the project: six 1.17.0 instead of 1.16.0'])
 })
 
@@ -153,7 +153,7 @@ test('empty folders are named, but not those that were sent, or whose files were
   write({ 'in/a': '', 'in/b': '' })
   const line = 'mkdir -p full; touch full/{/}; rm {}; if [ {/} = b ]; then mkdir -p plots/b "$SWARM_OUTPUT/logs"; fi'
   await begin(['in/*'], ['sh', '-c', line])
-  t.like(await ended(), { done: 2, warnings: ['empty folders are not returned, such as logs/, plots/b/'] })
+  t.like(await ended(), { done: 2, warnings: ['empty directories are not returned, such as logs/, plots/b/'] })
 })
 
 test('a cache is named, unless it is in $SWARM_OUTPUT and so returned', async (t) => {
@@ -161,7 +161,7 @@ test('a cache is named, unless it is in $SWARM_OUTPUT and so returned', async (t
   node.room = 1
   const line = 'for at in . "$SWARM_OUTPUT/kept"; do mkdir -p "$at/.cache"; touch "$at/.cache/{}.npy"; done'
   await begin(['1..2'], ['sh', '-c', line])
-  const warnings = ['caches are not returned, such as .cache/: write results to another folder']
+  const warnings = ['caches are not returned, such as .cache/: write results to another directory']
   t.like(await ended(), { done: 2, warnings })
 })
 
