@@ -70,9 +70,9 @@ function files(folder: string): string[] {
 
 async function startTestnet(): Promise<Testnet> {
   const nat = NAT_MIXES.find((mix) => mix === options.nat)
-  if (nat === undefined) throw new Error(`--nat ${options.nat}: accepted are ${NAT_MIXES.join(', ')}`)
+  if (nat === undefined) throw new Error(`--nat ${options.nat}: expected one of ${NAT_MIXES.join(', ')}`)
   const start = performance.now()
-  print(pc.bold('Three providers and a requester, each behind a router at home, and two public nodes to meet at'))
+  print(pc.bold('Three providers and a requester, each behind a home NAT, and two public bootstrap nodes'))
   const shape = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat } }
   const testnet = await Testnet.up(shape, ({ node, status, router }) => {
     const place = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
@@ -83,8 +83,8 @@ async function startTestnet(): Promise<Testnet> {
 }
 
 function offerOf({ role }: NodePlan, status: NodeStatus): string {
-  if (role === 'meeting-point') return 'has a public address and offers nothing'
-  if (role === 'requester') return 'offers nothing and submits jobs'
+  if (role === 'meeting-point') return 'public bootstrap node and relay'
+  if (role === 'requester') return 'only submits jobs'
   const { units, runtimeMissing } = status.provider.settings
   return `offers ${units.map((unit) => `${unit.cpus} CPU, ${unit.memoryMib} MiB`).join('; ') || `nothing: ${runtimeMissing}`}`
 }
@@ -92,7 +92,7 @@ function offerOf({ role }: NodePlan, status: NodeStatus): string {
 async function stopTestnet(testnet: Testnet): Promise<void> {
   const start = performance.now()
   await testnet.down()
-  print(`  ${pc.green('✓')} nodes stopped, namespaces, tunnels and folders removed  ${since(start)}`)
+  print(`  ${pc.green('✓')} nodes stopped, namespaces, tunnels and directories removed  ${since(start)}`)
 }
 
 function nextSteps(testnet: Testnet, requester: NodePlan): void {
@@ -105,12 +105,14 @@ function nextSteps(testnet: Testnet, requester: NodePlan): void {
       `  ${at} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`
     )
     print(`  scripts/swarm-testnet status --dir ${testnet.dir}`)
-    print(`  scripts/swarm-testnet down --dir ${testnet.dir}      ${pc.dim('# the network is still up; this ends it')}`)
+    print(
+      `  scripts/swarm-testnet down --dir ${testnet.dir}      ${pc.dim('# the network is still up; this stops it')}`
+    )
     return
   }
-  print(`  npm run demo -- --keep          ${pc.dim('the same, and the network stays up for you')}`)
-  print(`  npm start                       ${pc.dim('join a network for real, and offer this machine')}`)
-  print(`  scripts/swarm run --help        ${pc.dim('your own program')}`)
+  print(`  npm run demo -- --keep          ${pc.dim('run the demo and keep the network running')}`)
+  print(`  npm start                       ${pc.dim('join a real network and offer this machine')}`)
+  print(`  scripts/swarm run --help        ${pc.dim('run your own program')}`)
 }
 
 /** The names of all nodes by their peer ids. */
@@ -193,25 +195,25 @@ async function main(): Promise<number> {
     ])
     left.abort()
     print()
-    print(pc.bold('How the providers reached each other'))
+    print(pc.bold('Connections between the providers'))
     for (const line of ways(requester, names)) print(`  ${line}`)
     const victim = await killed
     if (killed !== undefined)
       print(
-        `  ${pc.yellow('!')} ${victim === undefined ? 'no public node' : victim.name} was switched off while the program ran`
+        `  ${pc.yellow('!')} ${victim === undefined ? 'no public node' : victim.name} was killed while the program was running`
       )
     print()
-    print(pc.bold(`The result in ${relative(process.cwd(), output) || '.'}`))
+    print(pc.bold(`Results in ${relative(process.cwd(), output) || '.'}`))
     for (const line of files(output)) print(`  ${line}`)
     print()
-    print(pc.bold('The receipts, signed by both sides'))
+    print(pc.bold('Receipts, signed by both sides'))
     await runSwarm(requester, ['receipts', 'list'])
     return code
   } finally {
     left.abort()
     if (!options.keep) {
       print()
-      print(pc.bold('Taking the network down'))
+      print(pc.bold('Shutting down the network'))
       await stopTestnet(testnet)
     }
     nextSteps(testnet, requester)

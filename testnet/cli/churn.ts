@@ -35,7 +35,7 @@ async function churn(file: string, options: Options): Promise<void> {
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())
   const { events, durationMs, model } = schedule
-  log(`${model}: ${events.length} events over ${minutes(durationMs / options.speed)}; Ctrl+C ends it early`)
+  log(`${model}: ${events.length} events over ${minutes(durationMs / options.speed)}; press Ctrl+C to stop early`)
   let done = 0
   const onEvent = (event: DoneEvent): void => log(formatEvent(event, ++done, events.length))
   const report = await playSchedule(testnet, schedule, { speed: options.speed, onEvent, signal: stop.signal })
@@ -52,7 +52,7 @@ function read(file: string): Schedule {
     if (cause instanceof TextFileError) throw cause
     throw new TestnetError(
       'ERR_TESTNET_CHURN',
-      `${file} cannot be read (${(cause as Error).message}); \`swarm-testnet sim schedule SCENARIO > FILE\` makes one`,
+      `${file} cannot be read (${(cause as Error).message}); \`swarm-testnet sim schedule SCENARIO > FILE\` creates one`,
       { cause }
     )
   }
@@ -73,13 +73,13 @@ function formatReport(report: ChurnReport): string {
   return [
     table.toString(),
     `${prepared.stopped} nodes were stopped and ${prepared.started} started before the schedule began; ${newIdentities} returned with a new identity`,
-    `events began ${(lateMs.mean / 1000).toFixed(2)} s late on average, ${(lateMs.max / 1000).toFixed(2)} s at most`,
-    ...(partial ? [pc.yellow('ended early: not all of the schedule was played')] : []),
+    `events started ${(lateMs.mean / 1000).toFixed(2)} s late on average, ${(lateMs.max / 1000).toFixed(2)} s at most`,
+    ...(partial ? [pc.yellow('stopped early: the schedule was not completed')] : []),
     ...failures.map((failure) => pc.red(failure)),
     ...violations.map((violation) => pc.red(violation)),
     violations.length === 0
-      ? pc.green(`no broken invariant in ${lines} lines of event logs`)
-      : pc.red(`${violations.length} broken invariants in ${lines} lines of event logs`)
+      ? pc.green(`no invariant violations in ${lines} lines of event logs`)
+      : pc.red(`${violations.length} invariant violations in ${lines} lines of event logs`)
   ].join('\n')
 }
 
@@ -90,7 +90,7 @@ function minutes(ms: number): string {
 function speedOf(text: string): number {
   const value = Number(text)
   if (value > 0 && value <= 1e6) return value
-  throw new InvalidArgumentError('a number above 0 is accepted, like 60 for an hour in a minute.')
+  throw new InvalidArgumentError('expected a number above 0, like 60 for an hour in a minute.')
 }
 
 /** Writes a line about the progress to stderr. Stdout is for the result. */

@@ -45,7 +45,7 @@ function integer(least: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
     if (!Number.isInteger(value) || value < least)
-      throw new InvalidArgumentError(`a whole number of at least ${least} is accepted.`)
+      throw new InvalidArgumentError(`expected an integer of at least ${least}.`)
     return value
   }
 }
@@ -187,10 +187,7 @@ function homeOptions({ homes, nat = 'easy', meetingPoints, rate, delay }: UpOpti
       ...(delay === undefined ? {} : { delayMs: () => delay })
     }
   if (nat !== 'easy' || [meetingPoints, rate, delay].some((flag) => flag !== undefined))
-    throw new TestnetError(
-      'ERR_TESTNET_HOMES',
-      '--nat, --meeting-points, --rate and --delay are for networks of --homes'
-    )
+    throw new TestnetError('ERR_TESTNET_HOMES', '--nat, --meeting-points, --rate and --delay require --homes')
   return undefined
 }
 
@@ -252,7 +249,7 @@ function addressOf(testnet: Testnet, node: NodePlan): string {
 }
 
 function state(testnet: Testnet, node: NodePlan): string {
-  return testnet.running(node) ? 'does not answer' : 'down'
+  return testnet.running(node) ? 'not responding' : 'down'
 }
 
 function nextSteps(testnet: Testnet): string {

@@ -184,7 +184,7 @@ function addReaders(sim: Command): void {
 function partOf(text: string): { number: number; of: number } {
   const [, number = 0, of = 0] = (/^(\d{1,5})\/(\d{1,5})$/.exec(text) ?? []).map(Number)
   if (number >= 1 && number <= of) return { number, of }
-  throw new InvalidArgumentError('a part like 2/8 is accepted: the second of eight.')
+  throw new InvalidArgumentError('expected a shard like 2/8, the second of eight.')
 }
 
 function several(value: string, before: string[] = []): string[] {
@@ -194,13 +194,13 @@ function several(value: string, before: string[] = []): string[] {
 function seedOf(text: string): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && value < 2 ** 32) return value
-  throw new InvalidArgumentError('a whole number from 0 to 4294967295 is accepted.')
+  throw new InvalidArgumentError('expected an integer from 0 to 4294967295.')
 }
 
 function atLeast(least: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
     if (/^\d+$/.test(text) && value >= least) return value
-    throw new InvalidArgumentError(`a whole number of at least ${least} is accepted.`)
+    throw new InvalidArgumentError(`expected an integer of at least ${least}.`)
   }
 }

@@ -16,15 +16,15 @@ for (const [what, text] of [
 
 test('arrivals that make no sense are refused with their line', (t) => {
   for (const [text, message] of [
-    ['5\n3', /a\.txt, line 2: this is before the line above: sort them/],
-    ['1\n-2', /line 2: '-2' is no time/],
-    ['1\nsoon', /line 2: 'soon' is no time/],
+    ['5\n3', /a\.txt, line 2: this time is earlier than the previous one: sort the lines/],
+    ['1\n-2', /line 2: '-2' is not a time/],
+    ['1\nsoon', /line 2: 'soon' is not a time/],
     ['1,2\n3,4', /line 1: which of the 2 columns has the times\?/],
     ['job,gpus\na,4', /line 1: which of the 2 columns/],
     ['job;time\na;3.600', /line 2: '3\.600' may have a point or comma between thousands/],
     ['0\n1,5\n3', /line 2: it has 2 columns, and line 1 has 1/],
     ['time\n0,5\n1,5', /line 2: it has 2 columns/],
-    ['# nothing', /there is nothing in it/]
+    ['# nothing', /the file is empty/]
   ] as const)
     t.throws(() => readArrivals('a.txt', text), { instanceOf: UsageError, message }, text)
 })

@@ -16,15 +16,14 @@ const LATEST_MS = 30 * 365 * 86_400_000
 export function readArrivals(file: string, text: string): number[] {
   const { rows, separator } = readTable(text.replaceAll(/#.*/g, ''))
   const [first] = rows
-  if (first === undefined)
-    throw new UsageError(`${file}: there is nothing in it`, 'write one time in seconds on each line')
+  if (first === undefined) throw new UsageError(`${file}: the file is empty`, 'write one time in seconds on each line')
   const hasHeading = !first.cells.some(isTime)
   const names = first.cells.map((cell) => wordsOf(cell))
   const at = first.cells.length === 1 ? 0 : hasHeading ? names.findIndex((words) => NAMES.test(words.join(' '))) : -1
   if (at === -1)
     throw new UsageError(
       `${file}, line ${first.line}: which of the ${first.cells.length} columns has the times?`,
-      hasHeading ? `rename its heading: time` : 'leave only that column, or put a line with headings above: time'
+      hasHeading ? `rename its heading: time` : 'leave only that column, or add a header row: time'
     )
   const unitMs = hasHeading ? unitOf(names[at] ?? []) : undefined
   const below = hasHeading ? rows.slice(1) : rows
@@ -42,10 +41,11 @@ export function readArrivals(file: string, text: string): number[] {
     const moment = momentMs(cell, unitMs)
     if (moment === undefined || moment < 0)
       throw new UsageError(
-        `${file}, line ${line}: '${cell}' is no time of at least 0`,
+        `${file}, line ${line}: '${cell}' is not a time of at least 0`,
         'write seconds, or dates like 2026-01-31T10:00:00Z'
       )
-    if (moment < before) throw new UsageError(`${file}, line ${line}: this is before the line above: sort them`)
+    if (moment < before)
+      throw new UsageError(`${file}, line ${line}: this time is earlier than the previous one: sort the lines`)
     before = moment
     return moment
   })

@@ -46,7 +46,7 @@ test('zip takes lists side by side, and refuses lists of different lengths', (t)
     ['protocol.kad.k', [8, 20]],
     ['network.loss', ['0%']]
   ]
-  t.throws(() => cells(uneven, true), { message: /sweep\.network\.loss: 1 values beside 2/ })
+  t.throws(() => cells(uneven, true), { message: /sweep\.network\.loss: 1 values instead of 2/ })
 })
 
 test('an element of a list is named by class, kind or index, and a single word becomes the map that it is short for', (t) => {
@@ -70,10 +70,10 @@ for (const [field, value, message] of [
     500,
     /sweep\.protocol\.kad\.k: protocol\.kad\.k: 500 is not accepted; use a whole number from 1 to 256/
   ],
-  ['protocol.kad.z', 5, /the name of a field that there is/],
-  ['population.a.cuont', 5, /the name of a field that there is: count$/],
-  ['population.c.count', 5, /no c; there are a, b/],
-  ['population', 50, /population: this is a list; there are a, b, and then a field/],
+  ['protocol.kad.z', 5, /an existing field/],
+  ['population.a.cuont', 5, /an existing field: count$/],
+  ['population.c.count', 5, /no c; use one of a, b/],
+  ['population', 50, /population: this is a list; use one of a, b, followed by a field/],
   ['name.length', 5, /name is "base" and has no field length/]
 ] as const) {
   test(`${field} = ${value} is refused, with the name of the field`, (t) => {

@@ -75,7 +75,9 @@ function zipped(sweep: Sweep, at: (field: string) => string): Array<Array<[strin
   const length = sweep[0]?.[1].length ?? 1
   const other = sweep.find(([, values]) => values.length !== length)
   if (other !== undefined)
-    throw new UsageError(`${at(other[0])}: ${other[1].length} values beside ${length}; zipped lists are of one length`)
+    throw new UsageError(
+      `${at(other[0])}: ${other[1].length} values instead of ${length}; zipped lists must have the same length`
+    )
   return Array.from({ length }, (_, index) => sweep.map(([field, values]) => [field, values[index] as SweepValue]))
 }
 
@@ -98,7 +100,7 @@ export function withValue(file: ScenarioFile, field: string, value: SweepValue, 
 /** Names the field that was probably meant; all that there are if none is like it. */
 function knownField({ path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKeys): string {
   const known = keysAt(ScenarioSchema, path as FieldPath)
-  return `the name of a field that there is: ${nearestName(key, known) ?? known.join(', ')}`
+  return `an existing field: ${nearestName(key, known) ?? known.join(', ')}`
 }
 
 /**
@@ -139,7 +141,7 @@ function setElementField(list: unknown[], [which = '', ...rest]: string[], value
   const known = items.map((one, index) => nameOf(one) ?? String(index)).join(', ')
   if (item === undefined || rest.length === 0)
     throw new UsageError(
-      `${at}${which === '' ? 'this is a list' : `no ${which}`}; there are ${known}, and then a field`
+      `${at}${which === '' ? 'this is a list' : `no ${which}`}; use one of ${known}, followed by a field`
     )
   setField(item, rest, value, at)
 }

@@ -16,14 +16,14 @@ const WORDS: Readonly<Record<EndCause, string>> = {
   [EndCause.driverLost]: 'lost the lead',
   [EndCause.runtimeFailed]: 'lost Ray',
   [EndCause.lapsed]: 'lost a lease',
-  [EndCause.restarted]: 'lost a provider whose node started anew',
+  [EndCause.restarted]: 'lost a provider whose node restarted',
   [EndCause.released]: 'were released',
   [EndCause.noProvider]: 'found no provider',
   [EndCause.notStarted]: 'never started',
   [EndCause.withdrawn]: 'lost a provider that withdrew',
-  [EndCause.preparing]: 'ended in their preparation',
-  [EndCause.environmentFailed]: 'got no environment',
-  [EndCause.dataFailed]: 'got no data'
+  [EndCause.preparing]: 'ended during preparation',
+  [EndCause.environmentFailed]: 'failed to build their environment',
+  [EndCause.dataFailed]: 'failed to load their data'
 }
 
 /** All causes of some runs with their number of jobs, the most frequent first. */

@@ -66,7 +66,7 @@ export function planExperiment(
     const parts = estimates[index]?.parts.map(({ name, bytes }) => `${name} ${size(bytes)}`).join(', ')
     throw new UsageError(
       `this scenario needs about ${size(largest)} of memory (${parts}) and ${size(free)} are free`,
-      'take fewer nodes, or a shorter run'
+      'use fewer nodes, or a shorter run'
     )
   }
   const fitting = Math.max(1, Math.floor((free * 0.9) / largest))

@@ -40,7 +40,7 @@ export function rate(): z.ZodString {
 
 /** A part of a whole: from 0 to 1, or in percent. */
 export function part() {
-  const accepted = 'a part from 0 to 1, or in percent, like 0.15 or 15%'
+  const accepted = 'a fraction from 0 to 1, or a percentage, like 0.15 or 15%'
   const percent = z.string().regex(units.PART_PATTERN, { error: accepted })
   return z.union([z.number(), percent], { error: accepted }).refine(
     (given) => {
@@ -79,7 +79,7 @@ export function text(accepted: string): z.ZodString {
 
 /** A path, relative to the scenario's folder. */
 export function path(): z.ZodString {
-  return text("a path, relative to this file's folder")
+  return text("a path, relative to this file's directory")
 }
 
 /** A map that has no other fields than these. */

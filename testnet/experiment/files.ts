@@ -40,7 +40,7 @@ export class Files {
       bytes = readFileSync(this.resolve(path))
     } catch (cause) {
       const { code } = cause as NodeJS.ErrnoException
-      throw new UsageError(`${at}: ${this.resolve(path)} cannot be read (${code})`, 'name a file that is there', {
+      throw new UsageError(`${at}: ${this.resolve(path)} cannot be read (${code})`, 'check the path', {
         cause
       })
     }
@@ -64,13 +64,12 @@ export class Files {
       const row = words.map(Number)
       const where = `${path}, line ${index + 1}`
       const bad = row.findIndex((value) => !Number.isFinite(value) || value < 0)
-      if (bad !== -1) throw new UsageError(`${where}: '${words[bad]}' is no number of at least 0`)
+      if (bad !== -1) throw new UsageError(`${where}: '${words[bad]}' is not a number of at least 0`)
       const expected = width ?? rows[0]?.length ?? row.length
-      if (row.length !== expected)
-        throw new UsageError(`${where}: ${row.length} figures where ${expected} are expected`)
+      if (row.length !== expected) throw new UsageError(`${where}: ${row.length} values where ${expected} are expected`)
       rows.push(row)
     }
-    if (rows.length === 0) throw new UsageError(`${at}: there is nothing in ${path}`)
+    if (rows.length === 0) throw new UsageError(`${at}: ${path} is empty`)
     return rows
   }
 }

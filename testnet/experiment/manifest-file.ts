@@ -51,7 +51,7 @@ export function readManifest(path: string): ManifestFile {
 export function changedData({ data, read }: ManifestFile): string[] {
   return data.flatMap(({ path, sha256: expected }) => {
     const file = resolve(read.folder, path)
-    if (!existsSync(file)) return [`${file} is not there`]
+    if (!existsSync(file)) return [`${file} does not exist`]
     return sha256(readFileSync(file)) === expected ? [] : [`${file} has changed`]
   })
 }

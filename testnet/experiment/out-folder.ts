@@ -20,7 +20,7 @@ import { makeFolder } from '../../node/core/disk/folder.ts'
 /** Files and folders that an experiment writes. */
 const FILES = ['summary.json', 'metrics.csv', 'report.html', 'tables.tex', 'figures', 'inputs', 'manifest.json']
 
-const OTHER = 'name another folder with --out'
+const OTHER = 'choose another directory with --out'
 
 /**
  * Makes the folder if necessary, and checks that results can be written into it.
@@ -45,7 +45,7 @@ export async function prepareOutFolder(
     }
   }
   await makeFolder(folder).catch((cause: NodeJS.ErrnoException) => {
-    throw new UsageError(`--out: ${cause.path} cannot be made (${cause.code})`, OTHER, { cause })
+    throw new UsageError(`--out: ${cause.path} cannot be created (${cause.code})`, OTHER, { cause })
   })
   checkWritable(folder)
   return folder
@@ -60,7 +60,7 @@ function checkWritable(folder: string): void {
     rmdirSync(mkdtempSync(join(folder, '.swarm-')))
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
-    throw new UsageError(`--out: nothing can be written into ${folder} (${code})`, OTHER, { cause })
+    throw new UsageError(`--out: cannot write to ${folder} (${code})`, OTHER, { cause })
   }
 }
 

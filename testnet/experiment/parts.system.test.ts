@@ -62,7 +62,7 @@ test.serial(
     t.not(summary('cut'), summary('whole'))
     const again = await sim([...RUN, '--out', 'cut'])
     t.is(again.code, 0, again.err)
-    const [, finished] = /^(\d+) of 18 runs are finished already/m.exec(again.err) ?? []
+    const [, finished] = /^(\d+) of 18 runs are already finished/m.exec(again.err) ?? []
     t.true(Number(finished) >= 5 && Number(finished) < 18, again.err)
     t.is(summary('cut'), summary('whole'))
     t.false(existsSync(join(folder, 'cut', 'earlier')), 'the unfinished result was replaced')
@@ -79,7 +79,7 @@ test.serial(
     }
     const early = await sim(['merge', parts[0] as string, parts[2] as string, '--out', 'merged'])
     t.is(early.code, 2)
-    t.regex(early.err, /6 of 18 runs are in none of these folders: cell \d, seed \d/)
+    t.regex(early.err, /6 of 18 runs are in none of these directories: cell \d, seed \d/)
     const merged = await sim(['merge', ...parts, '--out', 'merged'])
     t.is(merged.code, 0, merged.err)
     t.is(summary('merged'), summary('whole'))
@@ -95,5 +95,5 @@ test.serial('a result has copies of its traces and modules, and can be verified 
   rmSync(join(folder, 'sent', 'inputs'), { recursive: true })
   const without = await sim(['verify', 'sent', '--seeds', '1'])
   t.is(without.code, 2)
-  t.regex(without.err, /online\.csv is not there/)
+  t.regex(without.err, /online\.csv does not exist/)
 })

@@ -29,22 +29,22 @@ export function checkPlausible(file: ScenarioFile, scenario: Scenario, at: Locat
 /** The reason why the scenario's own `churn` would have no effect: every class has its own. Undefined if it has one. */
 export function unusedChurn({ population }: ScenarioFile): string | undefined {
   if (typeof population === 'number' || population.some(({ churn }) => churn === undefined)) return undefined
-  return `every class has a churn of its own; use population.${population[0]?.class}.churn`
+  return `every class defines its own churn; use population.${population[0]?.class}.churn`
 }
 
 function checkJobs(file: ScenarioFile, { population, workload: { jobs } }: Scenario, at: LocateField): void {
   if (jobs === undefined) {
     const idle = (file.adversary ?? []).findIndex(({ kind }) => AGAINST_JOBS.has(kind))
-    const what = 'has nothing to do without jobs; add workload.jobs'
+    const what = 'has no effect without jobs; add workload.jobs'
     if (idle !== -1) throw new UsageError(`${at(['adversary', idle])}: a ${file.adversary?.[idle]?.kind} ${what}`)
     if (file.modules?.ranking !== undefined) throw new UsageError(`${at(['modules', 'ranking'])}: a ranking ${what}`)
-    if (file.prices !== undefined) throw new UsageError(`${at(['prices'])}: a price that moves ${what}`)
+    if (file.prices !== undefined) throw new UsageError(`${at(['prices'])}: dynamic pricing ${what}`)
     return
   }
   const providers = population.reduce((sum, { gpu, count }) => sum + (gpu === undefined ? 0 : count), 0)
   if (providers === 0)
     throw new UsageError(
-      `${at(['workload', 'jobs'])}: nobody offers GPUs for them; give a class of the population some, like gpu: A100:80GB:1`
+      `${at(['workload', 'jobs'])}: no node offers GPUs; add them to a population class, like gpu: A100:80GB:1`
     )
   if (jobs.nodes.least > providers)
     throw new UsageError(
@@ -84,7 +84,7 @@ function checkSchedules(file: ScenarioFile, scenario: Scenario, at: LocateField)
     const isOwn = Array.isArray(file.population) && file.population[first]?.churn !== undefined
     const where = at(isOwn ? ['population', first, 'churn'] : ['churn'])
     const asked = scenario.population.reduce((sum, each) => sum + (each.churn === churn ? each.count : 0), 0)
-    if (asked > nodes) throw new UsageError(`${where}: it has ${nodes} places for ${asked} nodes; take fewer nodes`)
+    if (asked > nodes) throw new UsageError(`${where}: it has ${nodes} slots for ${asked} nodes; use fewer nodes`)
     const endMs = durationMs(scenario)
     if (endMs > coveredMs)
       throw new UsageError(

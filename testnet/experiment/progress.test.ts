@@ -13,7 +13,7 @@ test('while a large network is made, the progress says so, and for how long', (t
   )
   const run = { task: { cell: 0, seed: 1 }, nowMs: 0, endMs: 1, events: 0, startedAt: 0 } as ActiveRun
   for (now of [0, 1_000, 70_000]) progress.update([run])
-  t.deepEqual(lines, ['making the nodes, 1 min 10 s so far'])
+  t.deepEqual(lines, ['creating the nodes, 1 min 10 s so far'])
   now = 80_000
   progress.update([{ ...run, nowMs: 1, endMs: 10 }])
   t.regex(lines.at(-1) ?? '', /^3\.3 % {2}0 of 3 runs/)

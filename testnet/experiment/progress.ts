@@ -58,7 +58,7 @@ export class Progress {
     }
     if (at - this.#drawnAt < (this.#sink.isTerminal ? REDRAW_INTERVAL_MS : LINE_INTERVAL_MS)) return
     this.#drawnAt = at
-    this.#draw(isMaking ? `making the nodes, ${duration(spent)} so far` : this.#line(underWay, spent))
+    this.#draw(isMaking ? `creating the nodes, ${duration(spent)} so far` : this.#line(underWay, spent))
   }
 
   #line(underWay: readonly ActiveRun[], spent: number): string {

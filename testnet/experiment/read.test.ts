@@ -142,7 +142,7 @@ for (const [what, text, message] of [
   [
     'a part above 1',
     small('network: {loss: 150%}'),
-    /:5: network\.loss: "150%" is not accepted; use a part from 0 to 1/
+    /:5: network\.loss: "150%" is not accepted; use a fraction from 0 to 1/
   ],
   [
     'most below least',
@@ -159,12 +159,12 @@ for (const [what, text, message] of [
   [
     'an attack on jobs that are not there',
     small('adversary: [{kind: liar, part: 10%}]'),
-    /:5: adversary\.0: a liar has nothing to do without jobs/
+    /:5: adversary\.0: a liar has no effect without jobs/
   ],
   [
     'jobs without GPUs',
     small().replace('lookups: {every: 5 min}', 'jobs: {every: 1h, duration: 1h}'),
-    /:4: workload\.jobs: nobody offers GPUs for them; .* gpu: A100:80GB:1/
+    /:4: workload\.jobs: no node offers GPUs; .* gpu: A100:80GB:1/
   ],
   [
     'jobs that are too large for all',
@@ -189,7 +189,7 @@ for (const [what, text, message] of [
   [
     'a churn for all that no class has',
     small('churn: ipfs-2022', '[{class: a, count: 3, churn: none}]'),
-    /:5: churn: every class has a churn of its own; use population\.a\.churn/
+    /:5: churn: every class defines its own churn; use population\.a\.churn/
   ],
   [
     'a distribution without its times',
@@ -232,14 +232,14 @@ test('traces, matrices and arrivals are read relative to the scenario, and mista
   })
   file('0 1\n2\n', 'uneven.txt')
   const uneven = small('network: {latency: {type: matrix, file: uneven.txt}}')
-  t.throws(() => resolved(uneven), { message: /uneven\.txt, line 2: 1 figures where 2 are expected/ })
+  t.throws(() => resolved(uneven), { message: /uneven\.txt, line 2: 1 values where 2 are expected/ })
 })
 
 test('a trace with too few places, or one that ends before the run, is refused with its line', (t) => {
   file('a,0,9000\nb,5,20\n', 'two.csv')
   const cells = (text: string): unknown => cellsOf(readScenario(file(text)))
   t.notThrows(() => cells(small('churn: trace:two.csv', '2')))
-  t.throws(() => cells(small('churn: trace:two.csv')), { message: /:5: churn: it has 2 places for 10 nodes/ })
+  t.throws(() => cells(small('churn: trace:two.csv')), { message: /:5: churn: it has 2 slots for 10 nodes/ })
   const long = small('', '[{class: a, count: 2, churn: "trace:two.csv"}]').replace('1.5h', '3h')
   t.throws(() => cells(long), { message: /:3: population\.0\.churn: it covers 9000 s of a run of 10980 s/ })
 })
@@ -284,7 +284,8 @@ test('providers, jobs and prices of the template can be used as they are', (t) =
 
 test('a comma for the point is refused with an example of what is accepted', (t) => {
   t.throws(() => resolved(small('network: {loss: "0,1%"}')), {
-    message: /:5: network\.loss: "0,1%" is not accepted; use a part from 0 to 1, or in percent, like 0\.15 or 15%$/
+    message:
+      /:5: network\.loss: "0,1%" is not accepted; use a fraction from 0 to 1, or a percentage, like 0\.15 or 15%$/
   })
   t.throws(() => resolved(small('network: {loss: 0,1}')), {
     message: /:5: network\.1: a comma ends a value; write numbers with a point, like 1\.5$/

@@ -80,5 +80,5 @@ export function seedsOf({ file }: Pick<ReadScenario, 'file'>, text: string | und
 }
 
 function badSeeds(text: string): UsageError {
-  return new UsageError(`--seeds: '${text}' is not accepted; use whole numbers like 0..9 or 1,2,7, none of them twice`)
+  return new UsageError(`--seeds: '${text}' is not accepted; use whole numbers like 0..9 or 1,2,7, without duplicates`)
 }

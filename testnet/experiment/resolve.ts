@@ -168,7 +168,7 @@ function latencySpec(given: LatencyFile, files: Files, at: LocateField): sim.Lat
       const delaysMs = files.rows(given.file, place).map((row) => row.map((value) => value * factor))
       if (delaysMs.length !== delaysMs[0]?.length)
         throw new UsageError(
-          `${place}: ${given.file} has ${delaysMs.length} rows of ${delaysMs[0]?.length}; a matrix is square`
+          `${place}: ${given.file} has ${delaysMs.length} rows of ${delaysMs[0]?.length}; the matrix must be square`
         )
       return { type: 'matrix', jitter: given.jitter ?? DEFAULT_JITTER, delaysMs }
     }

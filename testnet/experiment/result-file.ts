@@ -24,10 +24,14 @@ export function readResultFile<T extends ResultContent>(
   try {
     content = JSON.parse(readTextFile(file)) as ResultContent
   } catch (cause) {
-    throw new UsageError(`${file} is no ${name}: ${(cause as Error).message}`, 'name a folder that `sim run` wrote', {
-      cause
-    })
+    throw new UsageError(
+      `${file} is not a valid ${name}: ${(cause as Error).message}`,
+      'pass a directory that `sim run` wrote',
+      {
+        cause
+      }
+    )
   }
-  if (content.format !== format) throw new UsageError(`${file} is no ${name} of format ${format}`)
+  if (content.format !== format) throw new UsageError(`${file} is not a valid ${name} of format ${format}`)
   return { file, content: content as T }
 }

@@ -52,7 +52,7 @@ export function shortTraceWarnings(scenario: Scenario, runs: number): string[] {
     const { model, durationMs: coveredMs } = spec.schedule
     const shared = coveredMs === lengthMs ? 'all runs have the same churn' : 'runs share a part of their churn'
     return [
-      `${model} covers ${formatSpan(coveredMs)}, and each of ${runs} runs takes ${formatSpan(lengthMs)} of it: ${shared}, so intervals are too narrow; take a longer trace or shorter phases`
+      `${model} covers ${formatSpan(coveredMs)}, and each of ${runs} runs takes ${formatSpan(lengthMs)} of it: ${shared}, so intervals are too narrow; use a longer trace or shorter phases`
     ]
   })
 }
@@ -71,5 +71,5 @@ export function longJobsWarning(scenario: Scenario, edition = EDITION): string |
   const beforeMs = measuredFromMs(scenario)
   if (longestMs <= beforeMs + phases.measureMs / 4) return undefined
   const transition = `${Math.ceil((longestMs - phases.initMs) / 60_000)}m`
-  return `job_time and job_restarts are those of short jobs: jobs take up to ${formatSpan(longestMs)}, and the measured phase begins after ${formatSpan(beforeMs)}; set phases.transition to ${transition}, or take shorter jobs`
+  return `job_time and job_restarts are those of short jobs: jobs take up to ${formatSpan(longestMs)}, and the measured phase begins after ${formatSpan(beforeMs)}; set phases.transition to ${transition}, or use shorter jobs`
 }

@@ -72,6 +72,6 @@ async function startDelay({ bridge, port, namespace, link }: Cable, delays: Dela
   child.stdout.destroy()
   child.unref()
   if (!started)
-    throw new TestnetError('ERR_TESTNET_COMMAND', 'a line with a delay needs python3 and the device /dev/net/tun')
+    throw new TestnetError('ERR_TESTNET_COMMAND', 'a link with a delay needs python3 and the device /dev/net/tun')
   await command('ip', ['-n', bridge, 'link', 'set', inner, 'netns', namespace, 'name', link])
 }

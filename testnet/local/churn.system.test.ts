@@ -103,7 +103,7 @@ test('[needs root] real nodes follow a churn schedule with crash, hang, leave, r
   const few = schedule(4, [], [])
   await t.throwsAsync(playSchedule(testnet, few), {
     code: 'ERR_TESTNET_CHURN',
-    message: /4 places and the testnet 3 providers: .*up --peers 4/
+    message: /4 nodes, but the testnet has 3 providers: .*up --peers 4/
   })
   await testnet.down()
   t.false(existsSync(join(dir, 'net')), 'data folders of earlier identities are removed with the testnet')

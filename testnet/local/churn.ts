@@ -80,7 +80,7 @@ class SchedulePlayer {
     if (this.#places.length < schedule.nodes)
       throw new TestnetError(
         'ERR_TESTNET_CHURN',
-        `the schedule has ${schedule.nodes} places and the testnet ${this.#places.length} providers: take it down and bring one up with \`swarm-testnet up --peers ${schedule.nodes}\``
+        `the schedule has ${schedule.nodes} nodes, but the testnet has ${this.#places.length} providers: stop it and start a new one with \`swarm-testnet up --peers ${schedule.nodes}\``
       )
     this.#identity = new Int32Array(schedule.nodes)
     this.#queue = this.#places.map(() => Promise.resolve())

@@ -87,7 +87,7 @@ export class Homes {
     if (code !== 0)
       throw new TestnetError(
         'ERR_TESTNET_COMMAND',
-        `a network of homes was not removed: see \`ip netns\`, ${this.#plan.id}`
+        `an emulated home network was not removed: see \`ip netns\`, ${this.#plan.id}`
       )
   }
 }

@@ -15,7 +15,7 @@ test('a testnet that an earlier version has started can be opened', (t) => {
   writeFileSync(join(dir, 'testnet.json'), JSON.stringify(state))
   const testnet = Testnet.open(dir)
   t.is(testnet.routerOf(testnet.node('amber-newt')), undefined)
-  t.throws(() => testnet.node('kelp-puffin'), { message: /there are amber-newt$/ })
+  t.throws(() => testnet.node('kelp-puffin'), { message: /the nodes are amber-newt$/ })
 })
 
 test('nodes at homes have the settings of people’s own nodes, and only the meeting points are public', (t) => {

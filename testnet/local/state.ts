@@ -32,7 +32,7 @@ export function readState(dir: string): TestnetState | undefined {
   } catch (cause) {
     throw new TestnetError(
       'ERR_TESTNET_STATE',
-      `${fileOf(dir)} is damaged; look at it, then remove the folder ${dir}`,
+      `${fileOf(dir)} is corrupt; inspect it, then remove the directory ${dir}`,
       { cause }
     )
   }

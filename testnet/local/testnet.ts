@@ -57,11 +57,14 @@ export class Testnet {
    */
   static async up(options: TestnetOptions, progress: UpProgress = () => {}): Promise<Testnet> {
     if (process.getuid?.() !== 0)
-      throw new TestnetError('ERR_TESTNET_ROOT', 'a testnet makes network namespaces and needs root: run it with sudo')
+      throw new TestnetError(
+        'ERR_TESTNET_ROOT',
+        'a testnet creates network namespaces and needs root: run it with sudo'
+      )
     if (readState(options.dir) !== undefined) {
       throw new TestnetError(
         'ERR_TESTNET_EXISTS',
-        `a testnet runs in ${options.dir} already: end it with \`swarm-testnet down\`, or choose another folder with --dir`
+        `a testnet is already running in ${options.dir}: stop it with \`swarm-testnet down\`, or choose another directory with --dir`
       )
     }
     const testnet = new Testnet(options.dir, { plan: planTestnet(options), processes: {} })
@@ -91,7 +94,7 @@ export class Testnet {
     if (found !== undefined) return found
     throw new TestnetError(
       'ERR_TESTNET_NODE',
-      `no node '${which}': there are ${this.nodes.map((node) => node.name).join(', ')}`
+      `no node '${which}': the nodes are ${this.nodes.map((node) => node.name).join(', ')}`
     )
   }
 
@@ -130,7 +133,7 @@ export class Testnet {
       if (status !== undefined) return status
       throw new TestnetError(
         'ERR_TESTNET_NODE',
-        `${node.name} runs and does not answer: end it first with \`swarm-testnet kill ${node.name}\``
+        `${node.name} is running but not responding: kill it first with \`swarm-testnet kill ${node.name}\``
       )
     }
     // Whoever has a network file needs no address.
@@ -142,13 +145,15 @@ export class Testnet {
       `${node.name} to answer`,
       async () => {
         if (!isAlive(id))
-          throw new TestnetError('ERR_TESTNET_START', `${node.name} ended while it started:\n${logTail(node)}`)
+          throw new TestnetError('ERR_TESTNET_START', `${node.name} exited during startup:\n${logTail(node)}`)
         return await this.status(node)
       },
       START_MS
     ).catch((cause: Error) => {
       if (!isAlive(id)) throw cause
-      throw new TestnetError('ERR_TESTNET_START', `${cause.message}; its log says last:\n${logTail(node)}`, { cause })
+      throw new TestnetError('ERR_TESTNET_START', `${cause.message}; last lines of its log:\n${logTail(node)}`, {
+        cause
+      })
     })
   }
 
@@ -201,7 +206,7 @@ export class Testnet {
   async hang(node: NodePlan): Promise<void> {
     const id = this.#state.processes[node.index]
     if (id === undefined || !signalProcess(id, 'SIGSTOP'))
-      throw new TestnetError('ERR_TESTNET_NODE', `${node.name} does not run and cannot hang`)
+      throw new TestnetError('ERR_TESTNET_NODE', `${node.name} is not running, so it cannot be suspended`)
     await until(`${node.name} to stop`, () => isStopped(id) || !isAlive(id) || undefined)
   }
 
@@ -250,7 +255,7 @@ export class Testnet {
     if (router !== undefined) return router
     throw new TestnetError(
       'ERR_TESTNET_NO_ROUTER',
-      `${node.name} is behind no router: cut the node itself, or make a network of homes with \`swarm-testnet up --homes 3\``
+      `${node.name} is not behind a router: cut the node itself, or emulate home networks with \`swarm-testnet up --homes 3\``
     )
   }
 

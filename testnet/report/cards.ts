@@ -51,10 +51,10 @@ export function seriesCard(metric: string, groups: readonly Group[], stretches: 
     })
   )
   if (lines.length === 0) return ''
-  const whose = labels.length > 0 && !isByLabel ? ' Here only in all.' : ''
+  const whose = labels.length > 0 && !isByLabel ? ' Only the total is shown.' : ''
   const plot = {
     name: metricTitle(metric),
-    xName: 'time of the run',
+    xName: 'simulated time',
     yName: axis(metric),
     lines,
     xKind: 'time' as const,
@@ -139,7 +139,7 @@ function cdfPlot(
   const plot = {
     name: metricTitle(metric),
     xName: `${unit === '' ? metricTitle(metric) : `${metricTitle(metric)}, ${unit}`}${cut}`,
-    yName: 'part of all',
+    yName: 'fraction of total',
     lines,
     xKind: isLog ? ('log' as const) : ('linear' as const),
     isPart: true,

@@ -31,7 +31,7 @@ export function plotCards(
   const byLabel = [...labels].map(([metric, all]) => {
     const isNumbered = all.every((label) => /^\d+$/.test(label))
     const { outcomes: first, name: cell } = groups[0] as Group
-    const whose = groups.length > 1 ? ` Only of the first cell, ${cell}.` : ''
+    const whose = groups.length > 1 ? ` First cell only: ${cell}.` : ''
     return isNumbered ? bucketCard(metric, all, first, whose) : labelledCdfCard(metric, all, first, whose)
   })
   return {
@@ -104,7 +104,7 @@ function heat(row: SummaryRow, summary: Summary, [down, across]: [string, string
   const name = `${metricTitle(nameOf(row))}${unit === '' ? '' : `, ${unit}`}`
   return card(
     name,
-    `${metricOf(row.metric)?.what ?? ''} Values of one colour may differ by chance alone.`,
+    `${metricOf(row.metric)?.what ?? ''} Values of the same color may differ by chance alone.`,
     heatMap({
       name,
       xName: names.get(across) ?? across,

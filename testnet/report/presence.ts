@@ -37,7 +37,7 @@ export function presencePlot({ name, rows, classes, endMs, stretches = [] }: Pre
     y,
     xTick: (ms: number) => formatMoment(ms, endMs),
     yTick: formatTick,
-    xName: 'time of the run',
+    xName: 'simulated time',
     yName: 'nodes'
   }
   return picture(

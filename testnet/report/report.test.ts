@@ -93,7 +93,7 @@ test('the nodes online of a single cell have a line for each class, and those of
   t.regex(single, />all<.*>home<.*>server</s)
   const sweep = seriesCard('nodes_online', [group('k = 8'), group('k = 20')], [])
   t.is(linesIn(sweep), 2)
-  t.regex(sweep, /by class\. Here only in all\./)
+  t.regex(sweep, /by class\. Only the total is shown\./)
 })
 
 test('a sweep shows long times in minutes, and phases that differ as a range', (t) => {

@@ -44,12 +44,12 @@ export function writeReport({ experiment, finished, manifest }: ReportParts): st
     `<p class="facts">${escaped(subtitle(experiment, finished, manifest))}</p>`,
     summary.cells.length === 1 ? headTiles(summary) : '',
     section('Cells side by side', sweepCards(experiment, summary), note),
-    section('Over the run', [...presenceCards(groups, first), ...plots.series], note),
+    section('Time series', [...presenceCards(groups, first), ...plots.series], note),
     section('Distributions', plots.distributions, note),
     '<h2>Figures</h2>',
     ...groups.map(({ name: cell, outcomes: own }) => endsParagraph(cell, endsLine(own))),
     cellTables(summary),
-    '<h2>How to make this again</h2>',
+    '<h2>How to reproduce</h2>',
     reproduction(manifest, finished)
   ]
   return `<!doctype html>
@@ -75,7 +75,7 @@ function badges({ cells }: Experiment, { summary, outcomes }: ExperimentResult):
   const broken = violations.filter(({ expected }) => !expected)
   const made = violations.length - broken.length
   const invariants = (isChecked: boolean): string => {
-    if (!isChecked) return state('', 'no machines of Swarm ran: no invariants to check')
+    if (!isChecked) return state('', 'no Swarm state machines ran: no invariants to check')
     if (broken.length === 0)
       return state('good', `${made === 0 ? '' : 'all other '}invariants I1–I9 hold in all ${outcomes.length} runs`)
     const [first] = broken
@@ -137,7 +137,7 @@ function reproduction(manifest: Manifest, finished: ExperimentResult): string {
     '',
     `commit ${code.commit}${code.dirty ? ', with changes' : ''}; package-lock ${code.lockfileSha256.slice(0, 16)}`,
     `Node ${machine.node}, V8 ${machine.v8}, ${machine.platform}, ${machine.cores} x ${machine.cpu}`,
-    `${formatSpan(totals.wallMs)} of wall time, ${formatSpan(totals.cpuMs)} of processor time, at most ${Math.ceil(totals.maxRssBytes / 1e6)} MB`,
+    `${formatSpan(totals.wallMs)} of wall time, ${formatSpan(totals.cpuMs)} of CPU time, at most ${Math.ceil(totals.maxRssBytes / 1e6)} MB`,
     ...data.map(({ path, bytes, sha256 }) => `data ${path}: ${bytes} bytes, sha256 ${sha256}`)
   ]
   const resolved = JSON.stringify(manifest.cells[0]?.resolved, undefined, 2)

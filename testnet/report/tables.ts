@@ -45,7 +45,7 @@ function tableOf(keys: readonly SummaryRow[], cells: readonly SummaryCell[]): st
     return `<tr><td>${escaped(nameOf(key))}</td>${fields.join('')}<td>${escaped(unitOf(key.unit))}</td><td class="what">${escaped(metricOf(key.metric)?.what ?? '')}</td></tr>`
   })
   const head = heads.map((text) => `<th class="n">${escaped(text)}</th>`).join('')
-  return `<div class="wide"><table><thead><tr><th>metric</th>${head}<th>unit</th><th>what it is</th></tr></thead><tbody>${body.join('')}</tbody></table></div>`
+  return `<div class="wide"><table><thead><tr><th>metric</th>${head}<th>unit</th><th>description</th></tr></thead><tbody>${body.join('')}</tbody></table></div>`
 }
 
 /** A folded table of all runs with their trace hashes. */

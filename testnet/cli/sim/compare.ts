@@ -76,7 +76,7 @@ function confounders(a: string, b: string, chosen: ReadonlyArray<[number, number
     seeds.map((seed) => runs.find((run) => run.cell === cell && run.seed === seed)?.scheduleSha256)
   return [
     ...(differ(phases) ? ['A and B have different phases: totals grow with the length of a run'] : []),
-    ...(differ(churn) ? ['A and B had different churn, which causes a part of the differences'] : [])
+    ...(differ(churn) ? ['A and B had different churn, which explains some of the differences'] : [])
   ]
 }
 
@@ -104,7 +104,7 @@ function pairs(left: Summary, right: Summary, { cellA, cellB }: CompareFlags): A
 function cellOf({ cells }: Summary, cell: number, where: string): Summary['cells'][number] {
   const found = cells.find((each) => each.cell === cell)
   if (found !== undefined) return found
-  throw new UsageError(`${where} has no cell ${cell}; there are ${cells.map((each) => each.cell).join(', ')}`)
+  throw new UsageError(`${where} has no cell ${cell}; the cells are ${cells.map((each) => each.cell).join(', ')}`)
 }
 
 function readSummary(path: string): { file: string; content: Summary } {

@@ -34,9 +34,9 @@ export function runInteropScript(file: string, flags: InteropFlags): Promise<voi
       { head: 'message', right },
       { head: 'topic', least: 8 },
       { head: 'from', leaveOut: 1, right },
-      { head: 'to the last', right },
+      { head: 'max latency', right },
       { head: 'p50', leaveOut: 2, right },
-      { head: 'duplicates a node', leaveOut: 3, right },
+      { head: 'duplicates per node', leaveOut: 3, right },
       { head: 'reached', right }
     ]
     out.line(table(out, columns, rows))

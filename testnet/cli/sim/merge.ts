@@ -38,8 +38,8 @@ export function mergeParts(folders: readonly string[], flags: MergeFlags): Promi
     if (missing.length > 0) {
       const named = missing.slice(0, MAX_NAMED).map(({ cell, seed }) => `cell ${cell}, seed ${seed}`)
       throw new UsageError(
-        `${missing.length} of ${tasksOf(experiment).length} runs are in none of these folders: ${named.join('; ')}${missing.length > MAX_NAMED ? '; …' : ''}`,
-        'name the folders of all parts, and repeat the command of a part that was interrupted'
+        `${missing.length} of ${tasksOf(experiment).length} runs are in none of these directories: ${named.join('; ')}${missing.length > MAX_NAMED ? '; …' : ''}`,
+        'pass the directories of all parts, and rerun any part that was interrupted'
       )
     }
     const folder = await prepareOutFolder(flags.out ?? join('out', name))
@@ -58,11 +58,11 @@ function checkSame({ manifest: first }: ManifestFile, { manifest }: ManifestFile
   const { commit } = codeOf()
   if (manifest.code.commit !== commit)
     throw new UsageError(
-      `${path} was made by commit ${manifest.code.commit}, and this is ${commit}`,
+      `${path} was created by commit ${manifest.code.commit}, and this is ${commit}`,
       'use the same version'
     )
   const key = ({ cells, seeds, data }: typeof first): string =>
     JSON.stringify([seeds, cells.map(({ sha256 }) => sha256), data.map(({ sha256 }) => sha256)])
   if (key(manifest) !== key(first))
-    throw new UsageError(`${path} has another scenario, sweep or seeds`, 'name only parts of one experiment')
+    throw new UsageError(`${path} has a different scenario, sweep or seeds`, 'pass only parts of one experiment')
 }

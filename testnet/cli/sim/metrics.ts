@@ -23,7 +23,7 @@ export function listMetrics(flags: { json?: true }): Promise<void> {
           { head: 'metric' },
           { head: 'kind', leaveOut: 1 },
           { head: 'unit', leaveOut: 2 },
-          { head: 'what it is', wraps: true }
+          { head: 'description', wraps: true }
         ],
         rows
       )

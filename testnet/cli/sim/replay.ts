@@ -26,7 +26,7 @@ export function replayRun(path: string, flags: ReplayFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err, json }) => {
     const file = readManifest(path)
     const changed = changedData(file)
-    if (changed.length > 0) throw new UsageError(changed.join('; '), 'bring back the files that the manifest names')
+    if (changed.length > 0) throw new UsageError(changed.join('; '), 'restore the files that the manifest lists')
     const run = file.manifest.runs.find(({ cell, seed }) => cell === flags.cell && seed === (flags.seed ?? seed))
     const cell = file.cells.find(({ index }) => index === flags.cell)
     if (run === undefined || cell === undefined)

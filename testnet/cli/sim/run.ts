@@ -83,7 +83,7 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
       if (aside !== undefined) output.err.line(`earlier results were moved to ${aside}`)
       if (missingLetters !== '')
         output.err.line(
-          `no font of this machine has ${missingLetters}: figures/*.pdf have boxes there. Install a font that has them, and run this again`
+          `no installed font has ${missingLetters}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
         )
     }
     // Parts are merged later, and an unfinished experiment can go on.
@@ -114,7 +114,7 @@ async function doRuns(
   const runs = all - known.length
   const whole = cells.length === 1 ? '' : `${cells.length} cells x ${seeds.length} seeds, `
   const many = part === undefined ? whole : `${whole}part ${part.number} of ${part.of}, `
-  if (known.length > 0) err.line(`${known.length} of ${all} runs are finished already, and are not done again`)
+  if (known.length > 0) err.line(`${known.length} of ${all} runs are already finished and will be skipped`)
   err.line(
     `${experiment.read.file.name}: ${many}${runs} ${runs === 1 ? 'run' : 'runs'} on ${workers} ${workers === 1 ? 'thread' : 'threads'}`
   )
@@ -185,7 +185,7 @@ class FirstTable {
 /** Runs the first seed of each cell twice, and compares the traces. */
 async function isDeterministic({ read, cells, seeds }: Experiment, { err }: Output): Promise<boolean> {
   const seed = seeds[0] as number
-  err.line(`seed ${seed} runs twice first, to see whether both runs are the same`)
+  err.line(`seed ${seed} runs twice first, to check determinism`)
   const progress = new Progress(err, cells.length)
   for (const { cell, scenario } of cells) {
     const task = { cell: cell.index, rep: 0, seed, file: cell.file, folder: read.folder }
@@ -216,7 +216,7 @@ function printEnd(
   if (wasInterrupted) err.line(yellow(`interrupted: ${runs.finished} of ${runs.planned} runs are finished`))
   if (runs.finished === 0) return
   const rate = Math.round((events / Math.max(1, wallMs)) * 1000).toLocaleString('en-US')
-  err.line(`${events.toLocaleString('en-US')} events in ${duration(wallMs)}, ${rate} a second`)
+  err.line(`${events.toLocaleString('en-US')} events in ${duration(wallMs)}, ${rate} per second`)
   const broken = violations.filter(({ expected }) => !expected)
   const made = violations.length - broken.length
   if (made > 0) err.line(`${made} invariants were broken by adversaries, as expected`)

@@ -28,7 +28,7 @@ test('`sim schedule` writes a file that scenarios can use, follows the seed, and
   const schedule = readSchedule('stdout', first.stdout)
   t.deepEqual([schedule.nodes, schedule.durationMs, schedule.seed], [10, 5 * 3_600_000, 3])
   t.true(schedule.events.some(({ event, t: at }) => event === 'hang' && at === 3_600_000))
-  t.regex(first.stderr, /ipfs-2022 \+ mass-leave, seed 3: 10 places, \d+ online at the start, \d+ events in 18000 s/)
+  t.regex(first.stderr, /ipfs-2022 \+ mass-leave, seed 3: 10 nodes, \d+ online at the start, \d+ events in 18000 s/)
   writeFileSync(join(dir, 'drawn.jsonl'), first.stdout)
   const replayed = make(
     'b.yaml',

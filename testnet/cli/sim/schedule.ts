@@ -27,7 +27,7 @@ export function writeSchedule(file: string, flags: ScheduleFlags): Promise<void>
     for (const line of scheduleLines(schedule)) out.line(line)
     const { model, nodes, online, events, durationMs } = schedule
     err.line(
-      `${model}, seed ${seed}: ${nodes} places, ${online.length} online at the start, ${events.length} events in ${durationMs / 1000} s`
+      `${model}, seed ${seed}: ${nodes} nodes, ${online.length} online at the start, ${events.length} events in ${durationMs / 1000} s`
     )
   })
 }

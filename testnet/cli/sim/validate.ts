@@ -41,9 +41,9 @@ export function validateRows(ids: string[], flags: ValidateFlags): Promise<void>
   return runAction(flags.json, async (output) => {
     const unknown = ids.filter((id) => !CHECKS.some((check) => check.id === id))
     if (unknown.length > 0)
-      throw new UsageError(`${unknown.join(', ')}: no such row; there are ${CHECKS.map(({ id }) => id).join(', ')}`)
+      throw new UsageError(`${unknown.join(', ')}: no such row; the rows are ${CHECKS.map(({ id }) => id).join(', ')}`)
     const rows = await answerRows(ids, flags, output)
-    if (flags.report !== undefined) output.err.line(`${flags.report} and its manifest are written`)
+    if (flags.report !== undefined) output.err.line(`wrote ${flags.report} and its manifest`)
     output.out.line(
       output.json
         ? JSON.stringify(
@@ -88,14 +88,14 @@ async function answerRows(
 
 async function otherNode(path: string): Promise<Resources['otherNode']> {
   const found = await nodeAt(path).catch((cause: unknown) => {
-    throw new UsageError(`--node ${path}: ${(cause as Error).message}`, 'name the program file of another Node', {
+    throw new UsageError(`--node ${path}: ${(cause as Error).message}`, 'pass the path of another Node.js executable', {
       cause
     })
   })
   if (found.v8 === process.versions.v8)
     throw new UsageError(
       `--node ${path} has the same V8 as this Node, ${found.v8}`,
-      'name a Node of another major version'
+      'use a different major version of Node.js'
     )
   return found
 }
@@ -122,7 +122,7 @@ function rowsOf(beside: string, seed: number): TimedRow[] {
   const before = JSON.parse(readTextFile(beside)) as ValidationManifest
   if (before.format === VALIDATION_FORMAT && before.seed === seed) return before.rows
   throw new UsageError(
-    `${beside} has answers of another seed than ${seed}; answer all rows, or name another file for the report`
+    `${beside} has results for a seed other than ${seed}; run all rows, or choose another file for the report`
   )
 }
 

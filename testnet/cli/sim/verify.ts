@@ -30,7 +30,7 @@ export function verifyManifest(path: string, flags: VerifyFlags): Promise<void> 
   return runAction(flags.json, async (output) => {
     const file = readManifest(path)
     const changed = changedData(file)
-    if (changed.length > 0) throw new UsageError(changed.join('; '), 'bring back the files that the manifest names')
+    if (changed.length > 0) throw new UsageError(changed.join('; '), 'restore the files that the manifest lists')
     // An interrupted experiment has seeds without a finished run.
     const isFinished = (each: number): boolean =>
       file.manifest.runs.some(({ seed, partial }) => seed === each && !partial)
@@ -92,7 +92,7 @@ function printResult(rows: readonly Verified[], { out, err, json }: Output): num
   err.line(
     different.length === 0
       ? `all ${rows.length} hashes are the same`
-      : `${different.length} of ${rows.length} hashes differ: the code or the data has changed, or the simulator has a fault`
+      : `${different.length} of ${rows.length} hashes differ: the code or the data has changed, or the simulator has a bug`
   )
   return different.length === 0 ? 0 : FOUND_EXIT_CODE
 }

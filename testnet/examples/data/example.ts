@@ -55,7 +55,7 @@ async function fetched({ network, jobs }: StepRun): Promise<{ bytes: number; fro
     return progresses.length === 2 ? { progresses, size: data[0]?.sizeBytes ?? 0 } : undefined
   }
   // A busy member may answer too late, and is asked again.
-  const { progresses, size } = await until('both members to say what they have of their data', ask)
+  const { progresses, size } = await until('both members to report their download progress', ask)
   return {
     bytes: progresses.reduce((sum, { fetchedBytes }) => sum + fetchedBytes, 0),
     fromMembers: progresses.reduce((sum, { fromMembersBytes }) => sum + fromMembersBytes, 0),
@@ -76,7 +76,7 @@ async function onLine({ namespace }: NodePlan, how: 'add' | 'change' | 'del', ..
 /** Two providers train on a data set of the requester while it arrives. */
 export const example: Example = {
   about:
-    'A Parquet data set on the requester’s disk streams to two providers while they train; the second run has it cached',
+    'A Parquet dataset on the requester’s disk streams to two providers while they train; the second run has it cached',
   network: { providers: 2 },
   steps: [
     {
@@ -84,7 +84,7 @@ export const example: Example = {
       args: (network) => run('--output', madeIn(network), '--', 'python', 'make.py', SEED),
       check: ({ network }, expect) => {
         const shards = readdirSync(corpus(network)).filter((name) => name.endsWith('.parquet'))
-        expect('24 shards came back', shards.length === 24, shards.join(' '))
+        expect('24 shards were downloaded', shards.length === 24, shards.join(' '))
       }
     },
     {
@@ -94,7 +94,7 @@ export const example: Example = {
         {
           when: { event: 'job:progress' },
           do: async ({ requester }) => await shape(requester, 'change', FASTER_RATE),
-          what: `the requester's line is ${FASTER_RATE.rate} now`
+          what: `the requester's bandwidth is now ${FASTER_RATE.rate}`
         }
       ],
       args: train,
@@ -105,15 +105,11 @@ export const example: Example = {
           result.rows === ROWS && result.members === 2,
           JSON.stringify(result)
         )
-        expect(
-          'training began before all of the data was there',
-          result.here_at_first_batch < 1,
-          JSON.stringify(result)
-        )
+        expect('training started before the download finished', result.here_at_first_batch < 1, JSON.stringify(result))
         expect('the model learned', result.accuracy > 0.9, String(result.accuracy))
         const { bytes, fromMembers, size } = await fetched(step)
-        expect('each member has all of it', bytes >= 2 * size, `${bytes} of ${2 * size} bytes`)
-        expect('each member fetched a part from the other', fromMembers > size / 4, `${fromMembers} bytes`)
+        expect('each member has the whole dataset', bytes >= 2 * size, `${bytes} of ${2 * size} bytes`)
+        expect('each member downloaded a part from the other', fromMembers > size / 4, `${fromMembers} bytes`)
       }
     },
     {
@@ -122,7 +118,7 @@ export const example: Example = {
       check: async (step, expect) => {
         expect('every row was read', (step.json('result.json') as Result).rows === ROWS)
         const { bytes, size } = await fetched(step)
-        expect('the second run fetched nothing', bytes <= 0.01 * size, `${bytes} bytes`)
+        expect('the second run downloaded nothing', bytes <= 0.01 * size, `${bytes} bytes`)
       }
     },
     {

@@ -6,7 +6,7 @@ import type { Example } from '../runner/definition.ts'
 
 /** A chat model is fine-tuned through OpenAI's API while it answers, and then answers in both ways. */
 export const example: Example = {
-  about: 'A tiny chat model is fine-tuned through OpenAI’s API on one provider while it answers on another',
+  about: 'A tiny chat model is fine-tuned through OpenAI’s API on one provider while it is served on another',
   network: { providers: 2 },
   withoutRay: true,
   prepare: async ({ folder, say, signal }) => {
@@ -26,7 +26,7 @@ export const example: Example = {
       },
       check: ({ stdout }, expect) => {
         const [before = '', after = ''] = stdout.split('\n').filter((line) => line.includes(' answers '))
-        expect('the model knew nothing of pirates', !before.includes('Arr!'), before)
+        expect('the base model does not answer like a pirate', !before.includes('Arr!'), before)
         expect('the fine-tuned model answers like a pirate', /^ft:tiny:pirate:\w+ answers 'Arr/.test(after), after)
       }
     },

@@ -13,7 +13,7 @@ interface Result {
 
 /** Fine-tunes a model with LoRA on one of two providers, from a job file. */
 export const example: Example = {
-  about: 'A small transformer is fine-tuned with low-rank adapters on a provider; the adapter alone comes back',
+  about: 'A small transformer is fine-tuned with LoRA on a provider; only the adapter is downloaded',
   network: { providers: 2 },
   steps: [
     {
@@ -23,13 +23,13 @@ export const example: Example = {
       check: ({ json, find, output }, expect) => {
         const { loss_before: before, loss_after: after, ...rest } = json('result.json') as Result
         expect('the loss on unseen questions fell to less than half', after < before / 2, `from ${before} to ${after}`)
-        expect('the base model was not touched', rest.base_unchanged)
+        expect('the base model is unchanged', rest.base_unchanged)
         const [adapter = ''] = find('adapter.pt')
         const bytes = adapter === '' ? 0 : statSync(join(output, adapter)).size
-        expect('the adapter came back', bytes > 0 && bytes === rest.adapter_bytes, `${bytes} bytes`)
+        expect('the adapter was downloaded', bytes > 0 && bytes === rest.adapter_bytes, `${bytes} bytes`)
         const share = rest.adapter_parameters / rest.base_parameters
         expect('it is a tenth of the base model', share < 0.1, `${(100 * share).toFixed(1)} %`)
-        expect('no other weights came back', find('*.pt').length === 1)
+        expect('no other weights were downloaded', find('*.pt').length === 1)
       }
     }
   ]

@@ -28,21 +28,20 @@ function step(name: string, ...command: string[]): Step {
     check: ({ find, output, stdout }, expect) => {
       const ranks = find('rank.json').map((file) => JSON.parse(readFileSync(join(output, file), 'utf8')) as Rank)
       const places = ranks.map(({ rank, world }) => `${rank} of ${world}`).sort()
-      expect('two providers make one training', places.join() === '0 of 2,1 of 2', places.join())
+      expect('two providers join one training run', places.join() === '0 of 2,1 of 2', places.join())
       expect('they end with the same weights', new Set(ranks.map(({ weights }) => String(weights))).size === 1)
       expect(
-        'each has half of the steps',
+        'each runs half of the steps',
         ranks.every(({ steps }) => steps === 8),
         ranks.map(({ steps }) => steps).join()
       )
-      expect('nobody is told of two trainings', !stdout.includes('trains a separate model'))
+      expect('there is no warning about separate training runs', !stdout.includes('trains a separate model'))
     }
   }
 }
 
 export const example: Example = {
-  about:
-    'Lightning, accelerate and the Trainer of transformers on two providers, without a word about them in the programs',
+  about: 'Lightning, Accelerate and the Transformers Trainer on two providers, with no code changes',
   network: { providers: 3 },
   steps: [
     step('lightning', 'python', 'train_lightning.py'),

@@ -13,7 +13,7 @@ async function becomeNewcomer({ testnet, requester }: ExampleNetwork): Promise<v
   await testnet.replaceNode(requester)
   await testnet.start(requester)
   await until(
-    'the newcomer to be in',
+    'the new node to join',
     async () => ((await testnet.status(requester))?.connectedPeers ?? 0) > 0 || undefined,
     90_000
   )
@@ -37,7 +37,7 @@ const signed = (name: string): Example['steps'][number] => ({
 /** An open network: strangers, keepers and seeds, but no address that anybody has to know. */
 export const example: Example = {
   about:
-    'An open network: a newcomer types no address, runs a job at a stranger, and gets in again after all seeds have gone',
+    'An open network: a new node joins without an address, runs a job on a stranger’s machine, and another joins after all original bootstrap nodes are gone',
   network: { providers: 2, homes: { nat: 'easy', meetingPoints: 4 }, prepare: found },
   steps: [
     {
@@ -46,14 +46,17 @@ export const example: Example = {
       args: ['status', '--json'],
       check: (run, expect) => {
         const { connectedPeers, networkFile } = statusOf(run)
-        expect('it is in the network, with nothing typed', connectedPeers > 0)
-        expect('it has the file of five keepers', networkFile?.keepers.length === 5 && networkFile.version === 1)
+        expect('it joined without a bootstrap address', connectedPeers > 0)
+        expect(
+          'it has the network file with five maintainers',
+          networkFile?.keepers.length === 5 && networkFile.version === 1
+        )
       }
     },
     {
       name: 'job at a stranger',
       args: ['run', '--', 'python', '-c', 'print("hello from", 6 * 7)'],
-      check: ({ stdout }, expect) => expect('a stranger ran it', stdout.includes('hello from 42'), stdout)
+      check: ({ stdout }, expect) => expect('a stranger’s node ran the job', stdout.includes('hello from 42'), stdout)
     },
     {
       name: 'draft',
@@ -86,11 +89,11 @@ export const example: Example = {
           const all = await Promise.all(testnet.nodes.map(async (node) => await testnet.status(node)))
           return all.every((status) => status?.networkFile?.version === 2) || undefined
         }
-        expect('all nodes have the new version', await until('version 2 to reach everybody', areAll, 60_000))
+        expect('all nodes have the new version', await until('version 2 to reach all nodes', areAll, 60_000))
       }
     },
     {
-      name: 'all seeds of the first file die',
+      name: 'all bootstrap nodes of the first network file are killed',
       before: async (network) => {
         for (const node of network.testnet.nodes.filter(isPublic).slice(0, -1)) await network.testnet.kill(node)
         await becomeNewcomer(network)
@@ -98,8 +101,8 @@ export const example: Example = {
       args: ['status', '--json'],
       check: (run, expect) => {
         const { connectedPeers, networkFile } = statusOf(run)
-        expect('a newcomer with the first file still gets in', connectedPeers > 0)
-        expect('it has found the second one', networkFile?.version === 2)
+        expect('a new node with the first network file can still join', connectedPeers > 0)
+        expect('it received the second version', networkFile?.version === 2)
       }
     }
   ]

@@ -18,8 +18,8 @@ function step(name: string, flags: readonly string[], { command, comesBack, says
     args: [...RUN, ...flags, '--', ...command.split(' ')],
     check: ({ find, stdout }, expect) => {
       for (const file of comesBack) expect(`${file} came back`, find(file).length > 0, find('**').join(', '))
-      if (says !== undefined) expect(`it says ${says}`, stdout.includes(says))
-      expect('nobody is told of several trainings', !stdout.includes('trains a separate model'))
+      if (says !== undefined) expect(`it prints ${says}`, stdout.includes(says))
+      expect('there is no warning about separate training runs', !stdout.includes('trains a separate model'))
     }
   }
 }
@@ -37,7 +37,7 @@ const LOST_PROVIDER: Step = {
     const again = steps.findIndex((step, at) => step <= (steps[at - 1] ?? 0))
     const [last = 0, first = 0] = steps.slice(again - 1)
     expect(
-      `it goes on at step ${first} on the other provider, and ${last - first + 1} steps are lost`,
+      `it resumes at step ${first} on the other provider, and ${last - first + 1} steps are lost`,
       again > 0 && first > 1
     )
     expect('no more than two checkpoints are lost', last - first < 2 * CHECKPOINT_EVERY)
@@ -63,14 +63,14 @@ function summary(results: readonly StepResult[]): string[] {
       .filter((name) => (find(name) ?? find(name + ON_TWO)) !== undefined)
       .map((name) => row(name, shown(find(name)), shownOnTwo(name))),
     '',
-    `${results.length - failed.length} of ${results.length} runs went well`,
+    `${results.length - failed.length} of ${results.length} runs succeeded`,
     ...failed.map(({ reason }) => reason)
   ]
 }
 
 /** Scripts as the introductions of their libraries have them. None of them knows Swarm. */
 export const example: Example = {
-  about: 'Thirty ordinary scripts run unchanged, and what they write comes back under its own name',
+  about: 'Thirty ordinary scripts run unchanged, and their output files are downloaded with their original names',
   network: { providers: 2, memoryMib: 3000 },
   prepare: async ({ folder, say, signal }) => {
     // They share one environment, but each is resolved for what it imports.

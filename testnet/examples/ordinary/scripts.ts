@@ -12,7 +12,7 @@ export interface Script {
 }
 
 /** On machines without a shared disk it is the same at home. A later attempt of a job has the files of all members. */
-const OWN_FOLDERS = 'rank 0 alone writes the model, and the other provider looks for it in a folder of its own'
+const OWN_FOLDERS = 'only rank 0 writes the model, and the other provider looks for it in a separate directory'
 
 export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   trainer: {

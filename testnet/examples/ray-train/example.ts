@@ -13,7 +13,7 @@ interface Epoch {
 /** Ray Train on two providers, one of which is killed. */
 export const example: Example = {
   about:
-    'Ray Train on two providers with checkpoints in the run’s storage; one is killed, and the run goes on on the other',
+    'Ray Train on two providers with checkpoints in the job’s storage; one is killed, and training resumes on the other',
   network: { providers: 2, memoryMib: 3000 },
   steps: [
     {
@@ -35,17 +35,17 @@ export const example: Example = {
         const workers = history.map((one) => one.workers)
         expect('every epoch ran once', history.every(({ epoch }, at) => epoch === at) && history.length === EPOCHS)
         expect(
-          'it began on two providers and ended on one',
+          'it started on two providers and ended on one',
           workers[0] === 2 && workers.at(-1) === 1,
           workers.join(' ')
         )
         const [first, last] = [history[0]?.loss ?? 0, history.at(-1)?.loss ?? 1]
         expect('the loss fell', last < first / 5, `from ${first} to ${last}`)
-        expect('the last checkpoint came back', find('state.pt').length === 1)
+        expect('the last checkpoint was downloaded', find('state.pt').length === 1)
         const reported = events.findLast(({ event }) => event === 'job:progress')
         const { epoch, loss, samples_per_s: speed } = (reported?.['metrics'] ?? {}) as Record<string, number>
         expect(
-          'the requester was told of the last epoch, its loss and samples per second',
+          'the requester received the last epoch, its loss and samples per second',
           epoch === EPOCHS - 1 && Number(loss) > 0 && Number(speed) > 0,
           JSON.stringify(reported)
         )

@@ -67,7 +67,8 @@ async function buildAlone(
   const dir = await mkdtemp(join(tmpdir(), 'swarm-environment-'))
   const { config } = resolveConfig({ env: { HOME: process.env['HOME'] }, flags: { dataDir: dir } })
   const environments = await openEnvironments(config, await probeHost(config, OWNER), systemClock)
-  if (environments === undefined) throw new Error('this machine cannot build environments: `npm run doctor` says why')
+  if (environments === undefined)
+    throw new Error('this machine cannot build environments: run `npm run doctor` for details')
   try {
     const digest = packagesId(digestOfText(text), withoutRay)
     const log = (_event: string, { line }: Record<string, unknown>): void => {

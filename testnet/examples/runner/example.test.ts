@@ -24,7 +24,7 @@ test('an unknown example is refused with the names of all examples, and a wrong 
   })
   await t.throwsAsync(loadExample('two', path), {
     code: 'ERR_EXAMPLE_UNKNOWN',
-    message: /its folder has no example\.ts/
+    message: /its directory has no example\.ts/
   })
   await t.throwsAsync(loadExample('../one', path), { code: 'ERR_EXAMPLE_UNKNOWN' })
   await t.throwsAsync(loadExample('one', path), { code: 'ERR_EXAMPLE_SHAPE' })
@@ -64,6 +64,6 @@ test('an example that needs more memory than is free says so and starts nothing'
     onEvent: () => {}
   })
   t.false(report.ok)
-  t.regex(report.reason, /^this example needs 1000000000 MiB of free memory, and there are \d+: /)
+  t.regex(report.reason, /^this example needs 1000000000 MiB of free memory, but only \d+ MiB are free: /)
   t.deepEqual(readdirSync(dir), [])
 })

@@ -36,7 +36,7 @@ export async function loadExample(
 ): Promise<{ example: Example; folder: string }> {
   const names = exampleNames(folder)
   if (!names.includes(name)) {
-    const others = readdirSync(folder).includes(name) ? ' (its folder has no example.ts)' : ''
+    const others = readdirSync(folder).includes(name) ? ' (its directory has no example.ts)' : ''
     throw new ExampleError('ERR_EXAMPLE_UNKNOWN', `no example '${name}'${others}; there are: ${names.join(', ')}`)
   }
   const file = join(folder, name, 'example.ts')

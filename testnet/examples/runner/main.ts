@@ -33,7 +33,7 @@ function onEvent(event: ExampleEvent): void {
     case 'summary':
       return print(event.text)
     case 'kept':
-      print(`\nThe network still runs. You can use it with`)
+      print(`\nThe network is still running. You can use it with`)
       print(`  scripts/swarm-testnet exec --dir ${event.text} requester scripts/swarm job list`)
       return print(`  scripts/swarm-testnet down --dir ${event.text}      ${pc.dim('# ends it')}`)
   }
@@ -46,14 +46,14 @@ function printEnd(report: ExampleReport): void {
   if (report.ok)
     return print(`${pc.green('ok')}: ${report.checks.length} checks in ${seconds}; results are in ${output}`)
   print(`${pc.red('failed')} after ${seconds}: ${report.reason}`)
-  print(pc.dim(`what came back is in ${output}`))
+  print(pc.dim(`downloaded files are in ${output}`))
 }
 
 /** The steps with these names, or all. */
 function stepsNamed({ steps }: Example, names: readonly string[] | undefined): readonly Step[] {
   const known = steps.map(({ name }) => name)
   const unknown = names?.find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`there is no step '${unknown}'; there are ${known.join(', ')}`)
+  if (unknown !== undefined) throw new Error(`unknown step '${unknown}'; available steps: ${known.join(', ')}`)
   return steps.filter(({ name }) => names?.includes(name) ?? true)
 }
 
@@ -76,8 +76,8 @@ async function main(): Promise<number> {
   const left = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
-      if (!left.signal.aborted) print(`\n${pc.bold('ending the example and removing its network')}`)
-      left.abort(new Error('you ended it'))
+      if (!left.signal.aborted) print(`\n${pc.bold('stopping the example and removing its network')}`)
+      left.abort(new Error('interrupted'))
     })
   }
   const report = await runExample({

@@ -67,7 +67,7 @@ export class ExampleNetwork {
     const found = view.members.find(({ roles }) =>
       part === 'other' ? !roles.includes('driver') : roles.includes(part === 'lead' ? 'driver' : part)
     )
-    if (found === undefined) throw new Error(`${view.job} has no member that is its ${part}`)
+    if (found === undefined) throw new Error(`${view.job} has no member with the role ${part}`)
     return this.byPeer(found.peer)
   }
 

@@ -123,7 +123,7 @@ class ExampleRun {
         { slackMs: 5_000 }
       )
       this.#expect(
-        'no invariant is broken in what all nodes wrote',
+        'the event logs of all nodes satisfy the invariants',
         violations.length === 0,
         violations.map(describeViolation).join('; ')
       )
@@ -221,8 +221,9 @@ class ExampleRun {
     const find = (name: string): string[] => globSync(`**/${name}`, { cwd: output }).sort()
     const read = (name: string): string => {
       const [found, ...others] = find(name)
-      if (found === undefined) throw new Error(`no ${name} came back in ${output}`)
-      if (others.length > 0) throw new Error(`several files ${name} came back: ${[found, ...others].join(', ')}`)
+      if (found === undefined) throw new Error(`no ${name} was downloaded to ${output}`)
+      if (others.length > 0)
+        throw new Error(`several files named ${name} were downloaded: ${[found, ...others].join(', ')}`)
       return readFileSync(join(output, found), 'utf8')
     }
     const json = (name: string): unknown => JSON.parse(read(name))
@@ -274,7 +275,7 @@ function checkMemory(neededMib: number): void {
   if (freeMib < neededMib)
     throw new ExampleError(
       'ERR_EXAMPLE_MEMORY',
-      `this example needs ${neededMib} MiB of free memory, and there are ${freeMib}: end other programs, or use a larger machine`
+      `this example needs ${neededMib} MiB of free memory, but only ${freeMib} MiB are free: close other programs, or use a larger machine`
     )
 }
 

@@ -37,7 +37,7 @@ export async function pythonWith(
 ): Promise<Python> {
   const packages = await buildEnvironment(requirements, say, signal, true)
   const environment = await findEnvironment()
-  if (environment === undefined) throw new Error('Ray is not installed: `npm run setup` does it')
+  if (environment === undefined) throw new Error('Ray is not installed: run `npm run setup`')
   // What Ray's own environment has is not installed again.
   const shared = globSync(join(environment.path, 'lib', 'python*', 'site-packages'))
   return {

@@ -15,8 +15,8 @@ test('the picture has each replica and request, and counts answers that broke of
     lost: 'amber-otter',
     lostAt: 4000
   })
-  t.regex(picture, /1 answers, 1 broken off; first word after 1\.5 s/)
-  for (const text of ['amber-otter: ready for 4.0 s', 'birch-lynx: ready for 9.0 s', 'written in 4.5 s'])
+  t.regex(picture, /1 responses, 1 interrupted; first token after 1\.5 s/)
+  for (const text of ['amber-otter: ready for 4.0 s', 'birch-lynx: ready for 9.0 s', 'generated in 4.5 s'])
     t.true(picture.includes(text), text)
   t.notRegex(picture, /NaN|undefined/)
 })

@@ -80,8 +80,8 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     const top = requestsTop + visitors.indexOf(visitor) * LANE
     const colour = error === '' ? COLOURS.writing : COLOURS.lost
     return [
-      bar(top, from, first, COLOURS.waiting, `first word after ${seconds(first - from)}`),
-      bar(top, first, to, colour, error === '' ? `written in ${seconds(to - first)}` : error)
+      bar(top, from, first, COLOURS.waiting, `first token after ${seconds(first - from)}`),
+      bar(top, first, to, colour, error === '' ? `generated in ${seconds(to - first)}` : error)
     ]
   })
 
@@ -115,7 +115,7 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     label(
       24,
       54,
-      `${whole} answers, ${requests.length - whole} broken off; first word after ${seconds(median)} (median)`,
+      `${whole} responses, ${requests.length - whole} interrupted; first token after ${seconds(median)} (median)`,
       {
         class: 'name'
       }
@@ -124,7 +124,7 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     legend(replicasTop - 12, ['loading', 'ready', 'silent']),
     label(24, requestsTop - 12, 'Requests', heading),
     legend(requestsTop - 12, ['waiting', 'writing', 'lost']),
-    label(24, waitsTop - 12, 'Time to the first word', heading),
+    label(24, waitsTop - 12, 'Time to first token', heading),
     ...rows,
     ...names,
     ...lanes,

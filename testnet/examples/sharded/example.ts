@@ -17,7 +17,7 @@ const CAP_MIB = 2800
 
 /** A model that runs out of memory on one provider and is trained on two. */
 export const example: Example = {
-  about: `A model whose parameters and optimiser state exceed a provider's ${CAP_MIB} MiB: killed on one, trained on two`,
+  about: `A model whose parameters and optimizer state exceed a provider's ${CAP_MIB} MiB: killed on one, trained on two`,
   network: { providers: 2, memoryMib: CAP_MIB },
   steps: [
     {
@@ -25,7 +25,11 @@ export const example: Example = {
       args: ['run', 'job.yaml', '--nodes', '1'],
       exitCode: 137,
       check: ({ stderr, find }, expect) => {
-        expect('Swarm says what was missing', stderr.includes(`out of memory: cap ${CAP_MIB} MiB`), stderr.slice(-600))
+        expect(
+          'Swarm reports the memory limit',
+          stderr.includes(`out of memory: cap ${CAP_MIB} MiB`),
+          stderr.slice(-600)
+        )
         expect('nothing was trained', find('stage.json').length === 0)
       }
     },

@@ -11,7 +11,7 @@ interface Rank {
 
 /** DistributedDataParallel with torchrun, on two of three providers. */
 export const example: Example = {
-  about: 'Plain DistributedDataParallel by torchrun, a process on each of two providers, without a line of Ray',
+  about: 'Plain DistributedDataParallel with torchrun, one process on each of two providers, without Ray code',
   network: { providers: 3 },
   steps: [
     {
@@ -22,12 +22,12 @@ export const example: Example = {
       ],
       check: ({ find, output, stdout }, expect) => {
         const ranks = find('rank.json').map((file) => JSON.parse(readFileSync(join(output, file), 'utf8')) as Rank)
-        expect('two processes were one group', ranks.length === 2 && ranks.every(({ world }) => world === 2))
+        expect('two processes formed one process group', ranks.length === 2 && ranks.every(({ world }) => world === 2))
         expect('they end with the same weights', new Set(ranks.map(({ weights }) => weights)).size === 1)
         const { loss = [] } = ranks[0] ?? {}
         const [first = 0, last = 0] = [loss[0], loss.at(-1)]
         expect('the loss fell', last < first * 0.7, `from ${first} to ${last}`)
-        expect('the model came back, from rank 0', find('model.pt').length === 1)
+        expect('the model was downloaded from rank 0', find('model.pt').length === 1)
         const providers = new Set([...stdout.matchAll(/^\[(.+?)\] +rank \d of 2/gm)].map(([, provider]) => provider))
         expect('each rank’s lines begin with its provider', providers.size === 2, [...providers].join(', '))
       }

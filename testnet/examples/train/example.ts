@@ -13,7 +13,7 @@ export const example: Example = {
         const [first = 0, last = 0] = [loss[0], loss.at(-1)]
         expect('the loss fell', last < first, `from ${first} to ${last}`)
         expect('two providers computed', new Set(providers).size === 2, providers.join(', '))
-        expect('the weights came back', find('weights.npy').length === 1)
+        expect('the weights were downloaded', find('weights.npy').length === 1)
       }
     }
   ]

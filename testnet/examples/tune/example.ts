@@ -7,7 +7,7 @@ import type { Example } from '../runner/definition.ts'
 /** The same search twice: with Ray Tune in one job, and as a study on three providers, one of which is killed. */
 export const example: Example = {
   about:
-    'Ray Tune in a gang; then a study of 30 trials over three providers: Bayesian search, early stopping, and one provider dies',
+    'Ray Tune in a multi-node job; then a study of 30 trials over three providers: Bayesian search, early stopping, and one provider dies',
   network: { providers: 3 },
   steps: [
     {
@@ -18,8 +18,8 @@ export const example: Example = {
       ],
       check: ({ stdout, find }, expect) => {
         const [, loss = '9'] = /best loss ([0-9.]+) with/.exec(stdout) ?? []
-        expect('Ray Tune found a point that learned something', Number(loss) < Math.LN2, loss)
-        expect('what it keeps of each trial came back', find('params.json').length === 4)
+        expect('Ray Tune found a configuration that learns', Number(loss) < Math.LN2, loss)
+        expect('the results of each trial were downloaded', find('params.json').length === 4)
       }
     },
     {
@@ -40,7 +40,7 @@ export const example: Example = {
         const { trials, best, asha } = study
         const of = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
         expect(
-          'all trials came to an end',
+          'all trials finished',
           trials.length === 30 && of('completed') + of('stopped') === 30,
           `${of('completed')} completed, ${of('stopped')} stopped, ${of('failed')} failed`
         )
@@ -51,10 +51,10 @@ export const example: Example = {
           `trial ${best}: ${won?.value}`
         )
         const share = study.steps / (30 * (asha?.max ?? 1))
-        expect('most of the work was saved', share <= 0.6, `${Math.round(share * 100)} % of the steps`)
+        expect('early stopping saved most of the work', share <= 0.6, `${Math.round(share * 100)} % of the steps`)
         const moved = trials.filter(({ losses }) => losses > 0)
         expect(
-          'a provider died, and its trials went on elsewhere',
+          'a provider died, and its trials resumed on other providers',
           lost.length === 1 && moved.length > 0,
           moved.map(({ number, providers }) => `${number}: ${providers.join(' → ')}`).join('; ')
         )
@@ -66,7 +66,7 @@ export const example: Example = {
         for (const name of ['study.svg', 'study.md', 'trials.csv', 'best.json'])
           expect(`${name} is there`, existsSync(join(output, name)))
         expect(
-          'the picture shows the best',
+          'the plot shows the best trial',
           readFileSync(join(output, 'study.svg'), 'utf8').includes(`trial ${best}: `)
         )
       }
