@@ -5,12 +5,13 @@ import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
 import { COMMON_GROUP } from './command/help.ts'
-import { addJobCommands, addJobShortcuts } from './job/commands.ts'
+import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFlags, several } from './run/submission/flags.ts'
 import { addServeCommands } from './serve/commands.ts'
+import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
 import { addStepsCommands } from './step-runs/commands.ts'
 import { addTuneCommands } from './tune/commands.ts'
@@ -47,7 +48,7 @@ function addJobGroup(program: Command): void {
       () =>
         `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running`
     )
-  addJobShortcuts(program)
+  addShortcuts(program)
   addNotebookCommand(program)
   addJobCommands(program)
   addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)

@@ -1,4 +1,4 @@
-/** `swarm job` with its subcommands, and the shortcuts `swarm ps`, `logs`, `cancel`, `exec` and `ssh`. */
+/** `swarm job` with its subcommands. */
 import { Argument, type Command, Option } from 'commander'
 import { below, HELP_COMMAND } from '../command/command.ts'
 import { addRunFlags } from '../run/submission/flags.ts'
@@ -6,13 +6,13 @@ import { addRunFlags } from '../run/submission/flags.ts'
 const JOB = new Argument('<job>', 'job id, id prefix, or name')
 const RANK = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
 
-const LIST = 'list recent jobs'
-const EXEC = 'run a command or a shell in a running job'
+export const LIST = 'list recent jobs'
+export const EXEC = 'run a command or a shell in a running job'
 const list = () => import('./list.ts')
 const exec = () => import('./exec.ts')
 const manage = () => import('./manage.ts')
 
-function asList(command: Command): Command {
+export function asList(command: Command): Command {
   return command
     .option('-a, --all', 'list all jobs, not only recent ones')
     .option('-n, --limit <N>', 'maximum number of jobs (default: 20)')
@@ -22,40 +22,23 @@ function asList(command: Command): Command {
     .option('--grep <TEXT>', 'only jobs whose name or command contains this text')
 }
 
-function asLogs(command: Command): Command {
+export function asLogs(command: Command): Command {
   return command
     .addArgument(JOB)
     .option('-f, --follow', 'stream new output until the log is complete')
     .option('--raw', 'print the log unchanged, without provider labels')
 }
 
-function asStop(command: Command): Command {
+export function asStop(command: Command): Command {
   return command.argument('<job...>', JOB.description).option('--no-wait', 'do not wait for the jobs to stop')
 }
 
-function asShell(command: Command): Command {
+export function asShell(command: Command): Command {
   return command
     .usage('<job> [--rank N] [-- COMMAND [ARGS…]]')
     .addArgument(JOB)
     .argument('[command...]', 'command and its arguments (default: an interactive shell)')
     .addOption(RANK)
-}
-
-export function addJobShortcuts(program: Command): void {
-  const shortcuts = () => import('./shortcuts.ts')
-  const add = below(program)
-  asList(add('ps', LIST).runs(list, 'listJobs'))
-  asLogs(add('logs', 'print the logs of a job or service').runs(shortcuts, 'logs'))
-  asStop(add('cancel', 'stop jobs and download their output files').runs(shortcuts, 'cancel'))
-  asShell(add('exec', EXEC).runs(exec, 'execInJob').takesCommand())
-    // Typed from habit, as for `docker exec -it`. Input is always passed on, and a terminal is detected.
-    .addOption(new Option('-i, --interactive').hideHelp())
-    .addOption(new Option('-t, --tty').hideHelp())
-  asShell(
-    add('ssh', 'connect to a running job with SSH')
-      .runs(() => import('./ssh.ts'), 'sshToJob')
-      .takesCommand()
-  ).addHelpText('after', '\nNeeds no entry in ~/.ssh/config. For scp, rsync and editors: swarm ssh-config')
 }
 
 export function addJobCommands(program: Command): void {

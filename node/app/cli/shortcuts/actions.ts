@@ -5,9 +5,9 @@ import { UsageError } from '../command/errors.ts'
 import { connect, placeFlags } from '../connection/connect.ts'
 import { shellWord } from '../format/text.ts'
 import { showServiceLogs } from '../serve/logs.ts'
-import { type LogsFlags, showLogs } from './logs.ts'
-import { stopJobs } from './manage.ts'
-import { resolveJob } from './resolve.ts'
+import { type LogsFlags, showLogs } from '../job/logs.ts'
+import { stopJobs } from '../job/manage.ts'
+import { resolveJob } from '../job/resolve.ts'
 
 /** The command that manages each kind of workload. */
 const COMMANDS = { service: 'serve', map: 'map', study: 'tune', pipeline: 'pipeline' } as const
