@@ -84,7 +84,7 @@ export class Uploads {
   #find(id: string): Upload {
     const upload = this.#open.get(id)
     if (upload === undefined)
-      throw new SwarmError('UploadError', 'ERR_UPLOAD_GONE', 'this upload is no longer there: drop the folder again')
+      throw new SwarmError('UploadError', 'ERR_UPLOAD_GONE', 'this upload no longer exists: drop the directory again')
     return upload
   }
 }

@@ -38,7 +38,7 @@ export interface ReachView extends Reach {
   router?: PortMappingView
 }
 
-const LISTED = "its address is listed in BitTorrent's public DHT, where newcomers find it (not with --no-public-dht)"
+const LISTED = "its address is listed in BitTorrent's public DHT, where new nodes find it (disable with --no-public-dht)"
 
 export function describeReach(facts: ReachFacts): { kind: ReachKind; text: string } {
   const { udp, isPublic, relays, seenAs, connectedPeers, publicDht } = facts
@@ -48,10 +48,10 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
   }
   if (connectedPeers === 0) {
     const why = publicDht?.problem === undefined ? '' : `, and ${publicDht.problem}`
-    return { kind: ReachKind.unknown, text: `not known yet: no other node has been met${why}` }
+    return { kind: ReachKind.unknown, text: `not known yet: no peer is connected${why}` }
   }
   if (seenAs === undefined && udp === '' && relays.length === 0)
-    return { kind: ReachKind.local, text: 'from the local network; no node outside of it has been met' }
+    return { kind: ReachKind.local, text: 'from the local network; no peer outside it has been seen' }
   const barrier = seenAs === undefined ? 'firewall' : 'router'
   const { kind, where, means } = BEHIND[udp]
   if (relays.length === 0)
@@ -64,18 +64,18 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
 
 /** What is said of a node that others cannot connect to directly, by what UDP can do there. */
 const BEHIND: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; means: string }>> = {
-  '': { kind: ReachKind.relayed, where: '', means: 'others reach this node over relays' },
-  [UdpReach.open]: { kind: ReachKind.punched, where: ' that lets UDP in', means: 'jobs with others work' },
-  [UdpReach.easy]: { kind: ReachKind.punched, where: ' that can be punched', means: 'jobs with others work' },
+  '': { kind: ReachKind.relayed, where: '', means: 'others reach this node through relays' },
+  [UdpReach.open]: { kind: ReachKind.punched, where: ' that lets UDP in', means: 'multi-node jobs work' },
+  [UdpReach.easy]: { kind: ReachKind.punched, where: ' that allows hole punching', means: 'multi-node jobs work' },
   [UdpReach.hard]: {
     kind: ReachKind.relayed,
-    where: ' that cannot be punched',
-    means: 'jobs with others work over relays'
+    where: ' that prevents hole punching',
+    means: 'multi-node jobs work through relays'
   },
   [UdpReach.none]: {
     kind: ReachKind.noUdp,
     where: ' that blocks UDP',
-    means: 'this machine takes one-provider jobs only'
+    means: 'this machine accepts only single-node jobs'
   }
 }
 
@@ -84,6 +84,6 @@ function describePublic({ udp, seenAs, forwardedPort }: ReachFacts): { kind: Rea
   const isForwarded = seenAs !== undefined || forwardedPort !== undefined
   const where = isForwarded ? `behind a router that forwards ${port}` : 'at a public address'
   return udp === UdpReach.none
-    ? { kind: ReachKind.noUdp, text: `${where}, but UDP is blocked: this machine takes one-provider jobs only` }
+    ? { kind: ReachKind.noUdp, text: `${where}, but UDP is blocked: this machine accepts only single-node jobs` }
     : { kind: ReachKind.public, text: `${where}: others reach this node directly` }
 }

@@ -69,5 +69,5 @@ export class TwinWatch {
 export function twinWarning(peer: PeerId, { name, addrs }: TwinView): string {
   const at = addrs.find(isDirect)?.replace(/\/p2p\/.*$/, '')
   const where = at === undefined ? name : `${name} (${at})`
-  return `${where} runs with the same key as this node (peer ${peer}), and the network sees only one of the two. If this folder is the copy, give it a key of its own: swarm stop, swarm key new, swarm start`
+  return `${where} runs with the same key as this node (peer ${peer}), and the network sees only one of the two. If this data directory is the copy, give it a new key: swarm stop, swarm key new, swarm start`
 }

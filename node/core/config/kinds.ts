@@ -171,7 +171,7 @@ export const webOrigins: Kind<string[]> = list(
     .string()
     .transform((value) => value.toLowerCase().replace(/\/$/, ''))
     .refine((value) => value === '*' || /^[a-z][a-z0-9+.-]*:\/\/[^\s/?#@]+$/.test(value)),
-  "addresses without a path, like https://chat.example or http://192.168.1.5:3000, separated by commas, or '*' for all",
+  "origins (URLs without a path), like https://chat.example or http://192.168.1.5:3000, separated by commas, or '*' for all",
   "ORIGIN,…|'*'"
 )
 

@@ -105,7 +105,7 @@ function refuseUnknownVariables(env: NodeJS.ProcessEnv): void {
   for (const [name, value] of Object.entries(env)) {
     if (!name.startsWith('SWARM_') || known.includes(name) || PROGRAM_VARIABLES.includes(name)) continue
     const nearest = nearestName(name, known)
-    const accepted = nearest === undefined ? `one of ${known.join(', ')}` : `${nearest}, the nearest that exists`
+    const accepted = nearest === undefined ? `one of ${known.join(', ')}` : `${nearest}, the closest match`
     throw new ConfigError(name, value ?? '', accepted, { problem: 'there is no such setting' })
   }
 }
@@ -117,6 +117,6 @@ function unknownInFile({ file = {}, fileName = 'config.json' }: ConfigInputs): s
     .filter((key) => !keys.includes(key))
     .map((key) => {
       const nearest = nearestName(key, keys)
-      return `${fileName}: this version has no setting '${key}' and ignores it${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`
+      return `${fileName}: ignoring unknown setting '${key}'${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`
     })
 }

@@ -61,8 +61,8 @@ function readEntry(text: string, from: number, line: number, file: string): { en
   END_OF_VALUE.lastIndex = close + 1
   if (!END_OF_VALUE.test(text))
     throw new EnvFileError(
-      `${file}, line ${line}: there is more text after the closing quote`,
-      `put the whole value into one pair of quotes; K='{"lr": 1}' holds double ones`
+      `${file}, line ${line}: unexpected text after the closing quote`,
+      `wrap the whole value in one pair of quotes; K='{"lr": 1}' keeps the double quotes`
     )
   const value = text.slice(start + 1, close)
   return { entry: { line, name, value: text[start] === '"' ? unescape(value) : value }, end: END_OF_VALUE.lastIndex }

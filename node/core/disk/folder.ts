@@ -53,7 +53,7 @@ export async function makeResultFolder(path: string): Promise<void> {
       if ((cause as NodeJS.ErrnoException).code === 'ENOENT' && tries < MAX_TRIES) continue
       throw new NodeError(
         NodeErrorCode.outputBlocked,
-        `results cannot be written to ${path} (${(cause as Error).message}): name another folder with --output`,
+        `results cannot be written to ${path} (${(cause as Error).message}): name another directory with --output`,
         { cause }
       )
     }

@@ -43,7 +43,7 @@ function decoded(bytes: Uint8Array, name: string): string {
   const zero = bytes.indexOf(0)
   if (zero !== -1)
     throw new TextFileError(
-      `${name}, line ${lineAt(bytes, zero)}: there is a zero byte, so this is no text, or UTF-16 without a byte-order mark`,
+      `${name}, line ${lineAt(bytes, zero)}: found a NUL byte; the file is binary, or UTF-16 without a byte-order mark`,
       AS_UTF8
     )
   if (isUtf8(bytes)) return new TextDecoder().decode(bytes)
@@ -57,7 +57,7 @@ function decodeUtf16(bytes: Uint8Array, encoding: string, name: string): string 
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes)
   } catch {
-    throw new TextFileError(`${name}: this begins as UTF-16, and a part of it is not`, AS_UTF8)
+    throw new TextFileError(`${name}: the file starts as UTF-16 but contains invalid UTF-16`, AS_UTF8)
   }
 }
 

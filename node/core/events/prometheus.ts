@@ -16,27 +16,27 @@ export function createMetrics(): Metrics & { registry: Registry } {
     received: counter('swarm_messages_received_total', 'Verified messages received, by type', 'type'),
     dropped: counter(
       'swarm_messages_dropped_total',
-      'Received bytes that were refused, by the field that was wrong',
+      'Received messages that were rejected, by invalid field',
       'reason'
     ),
     unreachable: counter('swarm_sends_failed_total', 'Messages whose peer could not be reached'),
     records: counter('swarm_journal_records_total', 'Durable records written'),
     journalSeconds: new Histogram({
       name: 'swarm_journal_write_seconds',
-      help: 'From a turn to its records being on disk',
+      help: 'Time from a state machine step until its records are on disk',
       buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5],
       registers
     }),
     leases: gauge('swarm_lease_active', 'Leases of this provider, by phase', 'phase'),
     jobs: gauge('swarm_job_active', 'Jobs of this requester, by phase', 'phase'),
     transferredBytes: counter('swarm_transfer_bytes_total', 'Bytes of archives, logs and outputs', 'kind', 'direction'),
-    alerts: gauge('swarm_alert', 'What the owner should know, by rule: 1 while it holds', 'rule'),
+    alerts: gauge('swarm_alert', 'Alerts, by rule: 1 while the alert is firing', 'rule'),
     gpus: {
-      utilisation: gauge('swarm_gpu_utilisation_ratio', 'How busy a GPU is, from 0 to 1', 'gpu'),
+      utilisation: gauge('swarm_gpu_utilisation_ratio', 'GPU utilization, from 0 to 1', 'gpu'),
       memoryBytes: gauge('swarm_gpu_memory_used_bytes', 'Memory of a GPU or MIG slice that is in use', 'gpu'),
       memoryTotalBytes: gauge('swarm_gpu_memory_total_bytes', 'Memory of a GPU or MIG slice', 'gpu'),
       celsius: gauge('swarm_gpu_temperature_celsius', 'Temperature of a GPU', 'gpu'),
-      watts: gauge('swarm_gpu_power_watts', 'Power that a GPU draws', 'gpu')
+      watts: gauge('swarm_gpu_power_watts', 'Power draw of a GPU', 'gpu')
     }
   }
 }

@@ -39,7 +39,7 @@ export function readNetworkText(text: string): NetworkInvitation {
   if (secret.length < SECRET_BYTES || !sumOf(name, Buffer.concat([secret, doors])).equals(sum))
     throw new NetworkError(
       NetworkErrorCode.text,
-      'this is not a whole invitation: copy all of the text that `swarm network` prints there, within quotes'
+      'the invitation is incomplete: copy all of the text that `swarm network` prints on a node of that network, and put it in quotes'
     )
   checkClosedName(name)
   return { name, secret, addresses: addressesIn(doors) }

@@ -30,11 +30,11 @@ type Stored = z.infer<typeof Stored>
 /** @throws NetworkError */
 export function checkClosedName(name: string): void {
   if (!NETWORK_NAME.test(name))
-    throw new NetworkError(NetworkErrorCode.name, `'${name}' is no name for a network: use ${NETWORK_NAME_IN_WORDS}`)
+    throw new NetworkError(NetworkErrorCode.name, `'${name}' is not a valid network name: use ${NETWORK_NAME_IN_WORDS}`)
   if (name === OPEN_NETWORK || name === USUAL_NETWORK)
     throw new NetworkError(
       NetworkErrorCode.name,
-      `the network ${name} exists already, and cannot be closed: choose another name`
+      `the network ${name} already exists and cannot be made private: choose another name`
     )
 }
 
@@ -112,7 +112,7 @@ function writing(file: string, work: () => void): void {
   try {
     work()
   } catch (cause) {
-    const message = `nothing has changed, since ${file} cannot be written (${(cause as Error).message})`
+    const message = `nothing was changed, because ${file} cannot be written (${(cause as Error).message})`
     throw new NetworkError(NetworkErrorCode.file, message, { cause })
   }
 }
@@ -127,7 +127,7 @@ function read(file: string): Stored {
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return {}
     // Without its secret, the node would enter a network of the same name that everybody can join.
-    const message = `${file} cannot be read (${(cause as Error).message}): bring back a copy, or delete it and join your closed networks again`
+    const message = `${file} cannot be read (${(cause as Error).message}): restore it from a backup, or delete it and join your private networks again`
     throw new NetworkError(NetworkErrorCode.file, message, { cause })
   }
 }

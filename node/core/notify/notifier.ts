@@ -81,7 +81,7 @@ export class Notifier {
   }
 
   async #tell(targets: readonly string[], news: Notification): Promise<void> {
-    if (this.#underWay.size > MAX_UNDER_WAY) return this.#failed('', 'too much news at a time')
+    if (this.#underWay.size > MAX_UNDER_WAY) return this.#failed('', 'too many notifications at once')
     await Promise.all(targets.map(async (target) => await this.#deliver(target, news)))
   }
 
@@ -113,7 +113,7 @@ function jobNews(event: LogEvent, job: string, { name, output, isComplete }: Job
   const { cause, exitCode, signal, detail } = event as LogEvent & Record<string, unknown>
   const details = { job, name, cause: String(cause), exitCode: Number(exitCode ?? 0), output }
   const isLost = cause === 'succeeded' && !isComplete
-  const lost = isLost ? `, but part of its result is missing: swarm job result ${job} names it` : ''
+  const lost = isLost ? `, but part of its result is missing: swarm job result ${job} shows what is missing` : ''
   const text = `${name} (${job}) ${endOf(String(cause), exitCode, signal, detail)}${lost}`
   return { event: 'job-ended', text, details }
 }
@@ -125,5 +125,5 @@ function endOf(cause: string, exitCode: unknown, signal: unknown, detail: unknow
   // The detail of a program that failed by itself says the same once more.
   const isNew = typeof detail === 'string' && !['', how, `ended by ${how}`].includes(detail)
   const why = isNew ? `: ${detail}` : ''
-  return cause === 'failed' ? `has failed with ${how}${why}` : `has ended without success: ${cause}${why}`
+  return cause === 'failed' ? `failed with ${how}${why}` : `did not succeed: ${cause}${why}`
 }

@@ -53,15 +53,15 @@ async function post(
   try {
     response = await fetch(url, { method: 'POST', redirect: 'manual', headers, body, signal })
   } catch (cause) {
-    const why = signal.aborted ? `no answer within ${timeoutMs / 1000} s` : reasonOf(cause as Error)
+    const why = signal.aborted ? `no response within ${timeoutMs / 1000} s` : reasonOf(cause as Error)
     throw new NotifyError(why, true, { cause })
   }
   await response.body?.cancel().catch(() => {})
   const { status } = response
   if (status >= 200 && status < 300) return
   if (status >= 300 && status < 400)
-    throw new NotifyError(`it answers with a redirect (${status}); name the address that it leads to`, false)
-  throw new NotifyError(`it answers with ${status}`, status >= 500 || status === 408 || status === 429)
+    throw new NotifyError(`the webhook returned a redirect (${status}); use the URL that it redirects to`, false)
+  throw new NotifyError(`the webhook returned HTTP ${status}`, status >= 500 || status === 408 || status === 429)
 }
 
 /**
@@ -97,10 +97,10 @@ async function runProgram([program = '', ...args]: string[], env: Record<string,
     const last = stderr.trim().split('\n').at(-1) ?? ''
     const why =
       code === 'ENOENT'
-        ? `there is no program ${program}`
+        ? `command not found: ${program}`
         : killed === true
-          ? `${program} did not end within ${timeout / 1000} s`
-          : `${program} ended with ${String(code)}${last === '' ? '' : `: ${last.slice(0, 200)}`}`
+          ? `${program} did not exit within ${timeout / 1000} s`
+          : `${program} exited with ${String(code)}${last === '' ? '' : `: ${last.slice(0, 200)}`}`
     throw new NotifyError(why, false, { cause })
   }
 }

@@ -11,7 +11,7 @@ export type Target =
   | { type: 'command'; words: string[] }
 
 /** What `parseTarget` accepts, for messages. */
-export const TARGETS = 'desktop, a web address like https://ntfy.sh/my-topic, a program with its arguments, or none'
+export const TARGETS = 'desktop, a webhook URL like https://ntfy.sh/my-topic, a program with its arguments, or none'
 
 /** Splits at spaces, except within quotes. No shell is involved. Undefined if a quote is not closed. */
 function wordsOf(text: string): string[] | undefined {

@@ -5,7 +5,7 @@
 
 /** What `parseHours` accepts, for messages. */
 export const HOURS =
-  'always, or ranges of hours in local time, like 22-8 or 12:30-14, each after its days if it is not for all, as in: mon-fri 18-8, sat-sun'
+  'always, or ranges of hours in local time, like 22-8 or 12:30-14, each optionally preceded by days, as in: mon-fri 18-8, sat-sun'
 
 /** The word that stands for no limit. */
 const ALWAYS = 'always'

@@ -3,7 +3,7 @@ import { ANY_IMAGE, NO_IMAGE } from '../../../protocol/fit/image.ts'
 import { REGISTRY_PATTERN } from '../../../protocol/messages/shape.ts'
 import { commaList } from '../text/comma-list.ts'
 
-export const IMAGES = 'on, off, or the only registries from which images may come, like docker.io,ghcr.io'
+export const IMAGES = 'on, off, or a list of allowed registries, like docker.io,ghcr.io'
 
 /**
  * The words of such a text, or undefined if it is none. `off` stands alone. `on` beside registries means all others too: one in

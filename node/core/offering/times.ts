@@ -52,7 +52,7 @@ export class OfferTimes {
     try {
       replaceFileSync(file, `${JSON.stringify(this.#pause)}\n`)
     } catch (cause) {
-      const message = `paused, but a restart of the node would end that: ${file} cannot be written (${(cause as Error).message}); free some space there, then repeat the command`
+      const message = `paused, but the pause will not survive a node restart: ${file} cannot be written (${(cause as Error).message}); free some space there, then repeat the command`
       throw new NodeError(NodeErrorCode.diskFull, message, { cause })
     }
   }
@@ -85,10 +85,10 @@ export class OfferTimes {
   /** `closed` in words, with what ends it. */
   reason({ by, untilAt }: Closed, nowAt: number): string {
     const until = untilAt === undefined ? '' : momentText(untilAt, nowAt)
-    if (by === 'hours') return `outside of its hours (${this.#options.hours}); it is offered again at ${until}`
+    if (by === 'hours') return `outside its scheduled hours (${this.#options.hours}); it is offered again at ${until}`
     return until === ''
-      ? 'paused until: swarm provider resume'
-      : `paused until ${until}; end this with: swarm provider resume`
+      ? 'paused; resume with: swarm provider resume'
+      : `paused until ${until}; resume now with: swarm provider resume`
   }
 }
 

@@ -9,7 +9,7 @@ export async function writableByOthers(dir: string): Promise<{ problem: string; 
   const { mode } = await stat(dir)
   if ((mode & 0o022) === 0) return undefined
   return {
-    problem: `${dir} can be written by other users (mode ${(mode & 0o777).toString(8)}); it holds this node's identity`,
+    problem: `${dir} is writable by other users (mode ${(mode & 0o777).toString(8)}); it holds this node's identity`,
     fix: `chmod go-w ${dir}`
   }
 }

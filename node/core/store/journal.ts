@@ -96,8 +96,8 @@ export class Journal {
     }
     throw new StoreError(
       StoreErrorCode.damaged,
-      `the journal in ${this.#dir} is damaged at entry ${expected} (${fault}), and entries follow it: ` +
-        'nothing was changed. Restore the folder from a copy, or move it away and start with an empty one (this loses running jobs and receipts of this node)'
+      `the journal in ${this.#dir} is damaged at entry ${expected} (${fault}), which is not the last entry; nothing` +
+        ' was changed. Restore the directory from a backup, or move it away and start with an empty one (this loses running jobs and receipts of this node)'
     )
   }
 
@@ -131,7 +131,7 @@ export class Journal {
         this.#queue = []
         this.#failure ??= new StoreError(
           StoreErrorCode.write,
-          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node stops, since it must not promise what it cannot store. Check the disk and start again`,
+          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node is stopping because it cannot persist its state. Check the disk and start again`,
           { cause }
         )
         for (const entry of [...group, ...rest]) entry.failed(this.#failure)

@@ -114,8 +114,8 @@ function openFailure(cause: unknown, dir: string): StoreError {
     const pid = holderOf(dir)
     return new StoreError(
       StoreErrorCode.locked,
-      `the data folder ${dir} is in use by ${pid === undefined ? 'another process' : `process ${pid}`}. ` +
-        'Stop that node (`swarm status` shows it), or give this one a folder of its own (SWARM_DATA_DIR)',
+      `the data directory ${dir} is in use by ${pid === undefined ? 'another process' : `process ${pid}`}. ` +
+        'Stop that node (`swarm status` shows it), or give this one its own data directory (SWARM_DATA_DIR)',
       { cause }
     )
   }
@@ -125,7 +125,7 @@ function openFailure(cause: unknown, dir: string): StoreError {
   }
   return new StoreError(
     StoreErrorCode.access,
-    `cannot open the database in ${dir} (${reason}). Check that this user may write there and that the disk has room`,
+    `cannot open the database in ${dir} (${reason}). Check that this user has write access and that the disk has free space`,
     { cause }
   )
 }
@@ -133,7 +133,7 @@ function openFailure(cause: unknown, dir: string): StoreError {
 function damaged(dir: string, reason: string, cause?: unknown): StoreError {
   return new StoreError(
     StoreErrorCode.damaged,
-    `the database in ${dir} is damaged (${reason}). Restore the folder from a copy, or move it away and start with an empty one`,
+    `the database in ${dir} is damaged (${reason}). Restore the directory from a backup, or move it away and start with an empty one`,
     { cause }
   )
 }
@@ -153,7 +153,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   const { dir } = options
   const location = join(dir, 'store')
   const pidFile = join(dir, 'store.pid')
-  if (await isCurrentMissing(location)) throw damaged(dir, 'its file CURRENT is gone')
+  if (await isCurrentMissing(location)) throw damaged(dir, 'its CURRENT file is missing')
   let db: Database
   try {
     // The database would create the folder itself, but wait for ever if that is impossible.
@@ -205,13 +205,13 @@ export async function ensureVersion(
   if (!Number.isSafeInteger(found) || found < 1) {
     throw new StoreError(
       StoreErrorCode.damaged,
-      `the version stamp of ${dir} is ${JSON.stringify(text)}, which no version of Swarm writes. Restore the folder from a copy or move it away`
+      `the version stamp of ${dir} is ${JSON.stringify(text)}, which no version of Swarm writes. Restore the directory from a backup or move it away`
     )
   }
   if (found > version) {
     throw new StoreError(
       StoreErrorCode.newer,
-      `${dir} was written by a newer Swarm (store version ${found}, this one reads up to ${version}). Update Swarm, or use another data folder (SWARM_DATA_DIR)`
+      `${dir} was written by a newer Swarm (store version ${found}, this one reads up to ${version}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
     )
   }
   for (let at = found; at < version; at++) {

@@ -10,5 +10,5 @@ export interface WaitingForBusy {
 export function busyText({ busy, calls }: WaitingForBusy): string {
   const [who, it] =
     busy === 1 ? ['the only provider that fits is busy', 'it is'] : [`all ${busy} providers are busy`, 'one is']
-  return `${who}; ${calls > 0 ? 'you are called' : 'this node asks again and again, and starts'} when ${it} free`
+  return `${who}; ${calls > 0 ? 'the job is queued and starts' : 'this node keeps retrying and starts the job'} when ${it} free`
 }

@@ -93,7 +93,7 @@ export class MonthlyTraffic {
   get reason(): string | undefined {
     const gib = Math.round(this.#options.limitBytes / 2 ** 30)
     return this.isUsedUp
-      ? `its ${gib} GiB of traffic for this month are used up; it is offered again on the first of the next`
+      ? `its monthly traffic limit of ${gib} GiB is used up; it is offered again on the first of next month`
       : undefined
   }
 

@@ -21,7 +21,7 @@ export function credentialNotes(paths: readonly string[]): string[] {
   return credentialNames(paths).map((path) => {
     const name = shownName(path)
     const instead = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
-    return `${name}: it may contain secrets; ${instead}pack it with !${belowTop(name)} in .swarmignore`
+    return `${name}: it may contain secrets; ${instead}include it with !${belowTop(name)} in .swarmignore`
   })
 }
 

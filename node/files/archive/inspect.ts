@@ -71,7 +71,7 @@ export async function beginScan(file: string, options: InspectOptions): Promise<
     )
   const found = sha256 === undefined ? undefined : await digestOfFile(file)
   if (found !== sha256)
-    throw new ArchiveError(ArchiveErrorCode.digest, `the archive has the SHA-256 ${found}, but ${sha256} was expected`)
+    throw new ArchiveError(ArchiveErrorCode.digest, `the archive's SHA-256 is ${found}, but ${sha256} was expected`)
   return new ArchiveScan(maxEntries, unsafe ?? 'refuse')
 }
 
@@ -120,7 +120,7 @@ export class ArchiveScan {
   #refuse(path: string, problem: string): void {
     const text = `"${shownName(path.slice(0, 200))}": ${problem}`
     if (this.#unsafe === 'refuse')
-      throw new ArchiveError(ArchiveErrorCode.unsafe, `the archive is refused for its entry ${text}`)
+      throw new ArchiveError(ArchiveErrorCode.unsafe, `the archive was rejected because of its entry ${text}`)
     this.contents.leftOut.push(text)
   }
 }

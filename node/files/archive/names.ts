@@ -27,12 +27,12 @@ export function trimPath(path: string): string {
 /** Why an entry may not have this path, or undefined. */
 export function pathProblem(path: string): string | undefined {
   if (path.startsWith('/')) return 'it is absolute'
-  if (path.includes('\0')) return 'it contains a zero byte'
+  if (path.includes('\0')) return 'it contains a NUL byte'
   if (byteLength(path) > MAX_PATH_BYTES) return `it is longer than ${MAX_PATH_BYTES} bytes`
   for (const name of path.split('/')) {
-    if (name === '..') return 'it leads upwards'
-    if (name === '' || name === '.') return 'it has an empty part or a dot'
-    if (byteLength(name) > MAX_NAME_BYTES) return `a part of it is longer than ${MAX_NAME_BYTES} bytes`
+    if (name === '..') return 'it contains \'..\''
+    if (name === '' || name === '.') return 'it has an empty or \'.\' path component'
+    if (byteLength(name) > MAX_NAME_BYTES) return `a path component is longer than ${MAX_NAME_BYTES} bytes`
   }
   return undefined
 }
@@ -93,10 +93,10 @@ export class ArchiveTree {
     for (const parent of parentsOf(path)) {
       const above = this.#types.get(parent)
       if ((above !== undefined && above !== 'folder') || this.#folded.get(fold(parent)) === 'link')
-        return `it lies below ${shownName(parent)}, which is not a folder`
+        return `it is inside ${shownName(parent)}, which is not a directory`
     }
     const before = this.#types.get(path)
-    if (before !== undefined) return before === 'folder' && type === 'folder' ? undefined : 'the archive has it twice'
+    if (before !== undefined) return before === 'folder' && type === 'folder' ? undefined : 'it appears twice in the archive'
     const alike = this.#folded.get(fold(path))
     if (alike !== undefined && (alike === 'link' || type === 'link'))
       return 'it only differs from another name in case or accents, and one of them is a link'

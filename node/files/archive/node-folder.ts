@@ -16,7 +16,7 @@ const KEY_BYTES = 68
 const STORE = 'store'
 
 /** Why a node's folder is left out of the one that it lies in. */
-export const NODE_STAYS = 'it is the folder of a Swarm node, whose private keys never leave this machine'
+export const NODE_STAYS = 'it is the data directory of a Swarm node, whose private keys never leave this machine'
 
 /** Whether this is the data folder of a node. A user's own folder may have a file `identity.key` of another kind. */
 export async function isNodeFolder(dir: string): Promise<boolean> {
@@ -53,5 +53,5 @@ export async function nodeFolderProblem(path: string): Promise<string | undefine
   const folder = await nodeFolderOf(path)
   if (folder === undefined) return undefined
   const what = folder === path ? 'is' : `belongs to '${shownName(folder)}',`
-  return `'${shownName(path)}' ${what} the folder of a Swarm node, whose private keys never leave this machine`
+  return `'${shownName(path)}' ${what} the data directory of a Swarm node, whose private keys never leave this machine`
 }

@@ -59,7 +59,7 @@ export async function readEntries(
 
 /** The error for a file that is not an archive, or incomplete. */
 function damaged(why: string, cause?: unknown): ArchiveError {
-  return new ArchiveError(ArchiveErrorCode.damaged, `the archive is damaged, or not a tar archive in zstd: ${why}`, {
+  return new ArchiveError(ArchiveErrorCode.damaged, `the archive is damaged, or not a zstd-compressed tar archive: ${why}`, {
     cause
   })
 }

@@ -45,18 +45,18 @@ export async function selectEntries(
   const info = await stat(dir).catch((cause: unknown) => {
     throw new ArchiveError(
       ArchiveErrorCode.source,
-      `working directory: '${dir}' does not exist or cannot be read; use a folder that is there`,
+      `working directory: '${dir}' does not exist or cannot be read; use an existing directory`,
       { cause }
     )
   })
   if (!info.isDirectory())
     throw new ArchiveError(
       ArchiveErrorCode.source,
-      `working directory: '${dir}' is not a folder; use the folder that it is in`
+      `working directory: '${dir}' is not a directory; use its parent directory`
     )
   const belongs = isOwn ? await nodeFolderProblem(dir) : undefined
   if (belongs !== undefined)
-    throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${belongs}; use a folder outside of it`)
+    throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${belongs}; use a directory outside it`)
   const selection: Selection = { entries: [], leftOut: [] }
   const top = await realpath(dir)
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
@@ -98,7 +98,7 @@ export async function selectEntries(
         // It has links to the Python of this machine.
         selection.entries.length = before
         selection.leftOut.push(
-          `${shownName(name)}: a virtual environment only works on this machine; name its packages in requirements.txt`
+          `${shownName(name)}: a virtual environment only works on this machine; list its packages in requirements.txt`
         )
       }
     }
@@ -137,7 +137,7 @@ async function addEntry(
   const problem = pathProblem(path)
   if (problem !== undefined) throw unsafe(path, problem)
   if (!child.isFile() && !child.isDirectory() && !child.isSymbolicLink()) {
-    leftOut.push(`${shownName(path)}: neither a file, a folder nor a link`)
+    leftOut.push(`${shownName(path)}: not a regular file, directory or symlink`)
     return false
   }
   const type = child.isFile() ? 'file' : child.isDirectory() ? 'folder' : 'link'
@@ -161,7 +161,7 @@ export function isGone(error: unknown): boolean {
 }
 
 export function goneText(path: string): string {
-  return `${shownName(path)}: it was deleted while the folder was packed`
+  return `${shownName(path)}: it was deleted while the directory was packed`
 }
 
 export function unreadable(dir: string, path: string, cause: unknown): ArchiveError {

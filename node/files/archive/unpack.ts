@@ -67,7 +67,7 @@ function destination(dest: string, cause: unknown): ArchiveError {
   const why = (cause as Error).message
   return new ArchiveError(
     ArchiveErrorCode.destination,
-    `cannot unpack to '${dest}': ${why}; use a folder that does not exist yet, on a disk with free space`,
+    `cannot unpack to '${dest}': ${why}; use a directory that does not exist yet, on a disk with free space`,
     { cause }
   )
 }

@@ -76,7 +76,7 @@ export class EntryWriter {
       await this.#make(path, async (place) => await symlink(bytesOf(target), place))
     } catch (error) {
       if (!this.#tolerates(error)) throw error
-      this.leftOut.push(`${shownName(path)}: this disk holds no links; it leads to ${shownName(target)}`)
+      this.leftOut.push(`${shownName(path)}: this file system does not support symlinks; it points to ${shownName(target)}`)
     }
   }
 
@@ -107,7 +107,7 @@ export class EntryWriter {
 
   #noteName(path: string, place: string): void {
     this.#places.set(path, place)
-    this.renamed.push(`${shownName(path)}: this disk cannot hold the name; it is here as ${place}`)
+    this.renamed.push(`${shownName(path)}: this file system does not allow the name; saved as ${place}`)
   }
 
   #placeOf(path: string): string {

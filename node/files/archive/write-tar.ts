@@ -144,8 +144,8 @@ async function* content(handle: FileHandle, path: string, size: number): AsyncGe
 
 /** Says what a program wrote to a file while it was packed; '' if nothing. */
 function changeOf(before: Stats, packedBytes: number, after: Stats): string {
-  if (after.size > packedBytes) return 'it grew while it was packed, and what came last is missing'
-  if (after.mtimeMs !== before.mtimeMs) return 'it was written to while it was packed, and may hold old and new parts'
+  if (after.size > packedBytes) return 'it grew while it was packed, so its end is missing'
+  if (after.mtimeMs !== before.mtimeMs) return 'it was written to while it was packed, and may mix old and new content'
   return ''
 }
 

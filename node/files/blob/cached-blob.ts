@@ -244,7 +244,7 @@ export class CachedBlob implements Holding, ChunkTarget {
     const { path, firstChunk, chunkCount } = this.sealed.files[file]!
     for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.unset(index)
     this.#isUnsaved = true
-    throw new BlobError(BlobErrorCode.digest, `${path} arrived with other bytes than its digest says`)
+    throw new BlobError(BlobErrorCode.digest, `${path} does not match its digest after download`)
   }
 
   /** Records which chunks are here. Never rejects: chunks that are not recorded are fetched again. */

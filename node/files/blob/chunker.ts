@@ -51,7 +51,7 @@ export async function buildManifest(files: readonly SourceFile[], name = '', sig
     await using handle = await open(file, 'r')
     const digests = await hashChunks(handle, sizeBytes, chunkBytes, start)
     if (digests === undefined || (await handle.stat()).size !== size)
-      throw new BlobError(BlobErrorCode.changed, `${file} changed while it was read: wait until it is complete`)
+      throw new BlobError(BlobErrorCode.changed, `${file} changed while it was read: wait until it is fully written`)
     rows.push({ path, chunks: chunksFrom(digests, sizeBytes, chunkBytes) })
   }
   return sealManifest({ name, chunker: fixedChunker(chunkBytes), files: rows })

@@ -91,7 +91,7 @@ export class DirectSocket {
 
   /** Closes the connection if nothing arrives for `ms`. 0 removes the limit. */
   limitSilence(ms: number): void {
-    const late = new Error(`nothing came for ${ms / 1000} s`)
+    const late = new Error(`no data received for ${ms / 1000} s`)
     this.#socket.removeAllListeners('timeout').setTimeout(ms, () => this.#socket.destroy(late))
   }
 

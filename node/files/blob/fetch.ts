@@ -179,7 +179,7 @@ export class BlobFetch {
     if (this.#ended.signal.aborted || into.have.has(index)) return
     if (got !== expected || bytes.length !== length) {
       const where = `chunk ${index} of ${manifest.name === '' ? manifest.digest : manifest.name}`
-      state.ban(`${state.id} sent wrong bytes for ${where}`)
+      state.ban(`${state.id} sent corrupt data for ${where}`)
       this.#tracker.emit({ type: 'banned', source: state.id, index, expected, got })
       return
     }
@@ -210,7 +210,7 @@ export class BlobFetch {
     const honest = states.flatMap(({ state, problem }) => (state === 'banned' ? [] : (problem ?? [])))
     const path = manifest.files[missing?.file ?? 0]?.path ?? ''
     const what = [path, manifest.name].find((text) => text !== '') ?? manifest.digest
-    const left = `${manifest.chunks.length - into.have.count} of ${manifest.chunks.length} chunks of ${what} cannot be had`
+    const left = `${manifest.chunks.length - into.have.count} of ${manifest.chunks.length} chunks of ${what} are unavailable`
     const why = problems.length === 0 ? 'no source has them' : problems.map(({ message }) => message).join('; ')
     this.#finish(
       new BlobError(mainCode(honest.length > 0 ? honest : problems), `${left}: ${why}`, { cause: problems[0] })

@@ -33,7 +33,7 @@ export function asDiskError(cause: unknown): never {
   if (!DISK_FULL_CODES.includes(code)) throw cause
   throw new BlobError(
     BlobErrorCode.diskFull,
-    `no room on the disk (${message}): free some space, or move SWARM_DATA_DIR`,
+    `not enough disk space (${message}): free some space, or move SWARM_DATA_DIR`,
     { cause }
   )
 }

@@ -151,7 +151,7 @@ export function openManifest(bytes: Uint8Array, digest?: Digest): Manifest {
 /** The chunks of a file without digests for them, which are all as large as the chunker says. Throws `manifest`. */
 function unverifiedChunks(sizeBytes: number, chunker: string, maxChunks: number): ManifestChunk[] {
   const chunkBytes = Number(/^fixed-(\d{1,9})$/.exec(chunker)?.[1] ?? 0)
-  if (chunkBytes < CHUNK_BYTES || chunkBytes > MAX_CHUNK_BYTES) throw bad(`'${chunker}' is no size for chunks`)
+  if (chunkBytes < CHUNK_BYTES || chunkBytes > MAX_CHUNK_BYTES) throw bad(`'${chunker}' is not a valid chunk size`)
   const count = Math.ceil(sizeBytes / chunkBytes)
   if (count > maxChunks) throw bad('it has too many chunks')
   return Array.from({ length: count }, (_, index) => ({
@@ -236,10 +236,10 @@ function checkPaths(files: readonly ManifestFile[]): void {
   const folders = new Set<string>()
   for (const path of paths) {
     for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1)) folders.add(path.slice(0, end))
-    if (folders.size > MAX_FOLDERS) throw bad(`it has more than ${MAX_FOLDERS} folders`)
+    if (folders.size > MAX_FOLDERS) throw bad(`it has more than ${MAX_FOLDERS} directories`)
   }
   for (const folder of folders)
-    if (paths.has(folder)) throw bad(`${JSON.stringify(folder)} is both a file and a folder`)
+    if (paths.has(folder)) throw bad(`${JSON.stringify(folder)} is both a file and a directory`)
 }
 
 function totalLength(chunks: ReadonlyArray<{ length: number }>): number {

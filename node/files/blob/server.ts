@@ -57,7 +57,7 @@ export class BlobServer {
   async serve(stream: Stream, from: PeerId): Promise<void> {
     using slot = this.#stopping.signal.aborted ? undefined : this.#streams.take(from)
     if (slot === undefined) {
-      stream.abort(new Error('too many streams at the same time'))
+      stream.abort(new Error('too many concurrent streams'))
       return
     }
     const earlier = [...this.#clients].find((client) => client.from === from)
@@ -140,7 +140,7 @@ export class BlobServer {
     const acquired: Semaphore[] = []
     try {
       for (const semaphore of [answers, this.#answers]) {
-        if (!(await semaphore.acquire(1, IDLE_MS, closed))) throw new Error('the peer waited too long for its turn')
+        if (!(await semaphore.acquire(1, IDLE_MS, closed))) throw new Error('the request timed out in the queue')
         acquired.push(semaphore)
       }
       await work()

@@ -89,7 +89,7 @@ export class SourceState {
         if (open.delete(chunk.index)) await onChunk(chunk)
         if (this.#signal.aborted) return
       }
-      if (open.size > 0) throw new BlobError(BlobErrorCode.cut, `${this.id} broke off`)
+      if (open.size > 0) throw new BlobError(BlobErrorCode.cut, `${this.id} aborted the transfer`)
     } catch (error) {
       if (!this.#signal.aborted) this.#onError(error)
     } finally {

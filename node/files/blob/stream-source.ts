@@ -151,7 +151,7 @@ export class StreamSource implements BlobSource {
       throw new BlobError(BlobErrorCode.unavailable, (cause as Error).message, { cause })
     })
     const onStall = (): void => {
-      if (connection.pending > 0) stream.abort(new Error(`nothing came for ${STALL_MS / 1000} s`))
+      if (connection.pending > 0) stream.abort(new Error(`no data received for ${STALL_MS / 1000} s`))
     }
     const connection: Connection = {
       stream,

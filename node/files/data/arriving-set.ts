@@ -150,7 +150,7 @@ export class ArrivingSet implements ServedSet {
   async read(index: number): Promise<Uint8Array> {
     const bytes = await (await this.#opened.promise).read(index)
     if (bytes !== undefined) return bytes
-    throw new DataError(DataErrorCode.source, `data set ${this.name}: chunk ${index} is not here`)
+    throw new DataError(DataErrorCode.source, `dataset ${this.name}: chunk ${index} is not here`)
   }
 
   async whenComplete(file?: number): Promise<void> {
@@ -230,7 +230,7 @@ export class ArrivingSet implements ServedSet {
 
   #openHub(manifest: Manifest): BlobSource {
     const hub = this.#options.hub?.(manifest)
-    if (hub === undefined) throw new Error('the owner of this provider allows no files from there')
+    if (hub === undefined) throw new Error('the owner of this provider does not allow downloads from that source')
     return hub
   }
 

@@ -73,7 +73,7 @@ async function leftOutOf(library: DataLibrary, data: readonly RequestedData[]): 
   const notes: string[] = []
   for (const { name, path = library.names().find((named) => named.name === name)?.path } of data)
     if (path !== undefined && isPlace(path))
-      for (const note of await leftOutOfSet(path)) notes.push(`of the data set ${name} (${path}): ${note}`)
+      for (const note of await leftOutOfSet(path)) notes.push(`of the dataset ${name} (${path}): ${note}`)
   return notes
 }
 

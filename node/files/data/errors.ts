@@ -38,7 +38,7 @@ export class ResultGoneError extends DataError {
   readonly job: JobId
 
   constructor(name: string, job: JobId, options?: ErrorOptions) {
-    const message = `data set ${name}: the provider that kept the result of ${job} does not have it any more, or is away: run that job again`
+    const message = `dataset ${name}: the provider that stored the result of ${job} no longer has it, or is offline: run that job again`
     super(DataErrorCode.gone, message, options)
     this.job = job
   }
@@ -53,5 +53,5 @@ export function failureOf(name: string, error: unknown, isFromHub: boolean): Dat
     'gate-failed': DataErrorCode.gate
   }
   const kind = own[code ?? ''] ?? (isFromHub ? DataErrorCode.hub : DataErrorCode.source)
-  return new DataError(kind, `data set ${name}: ${message}`, { cause: error })
+  return new DataError(kind, `dataset ${name}: ${message}`, { cause: error })
 }

@@ -109,7 +109,7 @@ async function openFile(file: string): Promise<FileHandle> {
   try {
     return await open(file)
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changed(file, 'it is gone')
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changed(file, 'it no longer exists')
     throw new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })
   }
 }
@@ -117,6 +117,6 @@ async function openFile(file: string): Promise<FileHandle> {
 function changed(file: string, how = 'its size, time or content differs'): DataError {
   return new DataError(
     DataErrorCode.changed,
-    `${file} changed while it was read (${how}): wait until nothing writes to it any more, then run again`
+    `${file} changed while it was read (${how}): wait until nothing is writing to it, then run again`
   )
 }

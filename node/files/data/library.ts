@@ -80,7 +80,7 @@ export class DataLibrary {
     const known = this.names().map((each) => each.name)
     throw new DataError(
       DataErrorCode.unknown,
-      `no data set is called ${name}: ${known.length === 0 ? 'none has a name yet' : `the names are ${known.join(', ')}`}; add it with \`swarm data add ${name} PATH\`, or give its path with \`--data ${name}=PATH\``
+      `no dataset named ${name}: ${known.length === 0 ? 'there are no named datasets yet' : `known datasets are ${known.join(', ')}`}; add it with \`swarm data add ${name} PATH\`, or give its path with \`--data ${name}=PATH\``
     )
   }
 
@@ -214,7 +214,7 @@ export function checkName(name: string): void {
   if (DATASET_PATTERN.test(name)) return
   throw new DataError(
     DataErrorCode.name,
-    `'${name}' cannot be a data set's name: use 1 to 32 letters, digits, dots, dashes or underscores, a letter or digit first`
+    `'${name}' is not a valid dataset name: use 1 to 32 letters, digits, dots, dashes or underscores, starting with a letter or digit`
   )
 }
 

@@ -79,7 +79,7 @@ export class OwnSets {
     const { library } = this.#options
     const twice = asked.find(({ name }, at) => asked.findIndex((each) => each.name === name) !== at)
     if (twice !== undefined)
-      throw new DataError(DataErrorCode.name, `the data set ${twice.name} is named twice: give each set its own name`)
+      throw new DataError(DataErrorCode.name, `the dataset ${twice.name} is given twice: use a different name for each dataset`)
     const sets: JobData[] = []
     for (const each of asked) {
       const { name, path, hub: named, from, isResult } = each
@@ -112,7 +112,7 @@ export class OwnSets {
     }
     const set = await library.hash(path, isResult).catch((error: unknown) => {
       throw error instanceof DataError
-        ? new DataError(error.code, `data set ${name}: ${error.message}`, { cause: error })
+        ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
         : error
     })
     return { root: path, sealed: set.sealed, holding: this.#watch(set) }
@@ -136,7 +136,7 @@ export class OwnSets {
     if (path === undefined) throw new ResultGoneError(name, job, { cause: gone })
     return await this.#find(name, path, {}, true).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
-      const message = `data set ${name}: the job ${job} has left no files: what a later job needs has to be in $SWARM_OUTPUT`
+      const message = `dataset ${name}: the job ${job} produced no files: write files that later jobs need to $SWARM_OUTPUT`
       throw new DataError(error.code, message, { cause: error })
     })
   }
@@ -181,7 +181,7 @@ export class OwnSets {
     } catch (cause) {
       throw changed(name, root, (cause as Error).message, cause)
     }
-    throw changed(name, root, 'it has other files now')
+    throw changed(name, root, 'its list of files is different')
   }
 
   #listed(manifest: Manifest, hub: string | undefined): ListedSet {
@@ -197,7 +197,7 @@ export class OwnSets {
 function changed(name: string, root: string, how: string, cause?: unknown): BlobError {
   return new BlobError(
     BlobErrorCode.changed,
-    `data set ${name} (${root}) changed since its job was submitted: ${how}; run again`,
+    `dataset ${name} (${root}) changed since its job was submitted: ${how}; run again`,
     { cause }
   )
 }

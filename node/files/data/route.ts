@@ -46,7 +46,7 @@ export function dataRoute(sets: () => readonly ServedSet[]): JobApiRoute {
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       if (request.method !== 'GET' && request.method !== 'HEAD')
-        throw new JobApiRefusal(405, 'data sets are read-only: use GET or HEAD')
+        throw new JobApiRefusal(405, 'datasets are read-only: use GET or HEAD')
       const [, , name = '', ...rest] = pathOf(request).split('/')
       if (name === '') return listSets(response, sets())
       const set = sets().find((each) => each.name === name)
@@ -57,7 +57,7 @@ export function dataRoute(sets: () => readonly ServedSet[]): JobApiRoute {
       const path = rest.join('/')
       if (path === '') return await listFiles(response, set, manifest)
       const file = manifest.files.findIndex((each) => each.path === path)
-      if (file < 0) throw new JobApiRefusal(404, `no file ${path} in the data set ${name}`)
+      if (file < 0) throw new JobApiRefusal(404, `no file ${path} in the dataset ${name}`)
       await sendFile(response, { set, manifest, file })
     }
   }
@@ -155,8 +155,8 @@ async function withoutIdleLimit<T>({ socket }: ServerResponse, arriving: Promise
 function unknownSet(name: string, sets: readonly ServedSet[]): string {
   const names = sets.map((set) => set.name).join(', ')
   return names === ''
-    ? `this job has no data sets: add one with --data ${name}=PATH`
-    : `no data set ${name}; this job has ${names}`
+    ? `this job has no datasets: add one with --data ${name}=PATH`
+    : `no dataset ${name}; this job has ${names}`
 }
 
 /** Whether a file, or without one the whole set, is complete now or within `WAIT_MS`. */

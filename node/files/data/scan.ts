@@ -50,18 +50,18 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
 export async function scan(root: string, isOwn = false, isResult = isOwn): Promise<FoundFile[]> {
   const found = await statOf(root)
   if (found === undefined)
-    throw new DataError(DataErrorCode.missing, `${root} does not exist: name a file or folder of this machine`)
+    throw new DataError(DataErrorCode.missing, `${root} does not exist: specify a file or directory on this machine`)
   const refuse = isOwn ? async (): Promise<void> => {} : refuseNodes
-  await refuse(root, 'name a file or folder outside of it')
+  await refuse(root, 'specify a file or directory outside it')
   const files: FoundFile[] = []
   const filter = isResult || !found.isDirectory() ? undefined : await CredentialFilter.of(root)
   if (found.isFile()) files.push(foundFile(basename(root), root, found))
   else if (found.isDirectory()) await walk(root, '', { above: new Set([await realpath(root)]), files, refuse, filter })
-  else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a folder`)
+  else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
   if (files.every(({ stamp }) => stamp.sizeBytes === 0))
     throw new DataError(
       DataErrorCode.empty,
-      `${root} holds ${files.length === 0 ? 'no files' : 'nothing but empty files'}${filter?.leftOut.length ? ' besides credential files, which are left out' : ''}: name a file or folder with data in it`
+      `${root} contains ${files.length === 0 ? 'no files' : 'only empty files'}${filter?.leftOut.length ? ' besides credential files, which are excluded' : ''}: specify a file or directory that contains data`
     )
   return files.sort((a, b) => (a.path < b.path ? -1 : 1))
 }
@@ -82,32 +82,32 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
   for (const entry of entries) {
     const name = nameOf(entry.name)
     const file = join(folder, name)
-    if (name === KEY_FILE) await refuse(folder, 'move it out of the set')
-    if (entry.isSymbolicLink()) await refuse(file, 'remove this link from the set')
+    if (name === KEY_FILE) await refuse(folder, 'move it out of the dataset')
+    if (entry.isSymbolicLink()) await refuse(file, 'remove this link from the dataset')
     // The list of a set's files is text.
     if (!name.isWellFormed())
       throw new DataError(
         DataErrorCode.unreadable,
-        `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the set`
+        `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the dataset`
       )
     const inside = path === '' ? name : `${path}/${name}`
     const found = await statOf(file)
     if (found?.isDirectory() !== true && (await filter?.leavesOut(inside, await realPathOf(entry, realFolder))))
       continue
     if (found === undefined)
-      throw new DataError(DataErrorCode.missing, `${file} is a link to nothing: remove it from the set`)
+      throw new DataError(DataErrorCode.missing, `${file} is a broken symlink: remove it from the dataset`)
     if (found.isFile()) files.push(foundFile(inside, file, found))
     else if (found.isDirectory()) {
       const real = await realpath(file)
       if (above.has(real))
-        throw new DataError(DataErrorCode.unreadable, `${file} is a link to a folder that it lies in`)
+        throw new DataError(DataErrorCode.unreadable, `${file} is a symlink to one of its parent directories`)
       await walk(file, inside, { above: new Set([...above, real]), files, refuse, filter })
     } else
-      throw new DataError(DataErrorCode.unreadable, `${file} is neither a file nor a folder: remove it from the set`)
+      throw new DataError(DataErrorCode.unreadable, `${file} is neither a file nor a directory: remove it from the dataset`)
     if (files.length > MAX_FILES)
       throw new DataError(
         DataErrorCode.tooLarge,
-        `more than ${MAX_FILES} files below ${folder}: pack small files together`
+        `more than ${MAX_FILES} files below ${folder}: pack small files into archives`
       )
   }
 }
@@ -148,7 +148,7 @@ async function refuseNodes(path: string, next: string): Promise<void> {
 function foundFile(path: string, file: string, found: BigIntStats): FoundFile {
   const problem = fileProblem(path)
   if (problem !== undefined)
-    throw new DataError(DataErrorCode.unreadable, `${JSON.stringify(file)} cannot be part of a data set: ${problem}`)
+    throw new DataError(DataErrorCode.unreadable, `${JSON.stringify(file)} cannot be part of a dataset: ${problem}`)
   return { path, file, stamp: stampOf(found) }
 }
 
@@ -176,6 +176,6 @@ export function checkPaths({ files }: Pick<Manifest, 'files'>): void {
 /** Why a file in a set may not have this path, or undefined. Listings and messages show paths as they are. */
 function fileProblem(path: string): string | undefined {
   if (/[\u0000-\u001f\u007f]/.test(path)) return 'it contains a control character'
-  if (path === COMPLETE_MARK) return 'this name marks a complete set'
+  if (path === COMPLETE_MARK) return 'this name is reserved to mark a complete dataset'
   return pathProblem(path)
 }

@@ -73,7 +73,7 @@ export class DebianPackages implements PackageFinder {
   async reopen(digest: Digest): Promise<Holding> {
     const stored = await this.#lists.read(digest)
     if (stored !== undefined) return this.#holding(stored.list)
-    throw new PackageError(PackageErrorCode.unknown, "the list of the job's packages is gone: run the job again")
+    throw new PackageError(PackageErrorCode.unknown, "the job's package list no longer exists: run the job again")
   }
 
   /** Forgets old lists, but not these. */

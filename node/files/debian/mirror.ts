@@ -66,7 +66,7 @@ export class Mirror extends WebClient {
       ? INDEX.replace(/[^/]+$/, `by-hash/SHA256/${sha256}`)
       : INDEX
     const bytes = await this.#file(`${folder}/${path}`, MAX_INDEX_BYTES, signal)
-    if (hash('sha256', bytes) !== sha256) throw this.#fault('sends another list of packages than its release names')
+    if (hash('sha256', bytes) !== sha256) throw this.#fault('sent a package list that does not match its release file')
     await mkdir(dir, { recursive: true, mode: 0o700 })
     await replaceFile(file, bytes)
   }
@@ -79,7 +79,7 @@ export class Mirror extends WebClient {
     try {
       const { status, bytes } = await contentOf(await this.get(this.#urlOf(path), { signal }), maxBytes)
       if (status === 200) return bytes
-      throw new Error(`it answers ${status} for ${path}`)
+      throw new Error(`it returned HTTP ${status} for ${path}`)
     } catch (cause) {
       signal.throwIfAborted()
       throw this.#fault(`cannot be read: ${(cause as Error).message}`, cause)
@@ -87,7 +87,7 @@ export class Mirror extends WebClient {
   }
 
   #fault(what: string, cause?: unknown): PackageError {
-    const text = `the mirror of packages ${this.name} ${what}. SWARM_APT_MIRROR names another one`
+    const text = `the package mirror ${this.name} ${what}. Set SWARM_APT_MIRROR to use another mirror`
     return new PackageError(PackageErrorCode.mirror, text, { cause })
   }
 }

@@ -128,7 +128,7 @@ function unknown(index: PackageIndex, name: string): PackageError {
   const nearest = providers.length > 0 ? providers : commaList(index.nearest(name) ?? '')
   const hint =
     nearest.length === 0
-      ? 'look for it at https://packages.debian.org'
+      ? 'search for it at https://packages.debian.org'
       : `did you mean ${nearest.map((other) => `--apt ${other}`).join(' or ')}?`
   return new PackageError(PackageErrorCode.unknown, `${RELEASE.title} has no package '${name}': ${hint}`)
 }

@@ -51,15 +51,15 @@ export function readManifest(
   name: string
 ): { manifest: ImageManifest } | { index: PlatformManifest[] } {
   const fields = fieldsIn(bytes)
-  if (fields === undefined) throw bad(name, 'has a manifest that is no JSON')
+  if (fields === undefined) throw bad(name, 'has a manifest that is not valid JSON')
   if (fields['schemaVersion'] === 1)
-    throw bad(name, 'is in the format of 2015, which Docker does not read any more either: push it again')
+    throw bad(name, 'uses the schema 1 manifest format, which Docker no longer supports either: push it again')
   const { manifests, config, layers } = fields
   if (Array.isArray(manifests)) return { index: manifests.flatMap((each) => platformOf(each)) }
   const isImage = /^application\/vnd\.(oci\.image\.config|docker\.container\.image)\.v1\+json$/
   const described = descriptorOf(config)
   if (described === undefined || !Array.isArray(layers)) throw bad(name, 'has a manifest without config and layers')
-  if (!isImage.test(described.mediaType)) throw bad(name, `is no image of a container, but ${described.mediaType}`)
+  if (!isImage.test(described.mediaType)) throw bad(name, `is not a container image; its media type is ${described.mediaType}`)
   if (layers.length > MAX_LAYERS)
     throw bad(name, `has ${layers.length} layers, and at most ${MAX_LAYERS} are allowed: build it in fewer steps`)
   return { manifest: { config: described, layers: layers.map((each) => layerOf(each, name)) } }
@@ -74,7 +74,7 @@ export function choosePlatform(index: readonly PlatformManifest[], name: string)
   const [found = usable[0]] = usual
   if (found !== undefined) return found
   const others = [...new Set(index.map(({ os, architecture }) => `${os}/${architecture}`))]
-  throw bad(name, `is not there for linux/amd64, but for ${others.join(', ') || 'no platform at all'}`)
+  throw bad(name, `is not available for linux/amd64; it is built for ${others.join(', ') || 'no platform at all'}`)
 }
 
 function layerOf(value: unknown, name: string): Descriptor & { ending: LayerEnding } {
@@ -82,14 +82,14 @@ function layerOf(value: unknown, name: string): Descriptor & { ending: LayerEndi
   if (layer === undefined) throw bad(name, 'has a layer without a SHA-256 and a size')
   const { mediaType } = layer
   if (/foreign|nondistributable/.test(mediaType))
-    throw bad(name, 'has a layer that its registry may not pass on, as images of Windows have')
+    throw bad(name, 'has a non-distributable layer, as Windows images do')
   if (/encrypted/.test(mediaType)) throw bad(name, 'has encrypted layers, which no provider can read')
   const [, packed] =
     /^application\/vnd\.(?:oci\.image\.layer\.v1\.tar|docker\.image\.rootfs\.diff\.tar)(?:[.+](gzip|zstd))?$/.exec(
       mediaType
     ) ?? []
   if (packed === undefined && !mediaType.endsWith('.tar'))
-    throw bad(name, `has a layer of an unknown kind, ${mediaType}`)
+    throw bad(name, `has a layer with an unknown media type, ${mediaType}`)
   return { ...layer, ending: packed === 'gzip' ? 'tar.gz' : packed === 'zstd' ? 'tar.zst' : 'tar' }
 }
 

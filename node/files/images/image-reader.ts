@@ -29,10 +29,10 @@ const TAGS_SHOWN = 3
 /** In place of what Node says. */
 const REASONS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'there is no such host',
-  EAI_AGAIN: 'this machine cannot look up its address, so it may have no internet',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'nobody whom this machine trusts has signed its certificate',
-  SELF_SIGNED_CERT_IN_CHAIN: 'nobody whom this machine trusts has signed its certificate',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'nobody whom this machine trusts has signed its certificate'
+  EAI_AGAIN: 'DNS lookup failed; this machine may be offline',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its TLS certificate is not signed by a trusted CA',
+  SELF_SIGNED_CERT_IN_CHAIN: 'its TLS certificate is not signed by a trusted CA',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its TLS certificate is not signed by a trusted CA'
 }
 /** A server without encryption was asked with it. */
 const PLAIN_CODES = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
@@ -57,7 +57,7 @@ export class ImageReader {
     const bytes = await this.#read(url, { accept: MANIFEST_TYPES })
     const digest = `sha256:${hash('sha256', bytes)}`
     if (reference.startsWith('sha256:') && digest !== reference)
-      throw this.#fault('sends another manifest than it names')
+      throw this.#fault('sent a manifest that does not match its digest')
     return { bytes, digest }
   }
 
@@ -66,7 +66,7 @@ export class ImageReader {
     const url = this.#registry.blobUrl(this.#asked.repository, digest.slice('sha256:'.length))
     const bytes = await this.#read(url, {})
     if (bytes.length !== sizeBytes || `sha256:${hash('sha256', bytes)}` !== digest)
-      throw this.#fault('sends another config than it names')
+      throw this.#fault('sent a config that does not match its digest')
     return bytes
   }
 
@@ -78,7 +78,7 @@ export class ImageReader {
       const next = adviceFor(code, name)
       throw new ImageError(
         ImageErrorCode.registry,
-        `${name} does not answer for ${this.#name}: ${REASONS[code] ?? message}; ${next}`,
+        `${name} is not responding for ${this.#name}: ${REASONS[code] ?? message}; ${next}`,
         { cause }
       )
     })
@@ -96,7 +96,7 @@ export class ImageReader {
     if (status === 404) return unknown(`does not exist: ${await this.#nearTags()}`)
     if ((status === 401 || status === 403) && (await this.#registry.usesLogin(this.#asked.repository)))
       return unknown(
-        `does not exist, or your login may not read it: check its name, or log in as somebody else with \`docker login ${name}\``
+        `does not exist, or your account has no access to it: check its name, or log in with another account with \`docker login ${name}\``
       )
     if (status === 401 || status === 403)
       return unknown(
@@ -106,9 +106,9 @@ export class ImageReader {
     if (status === 429)
       return new ImageError(
         ImageErrorCode.registry,
-        `${name} lets nobody here read more images for now${wait}: log in with \`docker login ${name}\` for a limit of your own, or try again later`
+        `${name} has rate-limited image pulls from this machine${wait}: log in with \`docker login ${name}\` to get your own quota, or try again later`
       )
-    return this.#fault(`answers ${status}${wait}: try again later`)
+    return this.#fault(`returned HTTP ${status}${wait}: try again later`)
   }
 
   /** The tags that look most like the one that is not there. */
@@ -125,8 +125,8 @@ export class ImageReader {
       .slice(0, TAGS_SHOWN)
       .map(({ each }) => each)
     const [first] = near
-    if (first === undefined) return `${host} has no such image; check the name and what stands behind it`
-    return `the tags most like it are ${near.join(', ')}; use ${imageNameText({ host, repository, tag: first })}`
+    if (first === undefined) return `${host} has no such image; check the name and tag`
+    return `similar tags are ${near.join(', ')}; use ${imageNameText({ host, repository, tag: first })}`
   }
 
   #fault(what: string): ImageError {
@@ -137,9 +137,9 @@ export class ImageReader {
 /** What to do about a server that cannot be reached, by Node's code for the problem. */
 function adviceFor(code: string, host: string): string {
   if (PLAIN_CODES.includes(code))
-    return `if it knows no encryption, allow that with \`swarm provider set --images on,http://${host}\``
+    return `if it does not support TLS, allow plain HTTP with \`swarm provider set --images on,http://${host}\``
   if (/CERT|VERIFY/.test(code)) return `to trust it, put its certificate into /etc/docker/certs.d/${host}/ca.crt`
-  return 'check the name, or save the image with `docker save` and name the file'
+  return 'check the name, or save the image with `docker save` and pass the file'
 }
 
 /** An image as a registry has it now. */
@@ -168,7 +168,7 @@ export async function resolveImage(registry: Registry, asked: ImageName, signal:
     digest = chosen.digest
     read = readManifest((await reader.manifest(digest)).bytes, name)
   }
-  if ('index' in read) throw bad(name, 'has an index that leads to another one')
+  if ('index' in read) throw bad(name, 'has a nested image index')
   const { manifest } = read
   const config = await reader.blob(manifest.config)
   const parsed = readImageConfig(config, name)

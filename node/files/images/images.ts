@@ -107,7 +107,7 @@ export class Images {
     if (list !== undefined && placed !== undefined) return new InPlaceSet(root, list, placed.files)
     const pinned = parsePinnedAddress(root)
     if (list === undefined || pinned === undefined)
-      throw new ImageError(ImageErrorCode.file, `the list of the layers of ${root} is gone: run the job again`)
+      throw new ImageError(ImageErrorCode.file, `the layer list of ${root} no longer exists: run the job again`)
     return new ListedSet(list, this.#own.get(pinned.host).source(list))
   }
 
@@ -151,7 +151,7 @@ export class Images {
     if (image.placed.digest === digest) return image
     throw new ImageError(
       ImageErrorCode.file,
-      `${path} has changed, and ${digest} is needed: put the old one back, or begin anew with the new one`
+      `${path} has changed, and ${digest} is needed: restore the old image, or start over with the new one`
     )
   }
 

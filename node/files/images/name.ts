@@ -85,14 +85,14 @@ function isRepository(text: string): boolean {
 }
 
 function problemOf(text: string, repository: string, digest: string | undefined): string {
-  const what = `'${text}' is no name of an image`
+  const what = `'${text}' is not a valid image name`
   if (/^https?:\/\//.test(text)) return `${what}: use the name that \`docker pull\` takes, like python:3.12`
-  if (/\s/.test(text)) return `${what}: it has a space in it`
+  if (/\s/.test(text)) return `${what}: it contains a space`
   if (digest !== undefined && !DIGEST.test(digest))
     return `${what}: behind the @ stands sha256: with 64 digits, as \`docker images --digests\` shows it`
   const lower = text.toLowerCase()
   if (isRepository(repository.toLowerCase()) && !isRepository(repository))
-    return `${what}: such names are written in small letters; use ${lower}`
-  if (text.endsWith(':')) return `${what}: the tag behind the colon is missing; use ${text}${DEFAULT_TAG}`
+    return `${what}: image names must be lowercase; use ${lower}`
+  if (text.endsWith(':')) return `${what}: the tag after the colon is missing; use ${text}${DEFAULT_TAG}`
   return `${what}: use one like python:3.12 or ghcr.io/OWNER/NAME:TAG, or a file from \`docker save\` like ./image.tar`
 }

@@ -53,7 +53,7 @@ export class Registry extends WebClient {
   source(list: Manifest): BlobSource {
     const pinned = parsePinnedAddress(list.hub ?? '')
     if (pinned === undefined || pinned.host !== this.name)
-      throw new BlobError(BlobErrorCode.malformed, `'${list.hub}' is no image of ${this.name}`)
+      throw new BlobError(BlobErrorCode.malformed, `'${list.hub}' is not an image on ${this.name}`)
     return new WebSource(this, list, ({ sha256, firstChunk }) =>
       // The digest of a file with one chunk is that of the chunk.
       this.blobUrl(pinned.repository, sha256 ?? list.chunks[firstChunk]!.sha256)
@@ -127,15 +127,15 @@ export class Registry extends WebClient {
   ): Promise<string | undefined> {
     const url = new URL(realm)
     if (url.protocol !== 'https:' && !this.url.startsWith('http:'))
-      throw new Error(`it sends to ${url.origin} for a token, which is not encrypted`)
+      throw new Error(`it asks for a token from ${url.origin}, which does not use TLS`)
     const request = tokenRequest(url, { service, scope }, login, signal)
     const { status, bytes } = await contentOf(await super.get(url, request), MAX_TOKEN_BYTES)
-    if (status >= 500) throw new Error(`${url.host}, which gives out its tokens, answers ${status}`)
+    if (status >= 500) throw new Error(`its token server ${url.host} returned HTTP ${status}`)
     if (status !== 200) return undefined
     const { token, access_token: other } = fieldsIn(bytes) ?? {}
     const found = textIn(token) || textIn(other)
     if (TOKEN.test(found)) return found
-    throw new Error(`${url.host} sends no token`)
+    throw new Error(`${url.host} returned no token`)
   }
 }
 

@@ -81,7 +81,7 @@ export function reportRoute(reporter: Reporter): JobApiRoute {
   return {
     prefix: '/report',
     async handle(request, response) {
-      if (request.method !== 'POST') throw new JobApiRefusal(405, 'a report is a POST')
+      if (request.method !== 'POST') throw new JobApiRefusal(405, 'reports must use POST')
       const body = await jsonOf(request, MAX_BODY_BYTES)
       reporter.take(parseReport(body), (body as { now?: unknown } | null)?.now === true)
       reply(response, 204)

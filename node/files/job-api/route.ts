@@ -62,7 +62,7 @@ export async function bodyOf(request: IncomingMessage, maxBytes: number): Promis
     }
   } catch (error) {
     if (error instanceof JobApiRefusal) throw error
-    throw new JobApiRefusal(400, 'the body broke off')
+    throw new JobApiRefusal(400, 'the request body is incomplete')
   }
   if (size > maxBytes) throw new JobApiRefusal(413, `the body is larger than ${maxBytes} bytes`)
   return Buffer.concat(chunks)

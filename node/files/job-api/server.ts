@@ -140,7 +140,7 @@ export class JobApiServer {
     if (!(await limit.acquire(1, waitMs, gone))) throw tooMany(limit, `to ${route.prefix}`)
     if (!(await this.#requests.acquire(1, waitMs, gone))) {
       limit.release()
-      throw tooMany(this.#requests, 'to this door')
+      throw tooMany(this.#requests, 'to this job API')
     }
     try {
       await work()
@@ -155,7 +155,7 @@ export class JobApiServer {
     if (bearer === undefined) return
     const token = bearer()
     if (token === undefined || headers.authorization !== `Bearer ${token}`)
-      throw new JobApiRefusal(401, 'this door is for the nodes of this attempt')
+      throw new JobApiRefusal(401, 'this job API only serves the nodes of this attempt')
   }
 
   #refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
@@ -163,7 +163,7 @@ export class JobApiServer {
     if (!known) this.#options.onError?.((request.url ?? '').slice(0, 200), error)
     if (response.headersSent) return void response.destroy()
     if (known && error.status === 503) response.setHeader('retry-after', '1')
-    reply(response, known ? error.status : 500, { error: known ? error.message : 'the node could not do this' })
+    reply(response, known ? error.status : 500, { error: known ? error.message : 'the node failed to handle the request' })
   }
 }
 
@@ -187,7 +187,7 @@ function linger(request: IncomingMessage, ms: number): void {
 }
 
 function tooMany({ capacity }: Semaphore, where: string): JobApiRefusal {
-  return new JobApiRefusal(503, `${capacity} requests ${where} are under way on this member; try again in a moment`)
+  return new JobApiRefusal(503, `${capacity} requests ${where} are in progress on this member; try again in a moment`)
 }
 
 function refuseInvalid(_: Error, socket: Duplex): void {
@@ -198,7 +198,7 @@ function refuseInvalid(_: Error, socket: Duplex): void {
 
 /** Sends the reason and closes the connection without waiting until the client reads it. */
 function refuseConnection(socket: Socket, connections: number): void {
-  const body = JSON.stringify({ error: `this door has ${connections} connections already; close some, or try again` })
+  const body = JSON.stringify({ error: `this job API already has ${connections} connections; close some, or try again` })
   const head = `HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\ncontent-length: ${body.length}`
   socket.on('error', () => {})
   socket.end(`${head}\r\ncontent-type: application/json\r\n\r\n${body}`, () => socket.destroy())

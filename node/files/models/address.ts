@@ -36,7 +36,7 @@ export function parseHubAddress(text: string): HubAddress {
   if (isPlain && isRepository(address.repository) && more.length === 0 && isRevision(address.revision)) return address
   throw new ModelError(
     ModelErrorCode.address,
-    `'${text.slice(0, 200)}' is not accepted; use hf:OWNER/MODEL, like hf:Qwen/Qwen3-0.6B, with @REVISION or /FILES behind it if needed`
+    `'${text.slice(0, 200)}' is not accepted; use hf:OWNER/MODEL, like hf:Qwen/Qwen3-0.6B, optionally followed by @REVISION or /FILES`
   )
 }
 

@@ -34,7 +34,7 @@ export function chooseFiles(paths: readonly string[], patterns: string, wanted: 
     const tests = commaList(patterns).map(patternTest)
     const found = paths.filter((path) => tests.some((test) => test(path)))
     if (found.length > 0) return found
-    throw new ModelError(ModelErrorCode.unknown, `${wanted} names none of its files, which are ${named(paths)}`)
+    throw new ModelError(ModelErrorCode.unknown, `${wanted} matches none of its files, which are ${named(paths)}`)
   }
   const useful = paths.filter((path) => !UNUSED.test(path))
   const chosen = withoutCopies(inBestFormat(useful))

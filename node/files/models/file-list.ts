@@ -44,7 +44,7 @@ export async function filesOf(
   const info = valueIn(await repository.text(url))
   const { sha, siblings, gated } = (info ?? {}) as { sha?: unknown; siblings?: unknown; gated?: unknown }
   const commit = digestOf(GIT, sha)
-  const noList = (): Error => repository.fault(`is no model hub: its answer for ${repository.wanted} lists no files`)
+  const noList = (): Error => repository.fault(`is not a model hub: its response for ${repository.wanted} lists no files`)
   if (commit === undefined) throw noList()
   const files = Array.isArray(siblings) ? readFiles(siblings) : await treeOf(repository, commit)
   if (files === undefined) throw noList()
@@ -82,7 +82,7 @@ async function treeOf(repository: Repository, commit: string): Promise<HubFile[]
     // A mirror may pass on an address of the hub that it copies, so only the place in the list is taken from it.
     url.search = new URL(next, url).search
   }
-  throw repository.fault(`lists the files of ${repository.wanted} without an end`)
+  throw repository.fault(`returned an endless file list for ${repository.wanted}`)
 }
 
 /** What the headers of a file say about it. @throws ModelError */

@@ -62,7 +62,7 @@ export class HubClient extends WebClient {
     const pinned = parsePinned(manifest.hub ?? '')
     if (pinned !== undefined)
       return new WebSource(this, manifest, ({ path }) => this.fileUrl(pinned.repository, pinned.commit, path))
-    throw new BlobError(BlobErrorCode.malformed, `'${manifest.hub}' is no repository and commit of a model hub`)
+    throw new BlobError(BlobErrorCode.malformed, `'${manifest.hub}' is not a valid model hub repository and commit`)
   }
 }
 
@@ -135,8 +135,8 @@ export class Repository {
   /** @param why what comes before the address of its page */
   #hidden(why: string): ModelError {
     const fix = this.hasToken
-      ? 'the hub does not show it with your token'
-      : 'log in with `hf auth login` or set HF_TOKEN. This machine then passes its files on to the providers, which get no token of yours'
+      ? 'your token has no access to it'
+      : 'log in with `hf auth login` or set HF_TOKEN. This machine then sends the model\'s files to the providers; they never receive your token'
     const page = `${this.#client.hub}/${this.#name}`
     return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${why} ${page}; ${fix}`)
   }
@@ -151,7 +151,7 @@ export class Repository {
     if (code === 'GatedRepo') return this.gated()
     if (status === 401 || status === 403) return this.#hidden('does not exist, or is private: check its name at')
     return this.fault(
-      `answers ${status} for ${this.wanted}: ${waitsFor === undefined ? '' : `${waitsFor}; `}try again later`
+      `returned HTTP ${status} for ${this.wanted}: ${waitsFor === undefined ? '' : `${waitsFor}; `}try again later`
     )
   }
 
@@ -163,7 +163,7 @@ export class Repository {
       const { message } = cause as Error
       throw new ModelError(
         ModelErrorCode.hub,
-        `${this.#client.name} does not answer for ${this.wanted}: ${message}; name a mirror with SWARM_MODEL_HUB, or a folder with the model's files`,
+        `${this.#client.name} is not responding for ${this.wanted}: ${message}; set SWARM_MODEL_HUB to a mirror, or use a directory with the model's files`,
         { cause }
       )
     }

@@ -110,7 +110,7 @@ export class Models {
 
   #client(hub = PUBLIC_HUB): HubClient {
     if (hub === NO_HUB)
-      throw new ModelError(ModelErrorCode.hub, `this node asks no model hub: name one with SWARM_MODEL_HUB`)
+      throw new ModelError(ModelErrorCode.hub, `this node has no model hub configured: set one with SWARM_MODEL_HUB`)
     const client =
       this.#clients.get(hub) ??
       new HubClient(hub, {

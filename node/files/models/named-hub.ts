@@ -22,7 +22,7 @@ export function namedHub(env: NodeJS.ProcessEnv): string | undefined {
   const hub = env['HF_ENDPOINT']?.trim() ?? ''
   if (hub === '') return undefined
   if (HUB_URL.test(hub)) return hub.replace(/\/+$/, '')
-  throw new Error(`HF_ENDPOINT: '${hub}' is not accepted; use an address like ${PUBLIC_HUB}`)
+  throw new Error(`HF_ENDPOINT: '${hub}' is not accepted; use a URL like ${PUBLIC_HUB}`)
 }
 
 /** How the hub is reached. Throws if a file that a variable names cannot be read. */

@@ -66,7 +66,7 @@ async function listFile(
     }
     const found = ofGit.digest('hex')
     if (sizeBytes !== undefined && (readBytes !== sizeBytes || (git ?? found) !== found))
-      throw repository.fault(`sends other bytes for ${path} of ${repository.wanted} than it lists`)
+      throw repository.fault(`sent data for ${path} of ${repository.wanted} that does not match its file list`)
     return { path, sizeBytes: readBytes, sha256: new Uint8Array(whole.digest()) }
   })
 }

@@ -132,7 +132,7 @@ export class DiskStore {
       if (bytes > leftBytes)
         throw new JobApiRefusal(
           507,
-          `the storage has no room: ${leftBytes} bytes are left; delete old checkpoints first`
+          `the storage is full: ${leftBytes} bytes are left; delete old checkpoints first`
         )
       this.#comingBytes += Math.max(0, bytes - mine)
       mine = Math.max(mine, bytes)

@@ -67,7 +67,7 @@ async function* chunksOf(body: Readable, closing: AbortSignal): AsyncGenerator<B
       yield piece.value
     }
   } catch {
-    if (!closing.aborted) throw new JobApiRefusal(400, 'the body broke off')
+    if (!closing.aborted) throw new JobApiRefusal(400, 'the request body is incomplete')
     body.on('error', () => {}).destroy(storageClosed())
     throw storageClosed()
   } finally {

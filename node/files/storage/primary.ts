@@ -134,7 +134,7 @@ export class PrimaryStorage {
     await fetching.catch((error: unknown) => {
       throw new JobApiRefusal(
         503,
-        `${key} is in the storage, but no node that holds its bytes can send them now (${(error as Error).message}); they are asked again at the next read`
+        `${key} is in the storage, but no node that holds it can send it now (${(error as Error).message}); the next read will retry`
       )
     })
     void replicas.sendRestored(sha256)
@@ -147,7 +147,7 @@ export class PrimaryStorage {
     const parts = bare.split('/')
     const above = parts.map((_, at) => parts.slice(0, at).join('/')).find((each) => store.get(each) !== undefined)
     if (above !== undefined) throw new JobApiRefusal(409, `${above} is a file`)
-    if (key === bare && store.hasBelow(`${bare}/`)) throw new JobApiRefusal(409, `${bare} is a folder`)
+    if (key === bare && store.hasBelow(`${bare}/`)) throw new JobApiRefusal(409, `${bare} is a directory`)
     if (key !== bare && store.get(bare) !== undefined) throw new JobApiRefusal(409, `${bare} is a file`)
   }
 
@@ -159,7 +159,7 @@ export class PrimaryStorage {
       if (op.op === 'put') this.#checkPlace(op.entry.key)
       const isNew = op.op === 'put' && store.get(op.entry.key) === undefined
       if (isNew && store.entries().length >= MAX_ENTRIES)
-        throw new JobApiRefusal(507, `the storage holds ${MAX_ENTRIES} files already; delete old checkpoints first`)
+        throw new JobApiRefusal(507, `the storage already holds ${MAX_ENTRIES} files; delete old checkpoints first`)
       const isReplicated = await replicas.apply(op)
       await store.apply(op)
       this.#options.onChange?.(store.version.seq)

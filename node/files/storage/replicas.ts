@@ -273,7 +273,7 @@ class ReplicaRefusal extends SwarmError {
   readonly status: number
 
   constructor(status: number, text: string) {
-    super('ReplicaRefusal', 'ERR_REPLICA_REFUSED', `it answers ${status}: ${text.slice(0, 200)}`)
+    super('ReplicaRefusal', 'ERR_REPLICA_REFUSED', `it returned HTTP ${status}: ${text.slice(0, 200)}`)
     this.status = status
   }
 }

@@ -65,7 +65,7 @@ export function storageRoute(
 async function sendList(storage: PrimaryStorage, path: string, deep: boolean, response: ServerResponse): Promise<void> {
   const key = path === '' ? '' : checkKey(path)
   const at = await storage.stat(key)
-  if (at?.type !== 'directory') throw new JobApiRefusal(404, `there is no folder at ${path}`)
+  if (at?.type !== 'directory') throw new JobApiRefusal(404, `there is no directory at ${path}`)
   await replyRows(response, await storage.list(key, deep))
 }
 
@@ -121,7 +121,7 @@ export function forwardRoute(
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       const address = headAddress()
-      if (address === undefined) throw new JobApiRefusal(503, 'the head of the job is not known yet; try again')
+      if (address === undefined) throw new JobApiRefusal(503, 'the job\'s head node is not known yet; try again')
       const hasBody = request.method === 'PUT'
       const gone = new AbortController()
       response.once('close', () => gone.abort())
@@ -137,7 +137,7 @@ export function forwardRoute(
           ...(hasBody ? { body: request.pipe(new PassThrough()) } : {})
         })
         .catch((error: unknown) => {
-          throw new JobApiRefusal(503, `the head's member does not answer: ${(error as Error).message}`)
+          throw new JobApiRefusal(503, `the head node is not responding: ${(error as Error).message}`)
         })
       response.writeHead(answer.statusCode ?? 502, answer.headers)
       await pipeline(answer, response).catch(() => {})

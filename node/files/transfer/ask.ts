@@ -105,7 +105,7 @@ export async function* readAnswer({ reader, sizeBytes }: Answer, signal: AbortSi
 function guard(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
   const listening = addAbortListener(signal, () => stream.abort(new Error('no longer wanted')))
   const onSilence = (): void =>
-    stream.abort(new TransferError(TransferErrorCode.cut, `nothing came for ${STALL_MS / 1000} s`))
+    stream.abort(new TransferError(TransferErrorCode.cut, `no data received for ${STALL_MS / 1000} s`))
   const timer = setTimeout(onSilence, STALL_MS)
   return {
     refresh: () => void timer.refresh(),

@@ -28,7 +28,7 @@ function cut(side: Duplex): void {
   if (side.destroyed) return
   // Only TCP has a reset. For a unix socket Node would throw.
   if (side instanceof Socket && side.remoteAddress !== undefined) side.resetAndDestroy()
-  else side.destroy(new Error('the other side was cut'))
+  else side.destroy(new Error('the remote connection was reset'))
 }
 
 /** A libp2p stream as a Node duplex, so that HTTP can run over it. */
@@ -78,7 +78,7 @@ export async function servePort(
 ): Promise<void> {
   const { stream } = reader
   const gone = new AbortController()
-  const leave = (): void => gone.abort(new Error('the other side has left'))
+  const leave = (): void => gone.abort(new Error('the remote side disconnected'))
   stream.addEventListener('close', leave)
   const socket = await connect(gone.signal).finally(() => stream.removeEventListener('close', leave))
   await serveSocket(reader, socket)

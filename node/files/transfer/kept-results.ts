@@ -90,7 +90,7 @@ async function filesIn(folder: string): Promise<SourceFile[]> {
   const top = await realpath(folder)
   for (const { path, file } of files)
     if (!(await realpath(file)).startsWith(`${top}${sep}`))
-      throw new Error(`${path} is a link that leads out of the result`)
+      throw new Error(`${path} is a symlink that points outside the result`)
   return files
 }
 

@@ -48,6 +48,6 @@ export interface LocalLease {
 /** @throws TransferError if the lease is not here */
 export function leaseIn(local: Pick<Local, 'lease'>, job: JobId, attempt: number): LocalLease {
   const lease = local.lease(job, attempt)
-  if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} does not run here`)
+  if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} is not running here`)
   return lease
 }

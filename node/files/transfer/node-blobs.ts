@@ -165,7 +165,7 @@ export class NodeBlobs {
 
   async #data(job: JobId, digest: Digest): Promise<Holding> {
     const holding = await this.#options.dataOf(job, digest)
-    if (holding === undefined) throw new BlobError(BlobErrorCode.refused, `${digest} is not a data set of ${job}`)
+    if (holding === undefined) throw new BlobError(BlobErrorCode.refused, `${digest} is not a dataset of ${job}`)
     return holding
   }
 }

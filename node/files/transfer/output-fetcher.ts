@@ -156,6 +156,6 @@ async function checkRoom(part: string, { sizeBytes }: Blob): Promise<void> {
   if (missingMib > freeMib)
     throw new TransferError(
       TransferErrorCode.diskFull,
-      `${formatMib(missingMib * 2 ** 20)} do not fit on the disk of ${dirname(part)}, which has ${Math.floor(freeMib)} MiB left: free some space, and they come by themselves`
+      `${formatMib(missingMib * 2 ** 20)} do not fit on the disk of ${dirname(part)}, which has ${Math.floor(freeMib)} MiB left: free some space, and the download resumes automatically`
     )
 }

@@ -41,7 +41,7 @@ async function missingFrom(folder: string, leftOut: readonly string[]): Promise<
 async function leftBehindIn(folder: string): Promise<string> {
   const lineOf = async (note: string): Promise<string> => inOneLine((await readNote(folder, note)).split('\n'), note)
   const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
-  return [left, deleted && `deleted in the job, but not in your folder: ${deleted}`].filter(Boolean).join('; ')
+  return [left, deleted && `deleted in the job, but kept in your directory: ${deleted}`].filter(Boolean).join('; ')
 }
 
 function inOneLine(all: readonly string[], notes: string): string {

@@ -83,7 +83,7 @@ export class TransferServer {
   async serve(stream: Stream, from: PeerId): Promise<void> {
     using slot = this.#stopping.signal.aborted ? undefined : this.#requests.take(from)
     if (slot === undefined) {
-      await refuse(stream, TransferErrorCode.busy, 'too many streams at the same time')
+      await refuse(stream, TransferErrorCode.busy, 'too many concurrent streams')
       return
     }
     try {
@@ -92,7 +92,7 @@ export class TransferServer {
       const { code, message } =
         error instanceof TransferError
           ? error
-          : { code: TransferErrorCode.failed, message: 'the node could not answer; its events say why' }
+          : { code: TransferErrorCode.failed, message: 'the node failed to handle the request; see its event log' }
       this.#options.emit({
         event: 'transfer:refused',
         peer: from,
@@ -110,12 +110,12 @@ export class TransferServer {
 
   /** Ends the connections of all requesters into their jobs. The jobs go on. */
   closeAttachments(): void {
-    for (const stream of this.#attached) stream.abort(new Error('this provider lets nobody into running jobs any more'))
+    for (const stream of this.#attached) stream.abort(new Error('this provider no longer allows attaching to running jobs'))
   }
 
   #throwIfClosed(): void {
     if (this.#options.letsIn()) return
-    throw new TransferError(TransferErrorCode.noAttach, 'this provider lets nobody into running jobs')
+    throw new TransferError(TransferErrorCode.noAttach, 'this provider does not allow attaching to running jobs')
   }
 
   async #answer(stream: Stream, from: PeerId, slot: Slot): Promise<void> {
@@ -168,7 +168,7 @@ export class TransferServer {
       case 'service': {
         using connection = this.#connections.take(from)
         if (connection === undefined)
-          throw new TransferError(TransferErrorCode.busy, 'too many connections at the same time')
+          throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
         const take = await this.#options.service(request.key, from)
         slot.free()
         await sendLine(stream, { ok: true, sizeBytes: 0 })
@@ -188,7 +188,7 @@ export class TransferServer {
         this.#throwIfClosed()
         using connection = this.#connections.take(from)
         if (connection === undefined)
-          throw new TransferError(TransferErrorCode.busy, 'too many connections at the same time')
+          throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
         slot.free()
         this.#attached.add(stream)
         return await servePort(reader, async (signal) => {

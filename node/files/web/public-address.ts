@@ -44,5 +44,5 @@ export function publicLookup(
 
 /** Asking again would not help. */
 export function notPublic(host: string): Error {
-  return new BlobError(BlobErrorCode.refused, `it leads to ${host}, which is not on the internet`)
+  return new BlobError(BlobErrorCode.refused, `it points to ${host}, which is not a public address`)
 }

@@ -137,12 +137,12 @@ export class WebClient {
       body.resume()
       const next = new URL(headers.location!, url)
       if (next.protocol !== 'https:' && (next.protocol !== 'http:' || url.protocol === 'https:'))
-        throw new Error(`it leads to ${next.protocol}//${next.host}, which is not encrypted`)
+        throw new Error(`it redirects to ${next.protocol}//${next.host}, which does not use TLS`)
       if (request.content !== undefined && next.origin !== first.origin)
-        throw new Error(`it leads to ${next.host}, which gets nothing that was meant for ${first.host}`)
+        throw new Error(`it redirects to ${next.host}, and requests meant for ${first.host} are not forwarded there`)
       url = next
     }
-    throw new Error('it redirects too often')
+    throw new Error('too many redirects')
   }
 
   close(): void {
@@ -174,7 +174,7 @@ export class WebClient {
     for (;;) {
       const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
       const request = (protocol === 'https:' ? https : http).request(url, options, resolve).end(content)
-      request.on('timeout', () => request.destroy(new Error(`it was silent for ${this.#silentMs / 1000} s`)))
+      request.on('timeout', () => request.destroy(new Error(`no data received for ${this.#silentMs / 1000} s`)))
       request.on('error', reject)
       try {
         return await promise

@@ -132,8 +132,8 @@ export class WebSource implements BlobSource {
 function refusal(server: string, path: string, status: number, isFinal: boolean): BlobError {
   const what = `${server} answers ${status} for ${path}`
   if (isFinal && (status === 401 || status === 403 || status === 404))
-    return new BlobError(BlobErrorCode.refused, `${what}: this provider cannot have it`)
-  if (status === 200) return new BlobError(BlobErrorCode.refused, `${server} sends only whole files`)
+    return new BlobError(BlobErrorCode.refused, `${what}: this provider cannot download it`)
+  if (status === 200) return new BlobError(BlobErrorCode.refused, `${server} does not support range requests`)
   return new BlobError(BlobErrorCode.busy, what)
 }
 

@@ -58,18 +58,18 @@ function found(text: string, fix = ''): Found {
 
 export const RULES = {
   alone: {
-    summary: 'No other node answers',
+    summary: 'No peer is responding',
     find: ({ status: { joining } }) =>
       (joining?.alone?.forMs ?? 0) < 10 * MINUTE_MS
         ? undefined
-        : found('no other node has answered for more than ten minutes', 'swarm doctor')
+        : found('no peer has responded for more than ten minutes', 'swarm doctor')
   },
   'no-relay': {
     summary: 'The node has lost its relays, and others cannot reach it',
     forMs: 3 * MINUTE_MS,
     find: ({ status: { reach } }) =>
       reach?.kind === ReachKind.unreached
-        ? found('others cannot reach this node: it has lost its relays and finds no other', 'swarm doctor')
+        ? found('others cannot reach this node: it has lost its relays and cannot find another', 'swarm doctor')
         : undefined
   },
   'gpu-hot': {
@@ -80,14 +80,14 @@ export const RULES = {
       return (
         hot &&
         found(
-          `${hot.model.toUpperCase()} is at ${hot.now.temperatureC} °C: look at its fans and its dust`,
+          `${hot.model.toUpperCase()} is at ${hot.now.temperatureC} °C: check its fans and clean out dust`,
           'swarm provider set --power-limit 250W'
         )
       )
     }
   },
   'gpu-failing': {
-    summary: 'A GPU is not offered, because it fails its test or cannot be limited',
+    summary: 'A GPU is not offered, because it failed its self-test or its power limit cannot be set',
     find: ({ status }) => {
       const failing = status.provider.settings.withheld?.find(({ ownUse }) => ownUse === undefined)
       return failing && found(`${failing.model.toUpperCase()} is not offered: ${failing.reason}`, 'swarm doctor --gpu')
@@ -115,16 +115,16 @@ export const RULES = {
     }
   },
   'traffic-high': {
-    summary: 'Most of the traffic of this month is used up',
+    summary: 'The monthly traffic limit is nearly used up',
     find: ({ status: { limits } }) =>
       limits === undefined || limits.trafficBytes === 0 || limits.trafficUsedBytes < MUCH_TRAFFIC * limits.trafficBytes
         ? undefined
         : found(
-            `${Math.floor((100 * limits.trafficUsedBytes) / limits.trafficBytes)} % of the traffic that this machine may have in this month is used up`
+            `${Math.floor((100 * limits.trafficUsedBytes) / limits.trafficBytes)} % of this machine's monthly traffic limit is used up`
           )
   },
   'provider-fails': {
-    summary: 'Several own jobs failed on one provider',
+    summary: 'Several of your jobs failed on one provider',
     find: ({ jobs, nowAt }) => {
       const failures = new Map<PeerId, JobView[]>()
       for (const job of jobs) {
@@ -138,24 +138,24 @@ export const RULES = {
       const [peer, failed] = worst
       const name = failed[0]?.members.find((member) => member.peer === peer)?.name ?? peer
       return found(
-        `${failed.length} of your jobs failed on ${name} in a day; the next ones ask it last`,
+        `${failed.length} of your jobs failed on ${name} in a day; new jobs will try it last`,
         `swarm job show ${failed[0]?.job}`
       )
     }
   },
   'fails-here': {
-    summary: 'Several jobs of others failed on this machine',
+    summary: 'Several jobs from other nodes failed on this machine',
     find: ({ hosted, nowAt }) => {
       const failed = hosted.filter(
         ({ cause, endedAt }) => nowAt - endedAt < DAY_MS && ['runtime-failed', 'not-started'].includes(cause)
       )
       return failed.length < FAILURES
         ? undefined
-        : found(`${failed.length} jobs of others could not run on this machine in a day`, 'swarm doctor')
+        : found(`${failed.length} jobs from other nodes could not run on this machine in a day`, 'swarm doctor')
     }
   },
   'job-waits': {
-    summary: 'An own job waits for a provider',
+    summary: 'One of your jobs is waiting for a provider',
     find: ({ jobs, nowAt }) => {
       const waiting = jobs.find(
         ({ waiting, submittedAt }) => waiting !== undefined && nowAt - submittedAt > LONG_WAIT_MS
@@ -167,27 +167,27 @@ export const RULES = {
     }
   },
   'gpus-idle': {
-    summary: 'The GPUs of an own job do nothing',
+    summary: 'The GPUs of one of your jobs are idle',
     find: ({ idle: [first] }) =>
-      first && found(`the GPUs of ${first.job.name} do nothing`, `swarm job show ${first.job.job}`)
+      first && found(`the GPUs of ${first.job.name} are idle`, `swarm job show ${first.job.job}`)
   },
   'nobody-comes': {
-    summary: 'Nobody uses the machine, although it is offered',
+    summary: 'The machine is offered but unused',
     severity: 'note',
     find: ({ status: { provider, startedAt }, hosted, missed, nowAt }) => {
       if (!provider.settings.offering || hosted.length + provider.leases.length > 0) return undefined
       if (nowAt - startedAt < QUIET_DAYS * DAY_MS) return undefined
-      const why = missed.jobs === 0 ? '' : `; ${missed.jobs} wanted such a machine for less`
+      const why = missed.jobs === 0 ? '' : `; ${missed.jobs} wanted such a machine at a lower price`
       return found(`nobody has used this machine for ${QUIET_DAYS} days${why}`, 'swarm provider price')
     }
   },
   'newer-version': {
-    summary: 'A newer version is installed and does not run yet',
+    summary: 'A newer version is installed but not running yet',
     severity: 'note',
     find: ({ status: { installed } }) =>
       installed?.newer === undefined
         ? undefined
-        : found(`version ${installed.newer} is installed and does not run yet`, 'swarm update')
+        : found(`version ${installed.newer} is installed but not running yet`, 'swarm update')
   }
 } satisfies Record<string, Rule>
 

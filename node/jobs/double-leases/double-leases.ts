@@ -64,11 +64,11 @@ export class DoubleLeases {
     const warnings: string[] = []
     if (this.#forgottenAt !== undefined)
       warnings.push(
-        `this node's data folder is an older copy: jobs and receipts up to ${dateText(this.#forgottenAt, 16)} UTC are missing here, and nobody holds that against this node`
+        `this node's data directory is an outdated copy: jobs and receipts up to ${dateText(this.#forgottenAt, 16)} UTC are missing here, which does not affect this node's reputation`
       )
     if (proof !== undefined)
       warnings.push(
-        `others can prove that this node leased ${proof.unit} to two jobs at the same time, and ask it last until ${dateText(proof.untilAt, 10)}: if another machine has the same key, make a new one there with swarm key new`
+        `there is a double-lease proof that this node leased ${proof.unit} to two jobs at the same time, so requesters try it last until ${dateText(proof.untilAt, 10)}: if another machine has the same key, generate a new one there with swarm key new`
       )
     return warnings
   }

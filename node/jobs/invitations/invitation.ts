@@ -46,7 +46,7 @@ export function openInvitation(sealed: string, network: string, verify: Verify):
   const invitation = sealed.length > MAX_CHARS ? undefined : InvitationSchema.safeParse(valueIn(text)).data
   const bytes = new Uint8Array(Buffer.from(signature, 'base64url'))
   if (invitation === undefined || !verify(invitation.peer, signedBytes(text), bytes))
-    throw new InvitationError('this is not a whole invitation: copy all of the text that `swarm serve invite` printed')
+    throw new InvitationError('the invitation is incomplete: copy all of the text that `swarm serve invite` printed')
   if (invitation.network !== network)
     throw new InvitationError(
       `this invitation is for the network ${invitation.network}, and this node is in ${network}`

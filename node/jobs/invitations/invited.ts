@@ -44,7 +44,7 @@ export class Invited {
     const { network, verify, p2p } = this.#options
     const invitation = openInvitation(text, network, verify)
     if (invitation.peer !== p2p.self) return invitation
-    throw new InvitationError('this invitation is from this node itself: use it on another one')
+    throw new InvitationError('this invitation was created by this node: use it on another node')
   }
 
   /** Connects to the services of the inviting node. @throws InvitationError */
@@ -75,10 +75,10 @@ export class Invited {
 function reasonOf(error: unknown): string {
   if (error instanceof TransferError) {
     if (error.code === TransferErrorCode.refused)
-      return 'the invitation is not valid any more, or another node uses it; ask for a new one'
+      return 'the invitation is no longer valid, or another node is using it; ask for a new one'
     if (error.code === TransferErrorCode.badRequest)
-      return 'it runs a version of Swarm without invitations; its owner has to update it'
-    if (error.code === TransferErrorCode.busy) return 'it takes no more connections from this node'
+      return 'it runs a version of Swarm that does not support invitations; its owner must update it'
+    if (error.code === TransferErrorCode.busy) return 'it accepts no more connections from this node'
   }
   return error instanceof Error ? error.message : String(error)
 }

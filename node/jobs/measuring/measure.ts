@@ -55,7 +55,7 @@ export async function measure(connection: Duplex, now: () => number = () => perf
       const digest = (digests[unit]?.['digests'] as unknown[] | undefined)?.[round]
       const expected = productRow(asked.seed + 1 + 1000 * unit + round, right, size, row)
       if (!isRight(answers[unit], { digest, row, expected }))
-        throw new WrongProductError(`unit ${unit + 1} of ${units.length} gave a wrong product`)
+        throw new WrongProductError(`unit ${unit + 1} of ${units.length} returned a wrong matrix product`)
       await pause()
     }
     return { units: units.length, teraflops }

@@ -44,10 +44,10 @@ export class OwnUnits {
     const offered = settings()
     const program = run()
     if (offered === undefined || !offered.offering || !isWelcome(offered, from) || program === undefined)
-      throw new TransferError(TransferErrorCode.refused, 'this node offers you nothing')
+      throw new TransferError(TransferErrorCode.refused, 'this node does not accept your jobs')
     if (now() - (this.#asked.get(from) ?? -Infinity) < AGAIN_MS)
-      throw new TransferError(TransferErrorCode.busy, 'you have measured this machine a moment ago')
-    if (this.#idle() === undefined) throw new TransferError(TransferErrorCode.busy, 'jobs run on these units')
+      throw new TransferError(TransferErrorCode.busy, 'you already benchmarked this machine a moment ago')
+    if (this.#idle() === undefined) throw new TransferError(TransferErrorCode.busy, 'jobs are running on these units')
     return async (connection) => {
       const units = this.#idle()
       if (units === undefined) return void connection.destroy()

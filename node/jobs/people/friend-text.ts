@@ -73,7 +73,7 @@ export function readFriendText(text: string): FriendInvitation {
       ...(isClosed ? { secret: bytes.subarray(secretAt, partsAt) } : {})
     }
   } catch (cause) {
-    const message = 'this is not a whole invitation: copy all of the text that `swarm invite` printed'
+    const message = 'the invitation is incomplete: copy all of the text that `swarm invite` printed'
     throw new InvitationError(message, { cause })
   }
 }

@@ -12,7 +12,7 @@ export function readLists<Lists extends object>(file: string, empty: Lists): Lis
   if (!existsSync(file)) return empty
   const lists = fieldsIn(new TextDecoder().decode(readFileSync(file))) ?? {}
   if (Object.keys(empty).every((name) => Array.isArray(lists[name]))) return lists as Lists
-  const message = `${file} is damaged: bring back a copy, or delete it to begin without any ${Object.keys(empty).join(' or ')}`
+  const message = `${file} is damaged: restore it from a backup, or delete it to start with no ${Object.keys(empty).join(' or ')}`
   throw new PeopleError(PeopleErrorCode.damaged, message)
 }
 

@@ -5,7 +5,7 @@ const MAX_LINE_CHARS = 8192
 
 /** Reads the line that the other machine sends. @throws Error if it sends no JSON, or nothing until the signal aborts */
 export async function readOneLine(connection: Duplex, signal: AbortSignal): Promise<unknown> {
-  const abort = (): void => void connection.destroy(new Error('no answer came'))
+  const abort = (): void => void connection.destroy(new Error('no response'))
   signal.addEventListener('abort', abort, { once: true })
   try {
     let text = ''

@@ -79,14 +79,14 @@ export class PeopleNode {
     const { people, network, secret, p2p } = this.#options
     const invitation = readFriendText(text)
     if (invitation.peer === p2p.self)
-      throw new InvitationError('this invitation is from this node itself: use it on another one')
+      throw new InvitationError('this invitation was created by this node: use it on another node')
     if (invitation.network !== network)
       throw new InvitationError(
-        `your friend's node is in the network ${invitation.network}, and this one in ${network}: take this one there with \`swarm join --yes INVITATION\``
+        `your friend's node is in the network ${invitation.network}, and this one in ${network}: switch this node to that network with \`swarm join --yes INVITATION\``
       )
     if (!Buffer.from(invitation.secret ?? []).equals(Buffer.from(secret ?? [])))
       throw new InvitationError(
-        `your friend's node and this one are in two networks that are both called ${network}: take this one to your friend's with \`swarm join --yes INVITATION\``
+        `your friend's node and this one are in two networks that are both called ${network}: switch this node to your friend's network with \`swarm join --yes INVITATION\``
       )
     people.checkNotBanned(invitation.peer)
     if (name !== undefined) people.checkNotBanned(name)
@@ -115,8 +115,8 @@ export class PeopleNode {
     } catch (cause) {
       const isRefused = cause instanceof TransferError && cause.code === TransferErrorCode.refused
       const message = isRefused
-        ? 'this invitation is not valid any more, or another machine has used it: ask for a new one'
-        : `your friend's machine cannot be reached (${(cause as Error).message}): it has to run while you join`
+        ? 'this invitation is no longer valid, or another machine has used it: ask for a new one'
+        : `your friend's machine cannot be reached (${(cause as Error).message}): it must be online while you join`
       throw new InvitationError(message, { cause })
     }
   }
@@ -196,6 +196,6 @@ export class PeopleNode {
 async function readGreeting(connection: Duplex, signal: AbortSignal): Promise<Greeting> {
   const { name, addrs } = (await readOneLine(connection, signal)) as Partial<Greeting>
   const isList = Array.isArray(addrs) && addrs.every((address) => typeof address === 'string')
-  if (typeof name !== 'string' || !isList) throw new Error('it answers with something else')
+  if (typeof name !== 'string' || !isList) throw new Error('it sent an unexpected response')
   return { name: name.slice(0, MAX_NAME_CHARS), addrs: addrs.slice(0, MAX_ADDRS) }
 }

@@ -116,7 +116,7 @@ export class People {
     if (invitations.length >= MAX_INVITATIONS)
       throw new PeopleError(
         PeopleErrorCode.tooMany,
-        `there are ${MAX_INVITATIONS} invitations that nobody has used; they end by themselves`
+        `there are ${MAX_INVITATIONS} unused invitations; they expire automatically`
       )
     this.checkNotBanned(name)
     const known = this.#find(name)?.name ?? name
@@ -155,7 +155,7 @@ export class People {
     if (others.length >= MAX_FRIENDS || friend.machines.length > MAX_MACHINES)
       throw new PeopleError(
         PeopleErrorCode.tooMany,
-        `this node keeps ${MAX_FRIENDS} friends with ${MAX_MACHINES} machines each; remove one with \`swarm friend remove\``
+        `this node allows at most ${MAX_FRIENDS} friends with ${MAX_MACHINES} machines each; remove one with \`swarm friend remove\``
       )
     const friends = [...others.filter((each) => each.name !== name && each.machines.length > 0), friend]
     const bans = this.#stored.bans.map((ban) =>
@@ -190,7 +190,7 @@ export class People {
   ban(who: string, self: PeerId): Ban {
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invited(who)
     if (friend === undefined && !PEER_ID.test(who)) throw this.#unknown(who)
-    if (who === self) throw new PeopleError(PeopleErrorCode.own, 'this is the peer id of this node itself')
+    if (who === self) throw new PeopleError(PeopleErrorCode.own, 'this is this node\'s own peer id')
     const name = friend?.name ?? who
     const peers = friend?.machines.map(({ peer }) => peer) ?? [who]
     const before = this.#stored.bans.find((each) => each.name === name)
@@ -244,8 +244,8 @@ export class People {
 
   #unknown(name: string): PeopleError {
     const names = this.#stored.friends.map((friend) => friend.name).join(', ')
-    const known = names === '' ? 'invite one with `swarm invite NAME`' : `you know ${names}`
-    return new PeopleError(PeopleErrorCode.unknown, `no friend is called ${name}: ${known}`)
+    const known = names === '' ? 'invite one with `swarm invite NAME`' : `your friends are ${names}`
+    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${known}`)
   }
 
   /** What cannot be saved is not true: a ban must hold after a restart too. @throws PeopleError unsaved */
@@ -254,7 +254,7 @@ export class People {
     try {
       saveLists(file, stored)
     } catch (cause) {
-      const message = `nothing has changed, since ${file} cannot be written (${(cause as Error).message}); free some space there, then repeat the command`
+      const message = `nothing was changed, because ${file} cannot be written (${(cause as Error).message}); free some space there, then repeat the command`
       throw new PeopleError(PeopleErrorCode.unsaved, message, { cause })
     }
     this.#stored = stored

@@ -58,16 +58,16 @@ export class Guests {
     const { self, network, now, isFriend } = this.#options
     const { id, owner, name, unitMs, endsAt, machines } = grant
     const known = this.#find(id, owner)
-    if (grant.network !== network || !machines.includes(self)) return 'the key of the project is not for this machine'
-    if (owner !== self && !isFriend(owner)) return 'the owner of the project is no friend of this machine'
-    if (known?.isWithdrawn === true) return 'the owner of the project has withdrawn its key'
-    if (endsAt <= now()) return 'the key of the project has expired'
-    if (known !== undefined && known.usedMs >= unitMs) return 'the project has used all its hours at this machine'
+    if (grant.network !== network || !machines.includes(self)) return 'the project key is not valid for this machine'
+    if (owner !== self && !isFriend(owner)) return 'the project owner is not a friend of this machine'
+    if (known?.isWithdrawn === true) return 'the project owner has revoked the project key'
+    if (endsAt <= now()) return 'the project key has expired'
+    if (known !== undefined && known.usedMs >= unitMs) return 'the project has used all its hours on this machine'
     // A machine that stays can get another key, and then the end of the first one is not its own.
     for (const { peers } of this.#projects) delete peers[peer]
     const before = known ?? { usedMs: 0, isWithdrawn: false, peers: {} }
     const others = Object.entries(before.peers).filter(([, untilAt]) => untilAt > now())
-    if (others.length >= MAX_PEERS) return 'too many machines have come with the key of the project today'
+    if (others.length >= MAX_PEERS) return 'too many machines have joined with the project key today'
     const peers = Object.fromEntries([...others, [peer, now() + GUEST_MS]])
     this.#replace({ ...before, id, owner, name, unitMs, endsAt, peers })
     return undefined

@@ -37,7 +37,7 @@ export class OwnProjects {
     if (this.view.some(({ name }) => name === project.name))
       throw new PeopleError(
         PeopleErrorCode.taken,
-        `there is a project ${project.name} already; choose another name, or withdraw its key first: swarm project remove ${project.name}`
+        `a project named ${project.name} already exists; choose another name, or revoke its key first: swarm project remove ${project.name}`
       )
     this.#save([...this.#projects, project])
   }
@@ -49,7 +49,7 @@ export class OwnProjects {
       const names = this.view.map((each) => each.name).join(', ')
       throw new PeopleError(
         PeopleErrorCode.unknown,
-        `there is no project ${name}${names === '' ? '; make one with `swarm project add NAME`' : `; there are ${names}`}`
+        `there is no project ${name}${names === '' ? '; create one with `swarm project add NAME`' : `; there are ${names}`}`
       )
     }
     const withdrawn = { ...project, untold: project.machines.map(({ peer }) => peer) }

@@ -151,16 +151,16 @@ export class ProjectNode {
       // Strangers could fill the disk with withdrawals.
       const isKnown =
         from === p2p.self || people.view.friends.some(({ machines }) => machines.some(({ peer }) => peer === from))
-      if (!isKnown) return { why: 'you are no friend of this machine' }
+      if (!isKnown) return { why: 'you are not a friend of this machine' }
       const peers = guests.withdraw(withdraw, from, Number(endsAt))
       onChange()
       this.#end(peers)
       return {}
     }
     if (typeof grant !== 'string' || typeof signature !== 'string' || typeof pass !== 'string')
-      return { why: 'this is no pass' }
+      return { why: 'this is not a valid project pass' }
     const granted = openPass({ grant, signature, pass }, from, verify)
-    if (granted === undefined) return { why: 'the key of the project is damaged' }
+    if (granted === undefined) return { why: 'the project key is damaged' }
     const why = guests.admit(granted, from)
     if (why !== undefined) return { why }
     onChange()

@@ -44,7 +44,7 @@ function receiptProblems({ from, body }: Signed<UsageReceipt>, signer: PeerId | 
     problems.push(`countersigned by ${signer}, not by its requester ${body.requester}`)
   if (amount !== body.amountMicro) problems.push(`amount ${body.amountMicro} is not price x use (${amount})`)
   if (body.unitMs > most) problems.push(`use of ${body.unitMs} unit-ms in a lease of at most ${most}`)
-  if (body.signedUnitMs > body.unitMs) problems.push('more use was signed for than there was')
+  if (body.signedUnitMs > body.unitMs) problems.push('the signed usage exceeds the actual usage')
   return problems
 }
 

@@ -51,7 +51,7 @@ export async function takeDown({ events, teardown }: ClosingParts, failure?: unk
   if (failure !== undefined) events.emit({ event: 'node:failed', reason: (failure as Error).message })
   const late = new NodeError(
     NodeErrorCode.failed,
-    `the node did not close within ${TEARDOWN_MS / 1000} s; what is left of its jobs is removed at the next start`
+    `the node did not shut down within ${TEARDOWN_MS / 1000} s; what is left of its jobs is removed at the next start`
   )
   const timer = Promise.withResolvers<never>()
   const timeout = setTimeout(() => timer.reject(late), TEARDOWN_MS)

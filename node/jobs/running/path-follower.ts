@@ -93,7 +93,7 @@ export class PathFollower {
         break
       } catch (error) {
         if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) {
-          this.#emit(followed, member, { event: 'network:untold', reason: 'its version of Swarm does not tell' })
+          this.#emit(followed, member, { event: 'network:untold', reason: 'its version of Swarm does not report this' })
           break
         }
       }

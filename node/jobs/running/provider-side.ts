@@ -248,7 +248,7 @@ export class ProviderSide implements Provider {
     if (leases.length === 0 && 'job' in which)
       throw new NodeError(
         NodeErrorCode.jobUnknown,
-        `no job ${which.job} of others runs here; \`swarm status\` shows those that do`
+        `no job ${which.job} from another node is running here; \`swarm status\` lists the jobs that are`
       )
     this.#endLeases(which)
     return leases

@@ -31,8 +31,8 @@ export function whyNotOffered(
   { wanted, isDraining, times }: OwnersWord,
   { clock, traffic, config }: Pick<NodeParts, 'clock' | 'traffic' | 'config'>
 ): WhyNot {
-  if (!wanted) return { reason: 'offering is switched off; switch it on with: swarm provider set --offer' }
-  if (isDraining) return { reason: 'it takes no new jobs (swarm drain) until: swarm provider resume' }
+  if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
+  if (isDraining) return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
   if (runtimeMissing !== '') return { reason: runtimeMissing }
   const nowAt = clock.wallMs()
   const closed = times.closed(nowAt)
@@ -44,8 +44,8 @@ export function whyNotOffered(
       isPlanned: withheld.every(({ ownUse }) => ownUse !== undefined)
     }
   if (diskMib >= LEAST_DISK_MIB) return { reason: '' }
-  const kept = config.leaveFreeGib > 0 ? ` beside the ${config.leaveFreeGib} GiB that stay free for you` : ''
+  const kept = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
   return {
-    reason: `only ${diskMib} MiB are free on the disk of ${config.dataDir}${kept}; it is offered again once there is room`
+    reason: `only ${diskMib} MiB are free on the disk of ${config.dataDir}${kept}; it is offered again once there is enough space`
   }
 }

@@ -66,7 +66,7 @@ export async function ensureEnvironment(options: EnvironmentOptions = {}): Promi
   return await withFileLock(
     join(root, `${key}.lock`),
     async () => (await findCurrent(options)) ?? (await build(root, key, python, onProgress)),
-    (pid) => onProgress(`waiting for another process (${pid}) that builds the same environment`)
+    (pid) => onProgress(`waiting for another process (${pid}) that is building the same environment`)
   )
 }
 

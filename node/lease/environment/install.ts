@@ -59,7 +59,7 @@ export async function installSshPackage(environment: PythonEnvironment, onProgre
   // The next build of an environment removes such a folder if its process was killed.
   const building = join(dirname(folder), `.building-${process.pid}-${basename(folder)}`)
   const list = join(building, 'list.txt')
-  onProgress('installing the SSH server for people who look into their running jobs')
+  onProgress('installing the SSH server for SSH access to running jobs')
   try {
     await mkdir(building, { recursive: true, mode: 0o755 })
     await writeFile(list, SSH_REQUIREMENT)
@@ -152,7 +152,7 @@ async function command(
   if (status === 0) return tail.at(-1) ?? ''
   throw new EnvironmentError(
     EnvironmentErrorCode.pipFailed,
-    `${file} ${args.slice(0, 4).join(' ')} … ended with ${status}. Check network, disk space and pip's index settings. Its last lines:\n${tail.join('\n')}`
+    `${file} ${args.slice(0, 4).join(' ')} … exited with ${status}. Check network, disk space and pip's index settings. Its last lines:\n${tail.join('\n')}`
   )
 }
 

@@ -105,7 +105,7 @@ export async function talkTo(
       const { bytesRead, buffer } = await log.read({ buffer: Buffer.alloc(65_536) })
       text += buffer.toString('latin1', 0, bytesRead)
       if (bytesRead > 0) continue
-      if (isOver) throw new Error(`the program that measures has ended: ${text.slice(-200)}`)
+      if (isOver) throw new Error(`the benchmark program exited: ${text.slice(-200)}`)
       isOver = await Promise.race([hasEnded, delay(POLL_MS, false, { signal })])
     }
   }

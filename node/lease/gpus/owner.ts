@@ -87,8 +87,8 @@ export class OwnerWatch {
 /** Others are told that the GPU is in use, and not for what. */
 function reasonFor(programs: readonly GpuProcess[], isLeased: boolean): Reason {
   const names = programs.map(({ name, pid }) => `${shortName(name)}, pid ${pid}`).join('; ')
-  const job = isLeased ? ['the job there goes on; to end it: swarm provider pause --now'] : []
-  return { reason: 'its owner uses it', ownUse: [...(names === '' ? [] : [names]), ...job].join('; ') }
+  const job = isLeased ? ['the job on it keeps running; to stop it: swarm provider pause --now'] : []
+  return { reason: 'its owner is using it', ownUse: [...(names === '' ? [] : [names]), ...job].join('; ') }
 }
 
 /** `/usr/bin/blender --render` and `Z:\games\Game.exe` without folder and arguments. */

@@ -25,17 +25,17 @@ interface Fault {
 const HARDWARE: ReadonlyMap<number, Fault> = new Map([
   [46, { what: 'the GPU stopped processing', isFatal: true }],
   [48, { what: 'uncorrectable error in its memory', isFatal: false }],
-  [62, { what: 'a controller in the GPU halted', isFatal: true }],
+  [62, { what: 'a microcontroller in the GPU halted', isFatal: true }],
   [64, { what: 'a faulty row of its memory cannot be replaced', isFatal: false }],
   [79, { what: 'the GPU has fallen off the bus', isFatal: true }],
   [94, { what: 'uncorrectable error in its memory', isFatal: false }],
   [95, { what: 'uncorrectable error in its memory', isFatal: true }],
   [110, { what: 'security fault in the GPU', isFatal: false }],
-  [119, { what: 'the GPU’s firmware does not answer', isFatal: true }],
+  [119, { what: 'the GPU’s firmware is not responding', isFatal: true }],
   [120, { what: 'the GPU’s firmware failed', isFatal: true }],
   [140, { what: 'uncorrectable error in its memory', isFatal: true }],
-  [143, { what: 'the GPU cannot be initialised', isFatal: true }],
-  [158, { what: 'the GPU does not answer', isFatal: true }]
+  [143, { what: 'the GPU cannot be initialized', isFatal: true }],
+  [158, { what: 'the GPU is not responding', isFatal: true }]
 ])
 
 /**

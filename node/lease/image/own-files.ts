@@ -39,7 +39,7 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
   const hidden = [
     ...own.flatMap(([path]) => (isCovered(path) ? [`a map cannot see the image's own ${path}`] : [])),
     ...sets.flatMap((path) =>
-      statIn(layers, path) ? [`a data set hides the image's own ${path}; give it another name to see both`] : []
+      statIn(layers, path) ? [`a dataset hides the image's own ${path}; give it another name to see both`] : []
     )
   ]
   // The image's own program counts on the files of its WORKDIR, also if it starts in /work.

@@ -63,7 +63,7 @@ export function checkCuda(layers: readonly string[]): void {
   if (!has(/^ld-musl-/) || has(/^ld-linux-/)) return
   throw new ImageUseError(
     ImageUseErrorCode.broken,
-    'the image has the C library musl, as Alpine does, with which no program can use CUDA: take one of Debian or Ubuntu'
+    'the image uses musl libc (like Alpine), which CUDA does not support: use a Debian or Ubuntu image'
   )
 }
 

@@ -64,7 +64,7 @@ export async function unpackLayer(
 ): Promise<number> {
   const { name } = layer
   if (privileged.build === undefined || privileged.adopt === undefined)
-    throw new ImageUseError(ImageUseErrorCode.failed, 'this host unpacks nothing')
+    throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot unpack images')
   const { program, input, sizeOf } = 'file' in layer ? layerInput(layer, maxBytes) : packagesInput(layer, maxBytes)
   const build = randomBytes(5).toString('hex')
   const log = `${folder}.log`
@@ -96,7 +96,7 @@ export async function unpackLayer(
     const made = join(folder, 'layer')
     // A stranger's file may have got hold of the program. A link would lead root to files of this host.
     if (!(await lstat(made)).isDirectory())
-      throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it makes no folder`)
+      throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it produced no directory`)
     await privileged.adopt(made)
     await rename(made, target)
     return sizeOf(output)
@@ -118,7 +118,7 @@ interface Input {
 function layerInput({ name, file }: PackedLayer, maxBytes: number): Input {
   const [ending = ''] = /\.tar(\.\w+)?$/.exec(name) ?? []
   const unpacked = PACKINGS[ending]
-  if (unpacked === undefined) throw new ImageUseError(ImageUseErrorCode.broken, `nobody here can unpack ${name}`)
+  if (unpacked === undefined) throw new ImageUseError(ImageUseErrorCode.broken, `this host cannot unpack ${name}`)
   let bytes = 0
   // A small layer can unpack to more than any disk.
   const count = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
@@ -148,6 +148,6 @@ function tooLarge(name: string, maxBytes: number): ImageUseError {
   const limit = `${Math.floor(maxBytes / 2 ** 20)} MiB`
   return new ImageUseError(
     ImageUseErrorCode.full,
-    `${name} unpacks to more than ${limit}, and this provider has no more room for it (--image-mib)`
+    `${name} unpacks to more than ${limit}, and this provider has no more space for it (--image-mib)`
   )
 }

@@ -249,7 +249,7 @@ function sizeOf(file: string): number {
 
 /** The message for a lease in which the kernel killed a process for lack of memory. */
 export function outOfMemoryText(memoryMib: number): string {
-  return `out of memory: cap ${memoryMib} MiB`
+  return `out of memory: limit ${memoryMib} MiB`
 }
 
 /** Says in a few words how a program ended. Limits that Swarm enforced come before the exit code. */

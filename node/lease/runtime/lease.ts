@@ -262,7 +262,7 @@ export class RayLease {
       stdout: this.#logFile
     }))
     launcher.stdin.on('error', () => {})
-    const reason = `the launcher of the image's Ray ended`
+    const reason = `the Ray launcher in the image exited`
     void launcher.exited.then(async () => await this.#onPartEnd('ray', RayErrorCode.died, reason))
     return launcher
   }
@@ -314,7 +314,7 @@ export class RayLease {
   }
 
   async #reportEnd(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
-    await this.#fail(code, `Ray's node ended: ${reason}`)
+    await this.#fail(code, `the Ray node exited: ${reason}`)
     if (!this.#stopped) this.#onEvent({ type: 'died', part, reason })
   }
 

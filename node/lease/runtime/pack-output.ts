@@ -89,7 +89,7 @@ export async function receiveOutput(
     cancel.abort(new RayError(RayErrorCode.packFailed, `the output could not be packed: ${reason}`))
     packer.kill('SIGKILL')
   }
-  using stall = setTimeout(giveUp, stallMs, `nothing came for ${stallMs / 1000} s`)
+  using stall = setTimeout(giveUp, stallMs, `no data received for ${stallMs / 1000} s`)
   using _ = setTimeout(giveUp, PACK_MS, `it took more than ${PACK_MS / 60_000} min`)
   try {
     await pipeline(
@@ -118,7 +118,7 @@ export async function receiveOutput(
         RayErrorCode.packFailed,
         oomKilled
           ? 'the output could not be packed: the lease is out of memory'
-          : `the output could not be packed: the packer ended with ${code}`
+          : `the output could not be packed: the packer exited with ${code}`
       )
   } catch (error) {
     packer.kill('SIGKILL')

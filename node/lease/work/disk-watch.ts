@@ -83,12 +83,12 @@ export async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const explain = async ({ freeMib, freeFiles }: DiskSpace): Promise<{ usedMib: number; error: Error }> => {
     // Nobody knows how many inodes a lease has taken.
     if (freeMib >= reserveMib) {
-      const error = new Error(`the disk of this host has room for only ${freeFiles} more files: make fewer`)
+      const error = new Error(`the disk of this host has inodes for only ${freeFiles} more files: create fewer files`)
       return { usedMib: 0, error }
     }
     const usedMib = (await privileged.diskUsageMib?.(name).catch(() => undefined)) ?? 0
-    const left = `the disk of this host is full but for ${Math.floor(reserveMib)} MiB`
-    return { usedMib, error: new Error(`${left}, and this lease has ${usedMib} MiB on it`) }
+    const left = `the disk of this host is full except for a reserve of ${Math.floor(reserveMib)} MiB`
+    return { usedMib, error: new Error(`${left}, and this lease uses ${usedMib} MiB of it`) }
   }
   const check = async (): Promise<Error | undefined> => {
     const log = await largestLog(options.logDir)

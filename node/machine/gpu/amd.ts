@@ -125,11 +125,11 @@ function sizeMib(size: unknown): number {
 }
 
 const DIVIDED =
-  'it is divided into partitions, which jobs cannot lease yet; `sudo amd-smi set --compute-partition SPX` joins them'
+  'it is divided into partitions, which jobs cannot lease yet; `sudo amd-smi set --compute-partition SPX` merges them'
 
 function problemOf({ vramMib, architecture }: AmdRow, hasKfd: boolean, renderMinor?: number): string | undefined {
   if (/^gfx[1-8]\d\d$/.test(architecture)) return `ROCm no longer supports it (${architecture})`
-  if (vramMib <= 0) return 'amd-smi does not say how much memory it has; update ROCm'
+  if (vramMib <= 0) return 'amd-smi does not report how much memory it has; update ROCm'
   if (!hasKfd) return "/dev/kfd is missing; load AMD's driver with `sudo modprobe amdgpu`"
   return renderMinor === undefined ? "it has no device node in /dev/dri; load AMD's driver again" : undefined
 }

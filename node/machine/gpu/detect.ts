@@ -44,9 +44,9 @@ export async function detectGpus(places: Places = {}): Promise<GpuReport> {
     ],
     remarks: [
       ...(vendors.has(VENDORS.amd) && !hasAmd
-        ? ['the AMD GPU is not offered: that needs ROCm with its tool `amd-smi`, and a card that ROCm supports']
+        ? ['the AMD GPU is not offered: it needs ROCm with `amd-smi`, and must be a model that ROCm supports']
         : []),
-      ...(vendors.has(VENDORS.intel) ? ["Intel's GPU cannot be offered: Swarm supports those of NVIDIA and AMD"] : [])
+      ...(vendors.has(VENDORS.intel) ? ["Intel's GPU cannot be offered: Swarm supports NVIDIA and AMD GPUs"] : [])
     ]
   }
 }

@@ -5,27 +5,27 @@ import type { SmiOutput } from '../privileged/gpu/smi.ts'
 const KNOWN: ReadonlyArray<[words: RegExp, sentence: string]> = [
   [
     /Driver\/library version mismatch/i,
-    'the NVIDIA driver was updated, and its old version still runs; restart the machine'
+    'the NVIDIA driver was updated, but the old version is still loaded; restart the machine'
   ],
   [
     /couldn't communicate with the NVIDIA driver/i,
-    'the NVIDIA driver does not run; restart the machine, and if that does not help, install the driver again (with Secure Boot, its module must be signed)'
+    'the NVIDIA driver is not loaded; restart the machine, and if that does not help, install the driver again (with Secure Boot, its module must be signed)'
   ],
   [/couldn't find libnvidia-ml/i, 'a part of the NVIDIA driver is missing (libnvidia-ml); install the driver again'],
   [
     /GPU access blocked by the operating system/i,
     'Windows does not let WSL use the GPU; update the NVIDIA driver in Windows, then run `wsl --update` there'
   ],
-  [/Insufficient Permissions/i, 'the NVIDIA driver refuses this user; start as root']
+  [/Insufficient Permissions/i, 'the NVIDIA driver denies access to this user; start as root']
 ]
 
 /** Undefined if nothing is wrong, and there just is no GPU. */
 export function driverProblem({ code, text }: SmiOutput, attachedGpus: number): string | undefined {
   if (code === undefined)
-    return 'no NVIDIA GPU is offered: nvidia-smi did not answer within a minute; look for Xid errors in `dmesg`, then restart the machine'
+    return 'no NVIDIA GPU is offered: nvidia-smi did not respond within a minute; look for Xid errors in `dmesg`, then restart the machine'
   if (/No devices were found/i.test(text)) {
     if (attachedGpus === 0) return undefined
-    return `no NVIDIA GPU is offered: the driver sees ${attachedGpus} and can start none; look for NVRM errors in \`dmesg\`, then restart the machine`
+    return `no NVIDIA GPU is offered: the driver sees ${attachedGpus} but cannot initialize any; look for NVRM errors in \`dmesg\`, then restart the machine`
   }
   const known = KNOWN.find(([words]) => words.test(text))?.[1]
   if (known !== undefined) return `no NVIDIA GPU is offered: ${known}`

@@ -81,7 +81,7 @@ function shareable(cards: Gpu[]): { cards: Gpu[]; hidden: string[] } {
 }
 
 function withoutSlice({ index }: NvidiaGpu): string {
-  return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C makes one`
+  return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C creates one`
 }
 
 function cardsOf(gpu: NvidiaGpu): Gpu[] {

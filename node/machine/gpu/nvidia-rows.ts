@@ -68,9 +68,9 @@ function readRow(values: readonly string[], machineMib: number): ReadRow | strin
     return `${card} is not offered: jobs cannot use the GPU of this Jetson yet; its CPU is offered instead`
   const vramMib = Number(memory) || (UNIFIED_MEMORY.test(name) ? machineMib : 0)
   if (!(vramMib > 0))
-    return `${card} is not offered: its driver does not say how much memory it has (${memory}); update the driver`
+    return `${card} is not offered: its driver does not report how much memory it has (${memory}); update the driver`
   if (!/^GPU-[0-9a-f-]+$/i.test(uuid))
-    return `${card} is not offered: its driver does not say its UUID (${uuid}); update the driver`
+    return `${card} is not offered: its driver does not report its UUID (${uuid}); update the driver`
   const gpu = {
     index: Number(index),
     uuid,
@@ -93,7 +93,7 @@ function faultOf(index: string, values: readonly string[]): string | undefined {
   if (/\[GPU is lost\]/i.test(text)) return LOST
   // Its load alone may be unknown while the card works.
   if (/\[Unknown Error\]/i.test(values.slice(0, FIELDS.indexOf('utilization.gpu')).join()))
-    return 'its driver answers with an unknown error; restart the machine, and look for Xid errors in `dmesg`'
+    return 'its driver reports an unknown error; restart the machine, and look for Xid errors in `dmesg`'
   return undefined
 }
 
@@ -109,7 +109,7 @@ function unreachable(card: string, reason: string): string {
 function damaged(bus: string, rows: ReadonlyArray<ReadRow | string>): string {
   const row = rows.find((row) => typeof row !== 'string' && shortBus(row.bus) === shortBus(bus)) as ReadRow | undefined
   const card = row === undefined ? `at ${bus}` : `${row.gpu.index} (${row.gpu.name})`
-  return `GPU ${card} has a damaged infoROM, which holds its settings; it may still work, else leave it out with --gpu-ids and have it repaired`
+  return `GPU ${card} has a damaged infoROM, which holds its settings; it may still work, otherwise exclude it with --gpu-ids and have it repaired`
 }
 
 /** nvidia-smi writes a bus address with 4 or 8 digits before the first colon. */

@@ -67,7 +67,7 @@ async function sandboxProblem(): Promise<string[]> {
   const sandbox = ['--unshare-pid', '--ro-bind', '/', '/', '--proc', '/proc', '--', tool('true')]
   const { code, stderr } = await runAny(['bwrap', ...sandbox])
   if (code === 0) return []
-  return [`the right to make sandboxes: start the container with --privileged (${lastLines(stderr)})`]
+  return [`permission to create sandboxes: start the container with --privileged (${lastLines(stderr)})`]
 }
 
 function hasTun(): boolean {

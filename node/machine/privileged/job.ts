@@ -130,9 +130,9 @@ export class Job {
   /** Mounts a host folder in the sandbox, unless something is attached to `inside` already. */
   async attach(hostDir: string, inside: string): Promise<void> {
     if (!ATTACHABLE.includes(inside))
-      throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no folder that can be attached to`)
+      throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no directory that can be attached to`)
     if (!hostDir.startsWith('/') || statSync(hostDir, { throwIfNoEntry: false })?.isDirectory() !== true)
-      throw new PrivilegedError('bad-argument', `${JSON.stringify(hostDir)} is not the absolute path of a folder`)
+      throw new PrivilegedError('bad-argument', `${JSON.stringify(hostDir)} is not the absolute path of a directory`)
     await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, hostDir, inside))
   }
 

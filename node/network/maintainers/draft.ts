@@ -34,7 +34,7 @@ export const EMPTY_DRAFT: Draft = { keepers: [], threshold: 0, seeds: [], rules:
 export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
   if (file.exclusions !== undefined && list === undefined)
     throw new NetworkFileError(
-      `version ${file.version} excludes somebody, and this file does not say whom: take the one that was published`
+      `version ${file.version} has exclusions that this file does not list: use the published file`
     )
   const exclusions = list === undefined ? [] : readExclusions(list, file)
   if (!Array.isArray(exclusions)) throw new NetworkFileError(`this file cannot be used: ${problemText(exclusions)}`)
@@ -58,7 +58,7 @@ export function makeFile(
     ...(list === undefined ? {} : { exclusions: new Uint8Array(hash('sha256', list, 'buffer')) })
   }
   const problem = fileProblem(file) ?? exclusionsProblem(exclusions, file)
-  if (problem !== undefined) throw new NetworkFileError(`keepers may not sign this: ${problemText(problem)}`)
+  if (problem !== undefined) throw new NetworkFileError(`maintainers cannot sign this: ${problemText(problem)}`)
   const made = readFile(encodeFile(file))
   if (!('file' in made)) throw new NetworkFileError(`this file cannot be used: ${problemText(made)}`)
   return {
@@ -75,7 +75,7 @@ export function signFile(parcel: FileParcel, { peer, sign }: Pick<Identity, 'pee
   const keepers = [...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])]
   if (!keepers.includes(peer))
     throw new NetworkFileError(
-      `${peer} is not a keeper of the network ${parcel.file.network}, so this key cannot sign: name a keeper's key with --key`
+      `${peer} is not a maintainer of the network ${parcel.file.network}, so this key cannot sign: pass a maintainer's key with --key`
     )
   return joinSignatures([parcel, { ...parcel, signatures: [sign(signedBytes(parcel))] }])
 }
@@ -86,7 +86,7 @@ export function joinSignatures(copies: readonly [FileParcel, ...FileParcel[]]): 
   const other = copies.find(({ bytes }) => !Buffer.from(bytes).equals(first.bytes))
   if (other !== undefined)
     throw new NetworkFileError(
-      'these are different files, not copies of one: agree on one of them, and let all sign that (swarm keeper check shows what is in each)'
+      'these are different files, not copies of one: agree on one of them, and have everyone sign it (swarm maintainer check shows what is in each)'
     )
   const texts = copies.flatMap(({ signatures }) =>
     signatures.map((signature) => Buffer.from(signature).toString('base64'))

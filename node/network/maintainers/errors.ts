@@ -6,7 +6,7 @@ export class NetworkFileError extends errorsWith('NetworkFileError', 'ERR_NETWOR
 
 /** Too few keepers have signed a file, or it may not follow the one before it. */
 export function notFinished(what: string, problem: Malformed): NetworkFileError {
-  const help = problem.field === 'signatures' ? '; each of them types: swarm keeper sign FILE' : ''
+  const help = problem.field === 'signatures' ? '; each of them runs: swarm maintainer sign FILE' : ''
   return new NetworkFileError(`${what} is not finished: ${problemText(problem)}${help}`)
 }
 

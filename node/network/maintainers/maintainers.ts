@@ -149,13 +149,13 @@ export class Maintainers {
     return [
       ...(isOver
         ? [
-            `version ${version} of the network file was good until ${new Date(endsAt).toISOString().slice(0, 10)}, and its keepers have made no newer one. The network goes on; look for a newer Swarm, or ask the keepers`
+            `version ${version} of the network file expired on ${new Date(endsAt).toISOString().slice(0, 10)}, and its maintainers have not published a newer one. The network keeps working; check for a Swarm update, or ask the maintainers`
           ]
         : []),
       ...(withheld === undefined
         ? []
         : [
-            `${withheld.peers} peers have version ${withheld.version} of the network file, and nobody gives this node the one after ${version}. Ask a keeper for it, and start the node with --network-file FILE`
+            `${withheld.peers} peers have version ${withheld.version} of the network file, but no peer sends this node the version after ${version}. Ask a network maintainer for it, and start the node with --network-file FILE`
           ])
     ]
   }
@@ -168,7 +168,7 @@ export class Maintainers {
   #known(): NetworkFiles {
     if (this.#files !== undefined) return this.#files
     const { network } = this.#options
-    throw new NetworkFileError(`the network ${network} has no keepers here: start the node with --network-file FILE`)
+    throw new NetworkFileError(`the network ${network} has no maintainers known to this node: start the node with --network-file FILE`)
   }
 
   /** Takes a file that the owner of this machine has got, and passes it on to others. @throws NetworkFileError */

@@ -164,7 +164,7 @@ export class NetworkFiles {
       makeFolderSync(folder, 0o700)
       replaceFileSync(join(folder, name), content)
     } catch (error) {
-      onUnwritten(`the network file cannot be kept: ${(error as Error).message}`)
+      onUnwritten(`the network file cannot be saved: ${(error as Error).message}`)
     }
   }
 

@@ -74,7 +74,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   files.onChange((isNewer) => isNewer && timer !== undefined && repeat())
   /** Finds seeds of versions that this node does not have yet. */
   const source: PeerSource = {
-    name: 'newer seeds in the public DHT',
+    name: 'newer bootstrap nodes in the public DHT',
     delayMs: DELAY_MS,
     find: async (found) => {
       const { version } = files.newest

@@ -17,7 +17,7 @@ export function readNetworkFile(path: string): FileParcel {
   const parcel = unpackFile(bytes)
   if ('file' in parcel) return parcel
   throw new NetworkFileError(
-    `${path} is not a network file that can be used: ${problemText(parcel)}. Ask the keeper who sent it for another copy`
+    `${path} is not a valid network file: ${problemText(parcel)}. Ask the maintainer who sent it for another copy`
   )
 }
 

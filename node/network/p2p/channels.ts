@@ -84,7 +84,7 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
 
   const send = (to: PeerId, channel: Channel, envelope: Uint8Array): Promise<void> => {
     if (options.bans.isBanned(to))
-      return Promise.reject(new UnreachableError(to, ['it is banned, since it sent invalid messages']))
+      return Promise.reject(new UnreachableError(to, ['it is banned for sending invalid messages']))
     const key = `${channel}/${to}`
     const slot = outbound.get(key) ?? {
       stream: undefined,

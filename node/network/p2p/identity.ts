@@ -85,7 +85,7 @@ export function closeKeyFile(file: string): string | undefined {
   const { mode } = statSync(file)
   if ((mode & 0o077) === 0) return undefined
   chmodSync(file, 0o600)
-  return `other users of this machine could read this node's key (${file}); now only you can. If you do not trust them all: swarm key new`
+  return `other users of this machine could read this node's key (${file}); its permissions are now restricted to you. If you do not trust them all: swarm key new`
 }
 
 function read(file: string): Identity | undefined {
@@ -101,7 +101,7 @@ function read(file: string): Identity | undefined {
     if (key.type !== 'Ed25519') throw new Error(`it has a key of type ${key.type}`)
     return fromKey(key)
   } catch (cause) {
-    const next = 'restore it from a copy, or move it away to start as a new peer'
+    const next = 'restore it from a backup, or move it away to start as a new peer'
     throw new IdentityError(`${file} is not a node's key (${reasonOf(cause)}); ${next}`, { cause })
   }
 }

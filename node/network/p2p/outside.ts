@@ -36,7 +36,7 @@ function closed(why: string): Outside {
 }
 
 /** What everybody gets who does not ask: no address, and nothing but loopback and private networks. */
-export const CLOSED_OUTSIDE = closed('no person has started this node')
+export const CLOSED_OUTSIDE = closed('this node was not started by a user')
 
 /**
  * The same with nodes of a DHT that the owner has named. If they are in a private network, they name others there. This works
@@ -59,12 +59,12 @@ export interface Start {
 
 /** Opens the outside if a person has started this node. For `swarm start` only. */
 export function openOutside({ profile, dataDir, env = process.env, ancestors = ownAncestors() }: Start): Outside {
-  if (profile !== 'public') return closed('this node has the profile testnet')
-  if (isTemporary(dataDir)) return closed(`the data folder ${dataDir} is temporary; choose another with --data-dir`)
+  if (profile !== 'public') return closed('this node uses the testnet profile')
+  if (isTemporary(dataDir)) return closed(`the data directory ${dataDir} is temporary; choose another with --data-dir`)
   const tool = env[MARK] ?? starterAmong(ancestors)
   if (tool !== undefined) {
     env[MARK] = tool
-    return closed(`${tool} has started this node; start it from a terminal or as a service`)
+    return closed(`this node was started by ${tool}; start it from a terminal or as a service`)
   }
   return { closed: undefined, dhtNodes: DHT_NODES, mayReach: (ip) => isIP(ip) !== 0 && ipKind(ip) === 'public' }
 }

@@ -70,7 +70,7 @@ export async function askMirrors(
     ])
     const again = await questions.ask(mirror)
     if (again !== undefined && again.mapped.port !== mapped.port) {
-      return { udp: UdpReach.none, mapped, problem: 'the router changes the port with each datagram' }
+      return { udp: UdpReach.none, mapped, problem: 'the NAT changes the port for each datagram' }
     }
     if (isOpen === true) return { udp: UdpReach.open, mapped }
     const others = answers.filter((_, i) => chosen[i] !== mirror).map(async (answer) => (await answer).reply)

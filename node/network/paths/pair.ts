@@ -41,9 +41,9 @@ const LATE_MS = 50
 const WHY: Record<PathReason, string> = {
   [PathReason.first]: 'it answered first',
   [PathReason.direct]: 'it needs no relay',
-  [PathReason.faster]: 'it is faster than the one before',
-  [PathReason.cleaner]: 'it loses fewer packets than the one before',
-  [PathReason.lost]: 'the one before no longer answers'
+  [PathReason.faster]: 'it is faster than the previous path',
+  [PathReason.cleaner]: 'it loses fewer packets than the previous path',
+  [PathReason.lost]: 'the previous path no longer responds'
 }
 
 /** One address by which the peer may be reached. */

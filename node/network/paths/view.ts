@@ -60,7 +60,7 @@ export function relayWord(
 /** How a pair reaches each other: `direct, punched in 21 ms`, `relayed by kelp-puffin`, or why it does not. */
 export function pairWords(pair: PairView, nameOf: (peer: PeerId) => string): string {
   const used = pair.used === undefined ? undefined : pair.candidates[pair.used]
-  if (pair.state === 'failed') return `no way: ${pair.why}`
+  if (pair.state === 'failed') return `no path: ${pair.why}`
   if (pair.state === 'searching' || used === undefined) return 'searching'
   if (used.kind === 'relay') return `relayed by ${relayWord(used, nameOf)}`
   const how = { lan: 'found in the same network', public: 'reached', mapped: 'punched' }[used.kind]

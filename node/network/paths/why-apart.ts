@@ -15,12 +15,12 @@ export interface ApartFacts {
 
 /** The reason in a few words. Empty if nothing here is unusual: then the cause is at the other member. */
 export function whyApart({ view, isFound, relays, refusals }: ApartFacts): string {
-  if (isFound) return 'pings pass and WireGuard gets no answer: a firewall may block it'
+  if (isFound) return 'pings succeed but WireGuard gets no response: a firewall may block it'
   if (view?.problem !== undefined) return view.problem
-  if (view?.udp === UdpReach.none) return 'UDP is blocked here: let it out in the router or firewall'
+  if (view?.udp === UdpReach.none) return 'UDP is blocked here: allow outbound UDP in the router or firewall'
   const [refusal] = refusals
   if (refusal !== undefined) return `a relay refused: ${refusal}`
   if (relays === 0 && view?.udp === UdpReach.hard)
-    return 'the router here shows everybody another port, and no relay is known: forward a UDP port and set --mesh-ports'
-  return relays === 0 ? 'no direct way, and no relay is known' : ''
+    return 'this node is behind a symmetric NAT, and no relay is known: forward a UDP port and set --mesh-ports'
+  return relays === 0 ? 'no direct path, and no relay is known' : ''
 }

@@ -58,7 +58,7 @@ export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRela
     void keepSeat(network, relay.peer, { peer, commit }, seat, onNewSeat, closed.signal)
     if (!(await first.answered)) {
       close()
-      throw new Error(`no datagram comes back from port ${seat.port} of relay ${relay.peer}`)
+      throw new Error(`no UDP response from port ${seat.port} of relay ${relay.peer}`)
     }
     return { address, port: seat.port, relayName: seat.relayName, bind: () => binding.send(), close }
   }

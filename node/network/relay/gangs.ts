@@ -52,7 +52,7 @@ export class Gangs {
     const commit = opened.ok && opened.message.body.type === 'commit' ? (opened.message as Signed<Commit>) : undefined
     const isValid = commit !== undefined && isGranted(commit)
     this.#limiter.checked(from, isValid ? 'accept' : 'reject', envelope.length)
-    if (!isValid) throw new Refusal('it does not believe that this job exists')
+    if (!isValid) throw new Refusal('it cannot verify that this job exists')
     const { termMs, phaseTimeoutMs } = commit.body.terms
     return {
       digest: Buffer.from(bodyDigest(commit, sha256, () => new Uint8Array())).toString('hex'),

@@ -141,7 +141,7 @@ export class TunnelRelays {
 
   async #join(stream: Stream, from: PeerId, frame: Uint8Array): Promise<RelayAnswer & { leave?: Leave }> {
     try {
-      if (this.#options.mayRelay?.() === false) throw new Refusal('it relays nothing more in this month')
+      if (this.#options.mayRelay?.() === false) throw new Refusal('it has reached its monthly traffic limit')
       const { peer, commit } = decodeRequest(frame)
       const gang = this.#gangs.of(commit, from)
       if (from === peer || !gang.members.has(from) || !gang.members.has(peer))
@@ -197,7 +197,7 @@ export class TunnelRelays {
       pairs.length >= MAX_PAIRS ||
       pairs.filter(({ gang }) => gang.requester === requester).length >= MAX_PAIRS_PER_REQUESTER ||
       pairs.filter(({ ends }) => ends.has(member)).length >= MAX_PAIRS_PER_MEMBER
-    if (isFull) throw new Refusal('it relays as much as it can')
+    if (isFull) throw new Refusal('it is at capacity')
   }
 
   /** The first port at which no other end of the member is. All its datagrams in one job come from the same address. */

@@ -95,6 +95,6 @@ export function decodeAnswer(frame: Uint8Array): RelayAnswer {
   if (typeof refused === 'string') return { refused: refused.slice(0, MAX_REFUSAL_LENGTH) }
   const isPort = typeof port === 'number' && Number.isInteger(port) && port >= 1024 && port <= 65_535
   if (!isPort || typeof cookie !== 'string' || !/^[0-9a-f]{32}$/.test(cookie))
-    return { refused: 'its answer makes no sense' }
+    return { refused: 'its response is invalid' }
   return { port, cookie: Buffer.from(cookie, 'hex'), ...relayNameOf(name) }
 }

@@ -69,7 +69,7 @@ export class AddressWay implements Way {
   view(isUp: boolean): Omit<PairView, 'peer' | 'state'> {
     const candidates = this.#candidates.map((endpoint) => ({ kind: kindOf(endpoint.address), ...endpoint }))
     const used = isUp && candidates.length > 0 ? { used: this.#tried % candidates.length } : {}
-    return { mtu: SAFE_TUNNEL_MTU, ...used, why: 'an older version, which answers no pings', candidates }
+    return { mtu: SAFE_TUNNEL_MTU, ...used, why: 'an older version, which does not answer pings', candidates }
   }
 }
 

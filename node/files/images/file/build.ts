@@ -74,7 +74,7 @@ export async function buildImage(stored: StoredImages, options: BuildOptions): P
 async function checkFolder(folder: string): Promise<void> {
   for (const name of DOCKERFILES) if (await isThere(join(folder, name), constants.R_OK)) return
   throw problem(
-    `${folder} has no Dockerfile: add one, or name an image like python:3.12 or a file from \`docker save\``
+    `${folder} has no Dockerfile: add one, or specify an image like python:3.12 or a file from \`docker save\``
   )
 }
 
@@ -83,7 +83,7 @@ async function findBuilder(env: NodeJS.ProcessEnv, folder: string): Promise<Buil
     for (const dir of (env['PATH'] ?? '').split(delimiter))
       if (dir !== '' && (await isThere(join(dir, builder.name), constants.X_OK))) return builder
   throw problem(
-    `nothing on this machine can build ${folder}: install one of docker, podman and buildah, for example with \`apt install podman\`, or build the image elsewhere and name its file from \`docker save\``
+    `no image builder is installed to build ${folder}: install docker, podman or buildah, for example with \`apt install podman\`, or build the image elsewhere and pass the file from \`docker save\``
   )
 }
 

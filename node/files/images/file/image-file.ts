@@ -55,7 +55,7 @@ export async function takeImageFile(stored: StoredImages, path: string, signal: 
     const { message } = cause as Error
     throw new ImageError(
       ImageErrorCode.file,
-      `${path} cannot be used as an image: ${message}; write it again with \`docker save -o image.tar NAME\``,
+      `${path} cannot be used as an image: ${message}; save it again with \`docker save -o image.tar NAME\``,
       { cause }
     )
   }
@@ -107,7 +107,7 @@ async function statOf(path: string): Promise<BigIntStats> {
     if (cause.code !== 'ENOENT') throw cause
     throw new ImageError(
       ImageErrorCode.file,
-      `${path} does not exist: name a file from \`docker save\`, a folder with a Dockerfile, or an image like python:3.12`
+      `${path} does not exist: specify a file from \`docker save\`, a directory with a Dockerfile, or an image like python:3.12`
     )
   })
 }
@@ -117,7 +117,7 @@ async function packingOf(path: string): Promise<(() => Transform) | undefined> {
   const { buffer, bytesRead } = await handle.read(Buffer.alloc(4), 0, 4, 0)
   if (bytesRead === 0) throw new Error('it is empty')
   const unpack = PACKED.find(({ magic }) => buffer.toString('hex').startsWith(magic))?.unpack
-  if (typeof unpack === 'string') throw new Error(`unpack it first with \`${unpack} ${path}\``)
+  if (typeof unpack === 'string') throw new Error(`decompress it first with \`${unpack} ${path}\``)
   return unpack
 }
 

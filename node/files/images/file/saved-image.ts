@@ -54,18 +54,18 @@ export async function readSavedImage(placeOf: PlaceOf, name: string): Promise<Sa
   if (entries !== undefined) return await readDocker(placeOf, entries)
   if ((await placeOf(INDEX)) === undefined)
     throw new Error(
-      'it has neither a manifest.json nor an index.json, as images have. The file of a container (`docker export`) is no image'
+      'it has neither a manifest.json nor an index.json. A container export (`docker export`) is not an image'
     )
   return await readOci(placeOf, name)
 }
 
 async function readDocker(placeOf: PlaceOf, entries: z.infer<typeof DOCKER>): Promise<SavedImage> {
   const [entry, ...others] = entries
-  if (entry === undefined) throw new Error('there is no image in it')
+  if (entry === undefined) throw new Error('it contains no image')
   if (others.some(({ Config }) => Config !== entry.Config)) {
     const names = entries.map(({ RepoTags, Config }) => RepoTags[0] ?? Config.slice(0, 20))
     throw new Error(
-      `it has ${entries.length} images, ${names.join(', ')}. Save the one that you mean: \`docker save -o image.tar ${names[0]}\``
+      `it has ${entries.length} images, ${names.join(', ')}. Save only the one you need: \`docker save -o image.tar ${names[0]}\``
     )
   }
   const configPlace = await existing(placeOf, entry.Config)
@@ -89,11 +89,11 @@ async function readOci(placeOf: PlaceOf, name: string): Promise<SavedImage> {
     const images = new Set(read.index.map((each) => each.digest))
     const isList = read.index.every((each) => each.architecture === '')
     if (isList && images.size > 1)
-      throw new Error(`it has ${images.size} images. Save the one that you mean: \`docker save -o image.tar NAME\``)
+      throw new Error(`it has ${images.size} images. Save only the one you need: \`docker save -o image.tar NAME\``)
     digest = choosePlatform(read.index, name).digest
     place = await blobAt(placeOf, digest)
   }
-  throw new Error('its index leads to no image')
+  throw new Error('its index references no image')
 }
 
 /** The first bytes of a layer say how it is packed. What a manifest says about that is wrong in some files. */
@@ -117,7 +117,7 @@ async function blobAt(placeOf: PlaceOf, digest: string): Promise<Place> {
 
 async function existing(placeOf: PlaceOf, path: string): Promise<Place> {
   const place = await placeOf(posix.normalize(path))
-  if (place === undefined) throw new Error(`${path} is missing in it`)
+  if (place === undefined) throw new Error(`${path} is missing from it`)
   return place
 }
 
@@ -127,7 +127,7 @@ async function jsonAt(placeOf: PlaceOf, path: string): Promise<unknown> {
 }
 
 async function bytesAt({ file, start, sizeBytes }: Place): Promise<Uint8Array> {
-  if (sizeBytes > MAX_MANIFEST_BYTES) throw new Error(`a description in it has ${sizeBytes} bytes`)
+  if (sizeBytes > MAX_MANIFEST_BYTES) throw new Error(`a metadata file in it has ${sizeBytes} bytes`)
   await using handle = await open(file)
   return await partAt(handle, start, sizeBytes)
 }
@@ -157,7 +157,7 @@ export async function listTar(handle: FileHandle): Promise<Map<string, TarPart>>
     if (block.every((byte) => byte === 0)) break
     const plain = readHeader(block)
     const head = plain !== undefined && isOverride(plain.flag) ? plain : readHeader(block, overrides)
-    if (head === undefined) throw new Error(at === 0 ? 'it is no tar archive' : 'a header in it is damaged')
+    if (head === undefined) throw new Error(at === 0 ? 'it is not a tar archive' : 'a header in it is damaged')
     const { flag, path, target, sizeBytes } = head
     at += BLOCK_BYTES
     if (at + sizeBytes > size) throw new Error(`it ends in the middle of ${path}`)
@@ -185,6 +185,6 @@ export async function listTar(handle: FileHandle): Promise<Map<string, TarPart>>
 
 async function partAt(handle: FileHandle, at: number, length: number): Promise<Buffer> {
   const bytes = await readExactly(handle, at, length)
-  if (bytes === undefined) throw new Error('it ends too early')
+  if (bytes === undefined) throw new Error('it is truncated')
   return Buffer.from(bytes.buffer, bytes.byteOffset, length)
 }

@@ -32,7 +32,7 @@ export function whyNoBuilds(
   config: Pick<Config, 'build'>,
   { environment, attachMissing, missing }: Pick<Host, 'environment' | 'attachMissing' | 'missing'>
 ): string | undefined {
-  if (!config.build) return 'building is switched off (--no-build)'
+  if (!config.build) return 'building environments is disabled (--no-build)'
   if (environment === undefined || missing.length > 0) return 'this machine cannot run jobs'
   if (attachMissing !== undefined) return attachMissing
   const pip = join(environment.path, 'lib', `python${environment.pythonMinor}`, 'site-packages', 'pip')

@@ -44,7 +44,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
   else if (process.getuid?.() !== 0)
-    host.missing.push('running jobs needs root (namespaces, WireGuard): start with sudo, or go on as a requester')
+    host.missing.push('running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester')
   if (host.missing.length > 0) return host
   try {
     if (before?.isSwept === true) host.privileged = before.privileged
@@ -63,7 +63,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     return host
   }
   if (!config.offer) {
-    host.missing.push('offering is switched off (--no-offer); switch it on with: swarm provider set --offer')
+    host.missing.push('offering is disabled (--no-offer); enable it with: swarm provider set --offer')
     return host
   }
   if (host.privileged === undefined) return host
@@ -82,8 +82,8 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
 
 function noEnvironment({ python }: Config): string {
   if (python === undefined)
-    return `Ray is not installed: \`${TYPED.setup}\` makes the managed Python environment (about 20 s)`
-  return `Ray is not installed for ${python}: \`SWARM_PYTHON=${python} ${TYPED.setup}\` makes the managed environment of that Python (about 20 s)`
+    return `Ray is not installed: \`${TYPED.setup}\` creates the managed Python environment (about 20 s)`
+  return `Ray is not installed for ${python}: \`SWARM_PYTHON=${python} ${TYPED.setup}\` creates the managed environment of that Python (about 20 s)`
 }
 
 /** Folder for the files of running leases. It is emptied whenever the node starts. */
@@ -119,10 +119,10 @@ export function hostWarnings(
   const noBuilds = config.build && offering ? whyNoBuilds(config, host) : undefined
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
   warnings.push(...(resources?.problems ?? []))
-  if (noBuilds !== undefined) warnings.push(`jobs with requirements are refused here: ${noBuilds}`)
-  if (gateMissing !== undefined) warnings.push(`programs start here once their data sets are complete: ${gateMissing}`)
+  if (noBuilds !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${noBuilds}`)
+  if (gateMissing !== undefined) warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)
   if (imagesMissing !== undefined && !config.images.includes(NO_IMAGE))
-    warnings.push(`jobs with a container image are refused here: ${imagesMissing}`)
+    warnings.push(`jobs with a container image are rejected on this node: ${imagesMissing}`)
   if (egressMissing !== undefined) warnings.push(`jobs cannot reach the internet from here: ${egressMissing}`)
   return warnings
 }

@@ -16,7 +16,7 @@ export async function openDashboard(
   const stop = new AbortController()
   const connect = async () => await client.dashboard(head.peer, job, attempt, stop.signal)
   const first = await connect().catch((cause: unknown) => {
-    const message = `the dashboard of ${job} did not come up on ${head.name}: ${(cause as Error).message}`
+    const message = `the dashboard of ${job} did not start on ${head.name}: ${(cause as Error).message}`
     throw new NodeError(NodeErrorCode.noDashboard, message, { cause })
   })
   first.socket.destroy()

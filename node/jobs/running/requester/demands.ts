@@ -102,7 +102,7 @@ export function demandsOf(
     // Packages, Python and the rest are those of the image, whatever a provider has.
     const gpus = needs.gpus && withImageCuda(needs.gpus, image)
     const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
-    const driverReason = gpus === needs.gpus ? undefined : `the image is made for CUDA ${gpus?.minCuda}`
+    const driverReason = gpus === needs.gpus ? undefined : `the image is built for CUDA ${gpus?.minCuda}`
     return [{ needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }]
   }
   const demands = ({ packed, python }: Wish): Demands => {

@@ -58,7 +58,7 @@ export class EarlierJobs {
     const why = outcome === undefined ? '' : `: ${endDetail(outcome)}`
     throw new NodeError(
       NodeErrorCode.earlierFailed,
-      `this job does not start, because ${word} did not end well${why}; run that one again, like \`swarm job again ${job}\``
+      `this job will not start, because ${word} did not succeed${why}; rerun that job, for example with \`swarm job again ${job}\``
     )
   }
 
@@ -69,7 +69,7 @@ export class EarlierJobs {
     const [first, ...others] = record?.unpacked ?? []
     if (first === undefined || first.missing) {
       const why = first === undefined ? '' : ` (${first.reason})`
-      throw new DataError(DataErrorCode.missing, `nothing came back of the job ${word}${why}: run it again`)
+      throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)
     }
     const { peer, kept, folder } = first
     return {

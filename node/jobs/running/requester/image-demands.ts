@@ -22,7 +22,7 @@ export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: s
   if (image !== undefined && apt !== undefined)
     throw new ImageError(
       ImageErrorCode.kind,
-      'an image has its own packages: install them in its Dockerfile, and let --image . build it'
+      'an image has its own packages: install them in its Dockerfile, and build it with --image .'
     )
 }
 
@@ -44,7 +44,7 @@ export function refuseWithGpus({ name }: Pick<PinnedImage, 'name'>): void {
   if (!ALPINE.test(name)) return
   throw new ImageError(
     ImageErrorCode.kind,
-    `${name} is an image of Alpine, and there is no CUDA for that: name one of Debian or Ubuntu, like python:3.12-slim, or leave out --gpus`
+    `${name} is based on Alpine, which CUDA does not support: use a Debian or Ubuntu image, like python:3.12-slim, or omit --gpus`
   )
 }
 
@@ -54,6 +54,6 @@ export function commandIn({ name, config }: PinnedImage, command: readonly strin
   if (command.length > 0 || Cmd.length + Entrypoint.length > 0) return [...(command.length > 0 ? command : Cmd)]
   throw new ImageError(
     ImageErrorCode.kind,
-    `${basename(name)} has no program of its own: name one, as in \`swarm run --image ${name} -- sh -c 'echo hello'\``
+    `${basename(name)} has no default command: specify one, as in \`swarm run --image ${name} -- sh -c 'echo hello'\``
   )
 }

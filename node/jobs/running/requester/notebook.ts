@@ -25,7 +25,7 @@ export async function openNotebook(
   if (phase === JobPhase.ended) throw new NodeError(NodeErrorCode.jobNotRunning, `the notebook ${job} has ended`)
   const { [NOTEBOOK_TOKEN]: token } = await files.env(job).catch((): Record<string, string> => ({}))
   if (token === undefined)
-    throw new NodeError(NodeErrorCode.noPort, `job ${job} (${name}) is no notebook; \`swarm notebook\` starts one`)
+    throw new NodeError(NodeErrorCode.noPort, `job ${job} (${name}) is not a notebook; \`swarm notebook\` starts one`)
   const stop = new AbortController()
   const connect = async (): Promise<Duplex> => await ports.open(job, { port: NOTEBOOK_PORT, signal: stop.signal })
   const first = await retryWhileStarting(connect)

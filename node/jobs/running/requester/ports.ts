@@ -45,7 +45,7 @@ export class JobPorts {
     for (;;) {
       const view = await this.#options.untilRunning(job, signal).catch((error: unknown) => {
         given?.throwIfAborted()
-        throw late.aborted ? new NodeError(NodeErrorCode.jobNotRunning, `job ${job} does not run yet`) : error
+        throw late.aborted ? new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running yet`) : error
       })
       const member = memberAt(view, rank)
       try {
@@ -76,7 +76,7 @@ export class JobPorts {
 /** The member with this rank, or the lead. Ranks are places in the signed list, which this one has too. */
 export function memberAt({ job, phase, members }: JobView, rank: number | undefined): JobMember {
   if (phase !== JobPhase.running) {
-    const next = phase === JobPhase.ended ? `: its files come with \`swarm job result ${job}\`` : ''
+    const next = phase === JobPhase.ended ? `: download its files with \`swarm job result ${job}\`` : ''
     throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running (it is ${phase})${next}`)
   }
   const member = rank === undefined ? members.find(({ roles }) => roles.includes('driver')) : members[rank]
@@ -85,7 +85,7 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
     throw new NodeError(NodeErrorCode.noPort, `job ${job} has no rank ${rank}: it runs with ${ranks}`)
   }
   if (member.lost !== undefined)
-    throw new NodeError(NodeErrorCode.noPort, `${member.name} was lost, and job ${job} goes on without it`)
+    throw new NodeError(NodeErrorCode.noPort, `${member.name} was lost, and job ${job} continues without it`)
   return member
 }
 
@@ -93,7 +93,7 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
 function explain(error: unknown, port: number, { name }: JobMember): NodeError | undefined {
   const isSilent = error instanceof TransferError && error.code === TransferErrorCode.gone
   const reason = isSilent
-    ? `nothing listens on port ${port} of the job on ${name}; start the program that should, and try again`
+    ? `nothing is listening on port ${port} of the job on ${name}; start your server there and try again`
     : explainRefusal(error, name)
   return reason === undefined ? undefined : new NodeError(NodeErrorCode.noPort, reason, { cause: error })
 }
@@ -128,7 +128,7 @@ function whyNotAttached(error: unknown, job: string, name: string): string {
   if (refusal !== undefined) return refusal
   const { code, message } = error instanceof TransferError ? error : { code: undefined, message: String(error) }
   return code === TransferErrorCode.gone || code === TransferErrorCode.refused
-    ? `job ${job} does not run on ${name} any more`
+    ? `job ${job} is no longer running on ${name}`
     : `no connection to job ${job} on ${name}: ${message}`
 }
 
@@ -137,9 +137,9 @@ export function explainRefusal(error: unknown, provider: string): string | undef
   if (!(error instanceof TransferError)) return undefined
   switch (error.code) {
     case TransferErrorCode.badRequest:
-      return `${provider} runs a version of Swarm that lets nobody into running jobs; its owner has to update it`
+      return `${provider} runs a version of Swarm that does not support attaching to running jobs; its owner must update it`
     case TransferErrorCode.noAttach:
-      return `${provider} lets nobody into running jobs: its owner has chosen that (--no-attach)`
+      return `${provider} does not allow attaching to running jobs: its owner disabled it (--no-attach)`
     case TransferErrorCode.busy:
       return `${provider} accepts no more connections to its jobs; close some`
     default:

@@ -15,14 +15,14 @@ export async function memberToReplace(
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
   const member = members.find(({ name, peer }) => name === provider || peer === provider)
   if (member === undefined)
-    throw refused(`${provider} is no provider of this job; it has ${members.map(({ name }) => name).join(', ')}`)
+    throw refused(`${provider} is not a provider of this job; its providers are ${members.map(({ name }) => name).join(', ')}`)
   if (spec.needs.minNodes < 1 || spec.maxRestarts === 0)
     throw refused(
-      `job ${job} cannot start again, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job go on from what it stored, unless --restarts or the setting restarts is 0`
+      `job ${job} cannot restart, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job resume from its checkpoints, unless --restarts or the restarts setting is 0`
     )
   const { providers } = await search(spec.needs)
   if (providers.every(({ peer }) => members.some((one) => one.peer === peer)))
-    throw refused('no other provider fits this job now; `swarm providers` lists who is there')
+    throw refused('no other provider fits this job now; `swarm providers` lists the available ones')
   return member.peer
 }
 

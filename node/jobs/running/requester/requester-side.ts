@@ -51,7 +51,7 @@ export class RequesterSide {
       listJobs: async (query) => await this.listJobs(query),
       find: async (job) => await this.#find(job),
       ended: async (job, signal) => await this.wait(job, signal === undefined ? {} : { signal }),
-      onWait: (name) => parts.events.emit({ event: 'submission:waiting', reason: `for the end of ${name}` })
+      onWait: (name) => parts.events.emit({ event: 'submission:waiting', reason: `for ${name} to finish` })
     })
   }
 
@@ -84,7 +84,7 @@ export class RequesterSide {
     await interpreter.written()
     if (this.#state.requester.jobs[job] === undefined) {
       await files.remove(job)
-      throw new NodeError(NodeErrorCode.failed, "this node did not take the job; the node's event log says why")
+      throw new NodeError(NodeErrorCode.failed, "this node did not accept the job; see the node's event log")
     }
     if (signal?.aborted === true) {
       await this.stop(job)
@@ -204,7 +204,7 @@ export class RequesterSide {
 
   async stop(job: JobId): Promise<void> {
     if ((await this.findJob(job)).phase === 'ended')
-      throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has ended already`)
+      throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
     this.parts.interpreter.input({ type: 'command', command: { type: 'stopJob', job } })
     await this.parts.interpreter.written()
   }
@@ -212,7 +212,7 @@ export class RequesterSide {
   async confirm(job: JobId, accept: boolean): Promise<void> {
     const { phase } = await this.findJob(job)
     if (phase !== 'planned')
-      throw new NodeError(NodeErrorCode.notConfirmable, `job ${job} does not wait for a confirmation: it is ${phase}`)
+      throw new NodeError(NodeErrorCode.notConfirmable, `job ${job} is not waiting for confirmation: it is ${phase}`)
     this.parts.interpreter.input({ type: 'command', command: { type: 'confirmPlan', job, accept } })
     await this.parts.interpreter.written()
   }
@@ -220,7 +220,7 @@ export class RequesterSide {
   async replaceProvider(job: JobId, provider: string, now: boolean): Promise<void> {
     await this.findJob(job)
     const row = this.#state.requester.jobs[job]
-    if (row === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has ended already`)
+    if (row === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
     const maxRestarts = row.spec.maxRestarts ?? this.parts.config.restarts
     const asked = { ...row, spec: { ...row.spec, maxRestarts } }
     const peer = await memberToReplace(asked, provider, async (needs) => await this.providers(needs))

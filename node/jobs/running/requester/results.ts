@@ -70,7 +70,7 @@ async function unpackElsewhere(
         }
         return await fillFresh(...place, fetch).then(
           ({ folder }) => ({ ...row, folder }),
-          (error: Error) => ({ ...row, missing: true, reason: `its provider does not send it: ${error.message}` })
+          (error: Error) => ({ ...row, missing: true, reason: `the download from its provider failed: ${error.message}` })
         )
       }
       if (blobs.sizeOf(sha256, resultOwner(job)) === undefined) {
@@ -88,13 +88,13 @@ async function unpackElsewhere(
 
 /** After a success every member packs an output, even an empty one. If one is not in the result, it was lost. */
 function lostOutputs({ members, startedAt }: JobView, present: JobResult['providers']): JobResult['providers'] {
-  const ended = 'its node ended before it had packed the files that the program wrote there'
+  const ended = 'its node stopped before packing the files that the program wrote there'
   const isPresent = (peer: string): boolean => present.some((provider) => provider.peer === peer)
   return members
     .filter(({ peer, lost }) => startedAt !== undefined && lost === undefined && !isPresent(peer))
     .map(({ peer, name, unkept }) => {
       const reason =
-        unkept === undefined ? ended : `its node could not keep the files that the program wrote: ${unkept}`
+        unkept === undefined ? ended : `its node could not store the files that the program wrote: ${unkept}`
       return { peer, name, folder: '', sizeBytes: 0, missing: true, reason }
     })
 }

@@ -63,7 +63,7 @@ export async function packJob(
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     throw new NodeError(
       NodeErrorCode.diskFull,
-      `the disk is full, so the job cannot be kept in '${options.blobs.dir}': free some space there, or keep Swarm's data elsewhere with --data-dir`,
+      `the disk is full, so the job cannot be stored in '${options.blobs.dir}': free some space there, or keep Swarm's data elsewhere with --data-dir`,
       { cause }
     )
   }
@@ -175,10 +175,10 @@ async function checkSource(path: string, kind: 'directory' | 'file'): Promise<vo
   if (found === undefined)
     throw new NodeError(
       NodeErrorCode.sourceMissing,
-      `working ${kind} ${path} does not exist: name one with --working-dir`
+      `working ${kind} ${path} does not exist: specify one with --working-dir`
     )
   if (kind === 'directory' ? !found.isDirectory() : !found.isFile())
-    throw new NodeError(NodeErrorCode.sourceMissing, `${path} is not a ${kind}: name one with --working-dir`)
+    throw new NodeError(NodeErrorCode.sourceMissing, `${path} is not a ${kind}: specify one with --working-dir`)
 }
 
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {

@@ -179,7 +179,7 @@ async function watchSize(folder: string, maxBytes: number, build: AbortControlle
     if (sizeBytes === undefined) return
     if (sizeBytes !== last.sizeBytes) last = { sizeBytes, at: performance.now() }
     if (performance.now() - last.at > STANDSTILL_MS)
-      build.abort(new LayerError(LayerErrorCode.failed, 'the installation has stood still for five minutes'))
+      build.abort(new LayerError(LayerErrorCode.failed, 'the installation has made no progress for five minutes'))
     // While pip unpacks and moves files, they can be there twice.
     if (sizeBytes > 2 * maxBytes) build.abort(tooLarge(sizeBytes / 2, maxBytes))
   }
@@ -189,7 +189,7 @@ function tooLarge(sizeBytes: number, maxBytes: number): LayerError {
   const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`
   return new LayerError(
     LayerErrorCode.full,
-    `the environment takes ${gib(sizeBytes)} and this provider keeps at most ${gib(maxBytes)} of them (--max-environments-gib)`
+    `the environment takes ${gib(sizeBytes)} but this provider's environment cache holds at most ${gib(maxBytes)} (--max-environments-gib)`
   )
 }
 
@@ -209,7 +209,7 @@ export async function diskUsageBytes(folder: string, pauseMs = MEASURE_PAUSE_MS)
     }
     throw new LayerError(
       LayerErrorCode.failed,
-      `the size of ${folder} cannot be measured, so the limit for environments cannot be enforced. du says: ${problem || stdout}`
+      `the size of ${folder} cannot be measured, so the limit for environments cannot be enforced. du reports: ${problem || stdout}`
     )
   }
 }

@@ -147,12 +147,12 @@ export class Layers {
       if ((await this.#index.stamp(key)) === undefined) await this.#build(key, want, emit, signal)
     }
     const inTurn = async (): Promise<void> => {
-      const running = this.#queue.run(key, build, signal, () => onWait('others are built before it'))
+      const running = this.#queue.run(key, build, signal, () => onWait('queued behind other builds'))
       this.#options.onChange()
       await running.finally(() => this.#options.onChange())
     }
     const file = join(this.#index.dir, `${key}.lock`)
-    await withFileLock(file, inTurn, (pid) => onWait(`another process (${pid}) builds it`), signal)
+    await withFileLock(file, inTurn, (pid) => onWait(`another process (${pid}) is building it`), signal)
     this.#timer.reset()
   }
 

@@ -100,7 +100,7 @@ export async function entriesBeyondBase(
   if (ray !== undefined && ray.version === base.get('ray'))
     throw new LayerError(
       LayerErrorCode.clash,
-      `requirements: ray==${ray.version} is another build than the provider's own Ray: leave it out, or use --ray none`,
+      `requirements: ray==${ray.version} is a different build from the provider's Ray: remove it, or use --ray none`,
       { isFinal: !isForeign }
     )
   if (ray !== undefined) throw clash(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base, isForeign)
@@ -115,7 +115,7 @@ export async function entriesBeyondBase(
 function clash({ name, version }: LockEntry, by: string, base: Base, isForeign: boolean): LayerError {
   return new LayerError(
     LayerErrorCode.clash,
-    `requirements: ${name}==${version} clashes with ${by}; leave it out or pin ${base.get(name)}`,
+    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}`,
     { isFinal: !isForeign }
   )
 }

@@ -23,12 +23,12 @@ export function explainPip(
       return missing(problem, requirements, all, isForeign)
     case 'clash': {
       const text = causes(problem, requirements)
-      return new LayerError(LayerErrorCode.clash, `requirements clash: ${text}`, { isFinal: !text.includes(OF_HOST) })
+      return new LayerError(LayerErrorCode.clash, `conflicting requirements: ${text}`, { isFinal: !text.includes(OF_HOST) })
     }
     case 'hash':
       return new LayerError(
         LayerErrorCode.hash,
-        `${place(problem.requirement, requirements)}: this provider's index has another file than the hash says`,
+        `${place(problem.requirement, requirements)}: the file in this provider's index does not match the hash`,
         { isFinal: !isForeign }
       )
     case 'unreachable':
@@ -39,7 +39,7 @@ export function explainPip(
     case 'full':
       return new LayerError(LayerErrorCode.full, 'no space is left on this provider for the environment')
     case 'other':
-      return new LayerError(LayerErrorCode.failed, `pip ended with an error. Its last lines:\n${last}`)
+      return new LayerError(LayerErrorCode.failed, `pip failed. Its last lines:\n${last}`)
   }
 }
 
@@ -56,13 +56,13 @@ function missing(
   if (isSource)
     return new LayerError(
       LayerErrorCode.sourceOnly,
-      `${at}: there is only a source package, whose code would run while it is installed. Swarm installs only wheels: choose a version that has one, or build a wheel and put it into the index`
+      `${at}: only a source distribution exists, and installing it would run its code. Swarm installs only wheels: choose a version that has one, or build a wheel and put it into the index`
     )
   const newest = versions.slice(-MAX_VERSIONS).toReversed()
   const reason =
     newest.length === 0
-      ? 'there is no such package at this provider’s index'
-      : `no such version; newest there: ${newest.join(', ')}`
+      ? 'there is no such package in this provider’s index'
+      : `no such version; newest available: ${newest.join(', ')}`
   return new LayerError(LayerErrorCode.missing, `${at}: ${reason}`, { isFinal: !isForeign })
 }
 
@@ -72,7 +72,7 @@ function causes({ causes, requirement }: PipProblem, requirements: readonly Requ
     const [, constraint] = /^The user requested \(constraint\) (.+)$/.exec(cause) ?? []
     if (constraint !== undefined) return constrained(constraint, requirements)
     const [, own] = /^The user requested (.+)$/.exec(cause) ?? []
-    return own === undefined ? cause : `${place(own, requirements)} is asked for`
+    return own === undefined ? cause : `${place(own, requirements)} is required`
   })
   return lines.join('; ')
 }

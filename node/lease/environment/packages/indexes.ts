@@ -29,7 +29,7 @@ function readIndexes(lines: readonly LogicalLine[]): IndexNeeds {
     const url = typed.replace(/^(["'])(.*)\1$/, '$2')
     if (!isIndex(url)) {
       // The address may hold a password, so the message does not repeat it.
-      const reason = 'an index is a plain address like https://download.pytorch.org/whl/cu130, without a password'
+      const reason = 'an index must be a plain URL like https://download.pytorch.org/whl/cu130, without a password'
       throw new LayerError(LayerErrorCode.requirements, `${placeOf(line)}: ${reason}`)
     }
     if (isExtra === undefined) needs.index = url

@@ -32,7 +32,7 @@ export function parseReport(text: string): LockEntry[] {
       if (!new URL(url).pathname.endsWith('.whl'))
         throw new LayerError(
           LayerErrorCode.sourceOnly,
-          `${name} ${version} is not a wheel: its code would run while it is installed`
+          `${name} ${version} is not a wheel: installing it would run its code`
         )
       if (sha256 === undefined || !/^[0-9a-f]{64}$/.test(sha256))
         throw new LayerError(LayerErrorCode.failed, `pip's report has no SHA-256 of ${name} ${version}`)

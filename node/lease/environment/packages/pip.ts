@@ -88,7 +88,7 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
     const { code, oomKilled } = await child.exited
     signal.throwIfAborted()
     if (oomKilled)
-      throw new LayerError(LayerErrorCode.failed, `the installation ran out of memory: cap ${MEMORY_MIB} MiB`)
+      throw new LayerError(LayerErrorCode.failed, `the installation ran out of memory: limit ${MEMORY_MIB} MiB`)
     return { code, output }
   } finally {
     await privileged.destroy(name)

@@ -7,17 +7,17 @@ const WHEELS = 'providers install wheels only, and build nothing: delete the lin
 const OPTIONS: ReadonlyArray<readonly [names: readonly string[], reason: string]> = [
   [
     ['-e', '--editable'],
-    'it installs a folder of yours: delete the line. The working directory is sent anyway, with the packages in its folder src'
+    'it installs a local directory: delete the line. The working directory is uploaded anyway, including the packages in its src directory'
   ],
   [['-i', '--index-url', '--pypi-url', '--extra-index-url', '--no-index', '--trusted-host'], INDEX],
-  [['-f', '--find-links'], 'it names a place with packages, and each provider has its own (pip.conf): delete the line'],
+  [['-f', '--find-links'], 'it names a package location, and each provider has its own (pip.conf): delete the line'],
   [['--only-binary', '--prefer-binary', '--no-binary', '--no-build-isolation', '--config-settings'], WHEELS],
   [['--global-option', '--install-option', '--build-option', '--use-pep517', '--no-use-pep517'], WHEELS],
   [['--require-hashes'], 'hashes are checked wherever a line has one: delete the line'],
-  [['--pre'], 'write the version that you want instead, like torch==2.14.0rc1'],
+  [['--pre'], 'pin the version you want instead, like torch==2.14.0rc1'],
   [
     ['-r', '--requirement', '-c', '--constraint'],
-    'the requester has to put the content of that file here: its version of Swarm is older'
+    'the requester must inline that file, but runs an older version of Swarm'
   ]
 ]
 
@@ -28,14 +28,14 @@ export function optionProblem(text: string): string {
   const isNamed = (name: string): boolean =>
     word === name || (/^-[a-z]$/.test(name) && !word.startsWith('--') && word.startsWith(name))
   const known = OPTIONS.find(([names]) => names.some(isNamed))
-  return known?.[1] ?? 'options of pip are not accepted: delete it'
+  return known?.[1] ?? 'pip options are not accepted: delete the line'
 }
 
 /** Why a line is refused that is no requirement. */
 export function lineProblem(text: string): string {
   if (/@\s*file:/.test(text))
-    return 'a path of the machine on which the file was made; write the version, like numpy==2.4.6. `pip list --format=freeze` does so'
+    return 'a local path on the machine that generated the file; pin the version, like numpy==2.4.6. `pip list --format=freeze` does so'
   if (/[@/\\]/.test(text) || /\.(whl|tar\.gz|zip)$/.test(text) || /^\.(\[|$)/.test(text))
-    return 'an address or path: packages come from each provider’s own index; put wheels into the working directory'
+    return 'a URL or path: packages come from each provider’s own index; put wheels into the working directory'
   return 'not a requirement; use lines like numpy, pandas>=2 or torch==2.13.0'
 }

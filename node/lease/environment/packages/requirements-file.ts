@@ -40,7 +40,7 @@ export async function readRequirementsFile(path: string): Promise<string> {
   // The queue grows while it is worked off.
   for (const file of queue) {
     const other = OTHER_TOOLS.find(([name]) => name.test(basename(file.path)))
-    if (other !== undefined) throw refusal(`${file.path} is no requirements file; make one with ${other[1]}`)
+    if (other !== undefined) throw refusal(`${file.path} is not a requirements file; create one with ${other[1]}`)
     // Two files can name each other, also by other paths.
     const id = `${file.isConstraint} ${await realpath(file.path).catch(() => file.path)}`
     if (known.has(id)) continue
@@ -79,7 +79,7 @@ function includedBy({ line, text }: LogicalLine, from: Included, top: string): I
   if (typed === undefined) return []
   const name = typed.replace(/^(["'])(.*)\1$/, '$2')
   if (/^[a-z+]+:\/\//i.test(name))
-    throw refusal(`${from.name}, line ${line}: '${text}': an address; download the file, and name it here`)
+    throw refusal(`${from.name}, line ${line}: '${text}': URLs are not supported; download the file and use its path`)
   const path = resolve(dirname(from.path), name)
   return [
     { path, name: isAbsolute(name) ? basename(path) : relative(top, path), isConstraint: isRequirement === undefined }
@@ -97,7 +97,7 @@ function rewrite(text: string, lines: readonly LogicalLine[], isConstraint: bool
 }
 
 function tooLarge(path: string, sizeBytes: number): LayerError {
-  return refusal(`requirements file ${path} has ${sizeBytes} bytes; at most ${MAX_REQUIREMENTS_BYTES} are taken`)
+  return refusal(`requirements file ${path} has ${sizeBytes} bytes; at most ${MAX_REQUIREMENTS_BYTES} are allowed`)
 }
 
 function refusal(message: string, cause?: unknown): LayerError {

@@ -120,7 +120,7 @@ function parseLine({ line, file, text: whole }: LogicalLine): Requirement {
   if (match === null) throw invalid(place, bare, lineProblem(bare))
   const [, name = '', clauses = ''] = match
   if (isConstraint && bare.includes('['))
-    throw invalid(place, bare, 'a constraint has no extras: write the name without [ ]')
+    throw invalid(place, bare, 'a constraint cannot have extras: write the name without [ ]')
   const version = PINNED.exec(clauses)?.[1] ?? ''
   const marks = isConstraint ? { isConstraint } : {}
   return { ...place, text: bare, name: normalName(name), version, hashes, ...marks }

@@ -257,7 +257,7 @@ function hashProblem(requirements: readonly Requirement[], lock: readonly LockEn
     if (found.hashes.some((hash) => listed.has(hash))) continue
     return new LayerError(
       LayerErrorCode.hash,
-      `${placeOf(requirement)}: '${text}': the index has a file with another hash (sha256:${found.hashes[0]})`
+      `${placeOf(requirement)}: '${text}': the file in the index has a different hash (sha256:${found.hashes[0]})`
     )
   }
   return undefined

@@ -38,7 +38,7 @@ const VARIABLES: ReadonlyArray<readonly [pip: string, uv: readonly string[], sep
 export function whyNoUv({ path }: Pick<PythonEnvironment, 'path'>): string | undefined {
   return existsSync(join(path, 'bin', 'uv'))
     ? undefined
-    : 'the managed environment was made without uv; setting this machine up again brings it'
+    : 'the managed environment was created without uv; run setup again to install it'
 }
 
 /** The variables with which uv takes packages from where pip takes them. @param pip pip's variables, see `PipSettings` */
@@ -79,14 +79,14 @@ export async function withUv<T>(
 ): Promise<T> {
   const missing = whyNoUv(host.environment)
   if (missing !== undefined) {
-    onProgress(`pip does it, which takes longer: ${missing}`)
+    onProgress(`using pip, which is slower: ${missing}`)
     return await withPip()
   }
   const { env } = await host.settings()
   const end = await work(uvFlags(env))
   if ('result' in end) return end.result
   if (env['PIP_EXTRA_INDEX_URL'] === undefined) checkReached(end.output)
-  onProgress(`uv cannot do it, so pip tries: ${reasonOf(end.output)}`)
+  onProgress(`uv failed, falling back to pip: ${reasonOf(end.output)}`)
   return await withPip().catch((error: unknown) => {
     // If an index was silent, pip takes its packages for missing.
     if (error instanceof LayerError && PACKAGE_PROBLEMS.includes(error.code)) checkReached(end.output)

@@ -15,7 +15,7 @@ import { NO_FILE, type Wish } from './wish-format.ts'
 const MAX_ROUNDS = 20
 
 const NO_SOURCE =
-  'the project takes it from a package index or link that this provider does not use, and a package of the same name from elsewhere is no substitute'
+  'the project takes it from a package index or link that this provider does not use, and a package of the same name from elsewhere is not a substitute'
 const ASKED = new RegExp(`(?:you require|${PINNING_PROJECT} depends on) ([^,;]+)`, 'g')
 
 /** A requirement, and what may be done with it. */
@@ -93,7 +93,7 @@ class WishSearch {
     if (this.#isNeeded(name))
       throw new LayerError(
         LayerErrorCode.missing,
-        `the program needs ${name}, which cannot be installed: ${why}. Name the packages to install with --requirements FILE`
+        `the program needs ${name}, which cannot be installed: ${why}. List the packages to install with --requirements FILE`
       )
     if (!this.#changed.has(name)) this.#changed.set(name, text)
     this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')
@@ -113,7 +113,7 @@ class WishSearch {
     const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
     if (line === undefined) return false
     if (mayLoosen(line)) this.#loosen(line)
-    else if (barred !== undefined) this.giveUp(line, `it depends on ${barred}, which cannot be had from its own source`)
+    else if (barred !== undefined) this.giveUp(line, `it depends on ${barred}, which is not available from its declared source`)
     else this.giveUp(line, reasonOf(output).replace(/\.$/, ''))
     return true
   }
@@ -125,7 +125,7 @@ class WishSearch {
       const listed = lines.flatMap((each) => each.hashes)
       return listed.length === 0 || hashes.some((hash) => listed.includes(hash)) ? [] : lines.slice(0, 1)
     })
-    const why = 'this provider’s index has another file than the hash says'
+    const why = 'the file in this provider’s index does not match the hash'
     for (const line of wrong) this.giveUp({ ...line, isBound: true }, why)
     return wrong.length > 0
   }

@@ -66,7 +66,7 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
     else if (NO_PACKAGES.test(found.name)) programs.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
     else if (from.every((channel) => PUBLIC_CHANNEL.test(channel)))
       packages.push(...declaredBy(`${name}${found.version}`, dir))
-    else packages.push({ name, line: '', problem: 'it may come from a conda channel of its own' })
+    else packages.push({ name, line: '', problem: 'it may come from a custom conda channel' })
   }
   const file = await readPipLines(pip.join('\n'), dir, wanted)
   return { ...file, packages: [...packages, ...file.packages], programs, python }

@@ -11,7 +11,7 @@ import { BASE_MODULES, provides } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
-const OWN_RAY = 'it is a build of its own, and jobs run with the Ray of their provider'
+const OWN_RAY = 'it is a custom build, and jobs use their provider\'s Ray'
 const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
 /** The packages of a job. */
@@ -103,7 +103,7 @@ function refuse(packages: readonly Declared[]): void {
   const reasons = new Set(packages.map(({ name, problem }) => `${name} (${problem})`))
   throw new LayerError(
     LayerErrorCode.requirements,
-    `the program needs ${[...reasons].join(', ')}. Providers install only wheels from a package index, and a package of the same name from there is no substitute`
+    `the program needs ${[...reasons].join(', ')}. Providers install only wheels from a package index, and a package of the same name from there is not a substitute`
   )
 }
 

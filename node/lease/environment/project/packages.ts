@@ -130,7 +130,7 @@ async function findPackages(
   if (first === undefined) return { leftOut: [] }
   const asksSets = asked.extras.length + asked.groups.length > 0
   if (needs.installs && !asksSets)
-    return { leftOut: [], unused: { from: first[0], why: 'the program installs packages by itself' } }
+    return { leftOut: [], unused: { from: first[0], why: 'the program installs its own packages' } }
   const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName
   const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
   if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
@@ -178,7 +178,7 @@ function notNeeded(from: string): FoundProject {
 }
 
 function whyUnread(error: unknown): string {
-  if ((error as Error).name === 'ZodError') return 'it has another form than expected'
+  if ((error as Error).name === 'ZodError') return 'it has an unexpected format'
   return ((error as Error).message.split('\n')[0] ?? '').trim()
 }
 

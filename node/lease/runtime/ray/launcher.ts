@@ -88,6 +88,6 @@ export function gcsOf(host: string): { host: string; port: number } {
 
 /** Says how `ray start --block` ended. A negative code is the number of a signal. */
 export function describeEnd(code: number, memoryMib: number): string {
-  if (code === -9) return `killed, most likely out of memory: cap ${memoryMib} MiB`
+  if (code === -9) return `killed, most likely out of memory: limit ${memoryMib} MiB`
   return code < 0 ? `by signal ${-code}` : `exit code ${code}`
 }

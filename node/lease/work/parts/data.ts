@@ -209,7 +209,7 @@ export class LeaseData {
   async #makeGate(): Promise<FileGate | undefined> {
     const { sandbox, privileged, name, emit, onFailed } = this.#options
     const onBroken = (): void => {
-      const reason = 'what makes programs wait for files of data sets was killed'
+      const reason = 'the process that blocks reads until dataset files arrive was killed'
       if (!this.#stopping.signal.aborted) onFailed(new DataError(DataErrorCode.gate, reason))
     }
     const onWanted = (path: string): void => {

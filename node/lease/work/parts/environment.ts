@@ -120,7 +120,7 @@ export class LeaseEnvironment {
     const { info, layers, emit, signal } = this.#options
     const { requirements, driver, indexes = {}, gpus, cards } = info() ?? {}
     if (requirements === undefined) return this.#lock.resolve('')
-    if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host builds no environments')
+    if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
     const { lock, text, isForeign } = await this.#findLock(layers, requirements, driver, indexes)
     if (gpus !== undefined && cards !== undefined) checkGpus(parseLock(lock), gpus, cards)
     this.#known = lock

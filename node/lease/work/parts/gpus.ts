@@ -31,7 +31,7 @@ export class LeaseGpus {
     const { effect, onBroken } = this.#options
     const broken = effect.units.find(({ unit }) => units.includes(unit))
     if (broken === undefined) return
-    this.#reason = `a GPU of this provider (${broken.model}) broke, which is no fault of the program: ${reason}`
+    this.#reason = `a GPU of this provider (${broken.model}) failed, which is not the program's fault: ${reason}`
     if (isFatal) onBroken(this.#reason)
   }
 }

@@ -81,7 +81,7 @@ export class LeaseImage {
     const { image: asked, command = [], data = [] } = info() ?? {}
     if (asked === undefined) return undefined
     if (layers === undefined || privileged.attachImage === undefined)
-      throw new ImageUseError(ImageUseErrorCode.failed, 'this host runs no images')
+      throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
       (await layers.find(asked.manifest.sha256, lease)) ??
       (await timeStep('image', () => this.#fetchImage(layers, asked)))
@@ -95,7 +95,7 @@ export class LeaseImage {
     const hasFiles = names.length > 0
     const startsPython = names.includes(CALL_FOLDER) && !isWrapper(own, folders)
     if (startsPython && own.entrypoint.length > 0)
-      this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a program of its own")
+      this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
     const { settings: laidOut, workdir, hidden, ...places } = layOut(own, folders, job)
     hidden.push(...(await hiddenByUpload(folders, places.belowWork, workDir)))
@@ -137,7 +137,7 @@ export class LeaseImage {
     const { packages } = info() ?? {}
     if (packages === undefined) return
     if (layers === undefined || privileged.attachPackages === undefined)
-      throw new ImageUseError(ImageUseErrorCode.failed, 'nothing can be added to the system of this host')
+      throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot install system packages')
     const [layer = ''] =
       (await layers.find(packages.manifest.sha256, lease))?.layers ??
       (await timeStep('packages', async () => await this.#fetchPackages(layers, packages)))
@@ -165,7 +165,7 @@ export class LeaseImage {
 
   #fetch(wanted: Dataset): ArrivingSet {
     const set = this.#options.fetch(wanted)
-    if (set === undefined) throw new ImageUseError(ImageUseErrorCode.failed, 'this host fetches no images and packages')
+    if (set === undefined) throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not download images or system packages')
     return set
   }
 
@@ -189,7 +189,7 @@ export class LeaseImage {
       if ((await this.#search({ ...settings, entrypoint: [] }, [python])) === 0) return python
     throw new ImageUseError(
       ImageUseErrorCode.noProgram,
-      'the image has no program python3, which maps and functions need: install it in the Dockerfile'
+      'the image has no python3, which maps and functions need: install it in the Dockerfile'
     )
   }
 

@@ -45,7 +45,7 @@ export class LeasePorts {
         return socket
       }
       if (performance.now() + pauseMs > endAt)
-        throw new TransferError(TransferErrorCode.gone, `no program listens on port ${port}`)
+        throw new TransferError(TransferErrorCode.gone, `no program is listening on port ${port}`)
       await delay(pauseMs, undefined, { signal })
     }
   }

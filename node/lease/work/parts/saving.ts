@@ -99,7 +99,7 @@ export class LeaseSaving {
     clearTimeout(this.#starting)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
-    const late = 'the newest files may not be saved for another attempt: the program is stopped before that is done'
+    const late = 'the newest files may not be saved for another attempt: the program was stopped before saving finished'
     // The log takes nothing more once the program has ended.
     waits.use(setTimeout(() => void this.#report(late).then(giveUp), Math.min(FLUSH_MS, graceMs)))
     waits.use(addAbortListener(over, giveUp))
@@ -148,7 +148,7 @@ export class LeaseSaving {
     if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))
     void saver.exited.then(({ code }) => {
       if (code !== null && code !== 0)
-        this.#fail(`files are not saved for another attempt: the saver ended with ${code}`)
+        this.#fail(`files are not saved for another attempt: the saver exited with ${code}`)
       this.#restored.resolve(undefined)
       this.#flushed.resolve()
     })
@@ -188,7 +188,7 @@ export class LeaseSaving {
 
 function openingFor(found: string | undefined): string {
   if (found === undefined)
-    return 'the program starts from the beginning, because what it had saved could not be fetched'
-  if (found === '') return 'the program starts from the beginning, because nothing of it had been saved'
-  return `the program goes on with what it had saved: ${found}`
+    return 'the program starts from the beginning, because its saved files could not be downloaded'
+  if (found === '') return 'the program starts from the beginning, because none of its files had been saved'
+  return `the program resumes from its saved files: ${found}`
 }

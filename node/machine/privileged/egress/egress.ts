@@ -68,7 +68,7 @@ export async function egressProblem(): Promise<string | undefined> {
     await run(['nft', '-c', '-f', '-'], text + guardRules(wan))
     const missing = await missingFirewallRules()
     if (missing.length === 0) return undefined
-    return `this host's firewall drops what jobs send. Let it pass, also in the firewall's own settings: ${missing.join('; ')}`
+    return `this host's firewall drops traffic from jobs. Allow it, and add the same to the firewall's own configuration: ${missing.join('; ')}`
   } catch (error) {
     return (error as Error).message
   }

@@ -63,14 +63,14 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
   const isThere = gpuAddress(minor) !== undefined
   const card = (path: string, number: number): Node => {
     const made = { major: NVIDIA_MAJOR, minor: number, options: [`-c=${number}`] }
-    return { path, ...(isThere ? { made } : {}), fix: '`nvidia-smi` says what is wrong with the driver or the card' }
+    return { path, ...(isThere ? { made } : {}), fix: '`nvidia-smi` shows what is wrong with the driver or the GPU' }
   }
   return [
     card('/dev/nvidiactl', 255),
     {
       path: '/dev/nvidia-uvm',
       made: { major: 'nvidia-uvm', minor: 0, options: ['-u', '-c=0'] },
-      fix: 'no CUDA program starts without it, and `sudo modprobe nvidia-uvm` says why its module is not loaded'
+      fix: 'no CUDA program starts without it, and `sudo modprobe nvidia-uvm` shows why its module is not loaded'
     },
     card(`/dev/nvidia${minor}`, minor),
     ...(migCapabilityPaths ?? []).map(capabilityNode)
@@ -81,7 +81,7 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
 function capabilityNode(path: string): Node {
   const minor = Number(/^\/dev\/nvidia-caps\/nvidia-cap([0-9]+)$/.exec(path)?.[1])
   const file = capabilityFile(minor)
-  if (file === undefined) throw missing(`${path} belongs to no MIG slice: \`nvidia-smi -L\` lists those there are`)
+  if (file === undefined) throw missing(`${path} belongs to no MIG slice: \`nvidia-smi -L\` lists the existing slices`)
   const made = { major: 'nvidia-caps', minor, options: ['-f', file] }
   return { path, made, fix: `sudo nvidia-modprobe -f ${file}` }
 }

@@ -74,7 +74,7 @@ export class PowerLimits {
       const { minW, maxW } = await this.#read(gpu)
       return watts >= minW && watts <= maxW
         ? undefined
-        : `its power limit can be ${minW} to ${maxW} W, and not ${watts}`
+        : `its power limit must be between ${minW} and ${maxW} W, not ${watts}`
     } catch (error) {
       return (error as Error).message
     }
@@ -109,7 +109,7 @@ export class PowerLimits {
     const text = await this.#smi(['-i', gpu, ...query])
     const [limitW = Number.NaN, minW = Number.NaN, maxW = Number.NaN] = text.split(',').map(Number)
     if ([limitW, minW, maxW].every((watts) => watts > 0)) return { limitW, minW, maxW }
-    throw new PrivilegedError('power-limit', 'its driver does not let the power limit be changed')
+    throw new PrivilegedError('power-limit', 'its driver does not allow changing the power limit')
   }
 
   /** Some drivers refuse a limit and report success, so it is read again. */
@@ -148,6 +148,6 @@ export async function readLimits(file: string): Promise<ChangedLimits> {
 async function askSmi(args: readonly string[]): Promise<string> {
   const answer = await runSmi('nvidia-smi', args, TOOL_ENVIRONMENT['PATH'])
   if (answer === undefined) throw new PrivilegedError('power-limit', 'its power can be limited only with nvidia-smi')
-  if (answer.code === undefined) throw new PrivilegedError('power-limit', 'nvidia-smi does not answer')
+  if (answer.code === undefined) throw new PrivilegedError('power-limit', 'nvidia-smi is not responding')
   return answer.stdout
 }

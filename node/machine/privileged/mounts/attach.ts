@@ -47,7 +47,7 @@ export class Attacher {
     const request = JSON.stringify([name, [init.pid, init.startTime], ...args])
     const ask = async (): Promise<string | undefined> => await this.#running().ask(request)
     const problem = (await ask()) ?? (await ask()) ?? 'the program for it was killed twice'
-    if (problem !== '') throw new PrivilegedError('attach-failed', `cannot attach a folder: ${problem}`)
+    if (problem !== '') throw new PrivilegedError('attach-failed', `cannot attach a directory: ${problem}`)
   }
 
   #running(): Helper {

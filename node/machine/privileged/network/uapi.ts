@@ -25,7 +25,7 @@ export async function uapiSet(path: string, lines: UapiLines): Promise<void> {
   if (Math.abs(errno) === EADDRINUSE) {
     throw new PrivilegedError(
       'port-in-use',
-      'the UDP port of the tunnel is taken: choose another range with --mesh-ports'
+      'the tunnel\'s UDP port is in use: choose another range with --mesh-ports'
     )
   }
   throw new PrivilegedError('device-failed', `the WireGuard device refused its settings (errno ${errno})`)

@@ -41,7 +41,7 @@ export async function startDaemon(names: Names, onSpawn: (id: ProcessId) => Prom
   })
   const ended = once(child, 'exit').then(([code]) => code, String)
   const exited = ended.then((reason) => {
-    throw new PrivilegedError('device-failed', `wireguard-go ended at once (${reason}): is /dev/net/tun usable?`)
+    throw new PrivilegedError('device-failed', `wireguard-go exited immediately (${reason}): is /dev/net/tun usable?`)
   })
   exited.catch(() => {})
   child.unref()

@@ -192,7 +192,7 @@ function hasStarted(child: ChildProcess, enter: Duplex): Promise<void> {
     child.once('error', (cause) => fail(`cannot be started: ${cause.message}`, cause))
     // `close` comes after all data. A program that started and ended at once has confirmed its environment by then.
     enter.once('close', () => {
-      const failEarly = (ending: string): void => fail(`ended before it started (${ending}); its log file says why`)
+      const failEarly = (ending: string): void => fail(`exited before it started (${ending}); see its log file`)
       if (child.signalCode !== null || child.exitCode !== null) failEarly(child.signalCode ?? `exit ${child.exitCode}`)
       else child.once('exit', (code, signal) => failEarly(signal ?? `exit ${code}`))
     })

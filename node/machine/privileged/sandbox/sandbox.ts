@@ -124,7 +124,7 @@ function bwrapArguments(
 /** Throws `bad-argument` if a mount at `inside` would hide something that the sandbox has already. */
 function checkInside(inside: string): void {
   if (!/^\/[a-z]{1,16}$/.test(inside) || OWN_FOLDERS.test(inside) || [...ATTACHABLE, IMAGE_ROOT].includes(inside))
-    throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is not a free folder of a sandbox`)
+    throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is not a free directory of a sandbox`)
 }
 
 /** Reads the pid of the sandbox's first process from bwrap, which writes `{"child-pid": N, …}`. */

@@ -122,7 +122,7 @@ export function createPulse(
     const isDead = (): boolean =>
       now - askedAt >= ANSWER_MS && retransmissions(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
     if (waitedMs >= patienceMs || isDead())
-      connection.abort(new Error(`nothing came for ${Math.round((now - heardAt) / 1000)} s`))
+      connection.abort(new Error(`no data received for ${Math.round((now - heardAt) / 1000)} s`))
   }
   /** A relayed connection is as good as the one to its relay, so that one is watched too. */
   const carriersOf = (connections: readonly Connection[]): Connection[] => {

@@ -60,7 +60,7 @@ export class UdxConnection extends AbstractMultiaddrConnection {
       seconds = stream.packetsReceived === received ? seconds + 1 : 0
       received = stream.packetsReceived
       const limit = stream.inflight > 0 ? SILENT_SECONDS.waiting : SILENT_SECONDS.idle
-      if (seconds >= limit) this.abort(new Error(`the peer was silent for ${seconds} s`))
+      if (seconds >= limit) this.abort(new Error(`no data from the peer for ${seconds} s`))
     }, 1000).unref()
     this.addEventListener('close', () => clearInterval(timer))
   }

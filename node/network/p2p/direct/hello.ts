@@ -36,7 +36,7 @@ const Message = z.object({
 /** Throws `DirectError` if a message is not valid. */
 export function decodeHello(bytes: Uint8Array): Hello {
   const { data } = Message.safeParse(fieldsIn(bytes))
-  if (data === undefined) throw new DirectError('the peer did not say where it can be reached')
+  if (data === undefined) throw new DirectError('the peer did not send its addresses')
   const { candidates, stream, secret } = data
   return { candidates: candidates.slice(0, MAX_CANDIDATES), stream, secret: Buffer.from(secret, 'hex') }
 }

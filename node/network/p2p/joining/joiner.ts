@@ -169,11 +169,11 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
 function dialProblem(error: unknown): string {
   const reason = reasonOf(error)
   const text = `${(error as Error)?.name ?? ''} ${reason}`
-  if (/ECONNREFUSED/.test(text)) return 'connection refused: no node listens there'
+  if (/ECONNREFUSED/.test(text)) return 'connection refused: no node is listening there'
   if (/EHOSTUNREACH|ENETUNREACH/.test(text)) return 'no route to that address'
   if (/ENOTFOUND|ENODATA|EAI_AGAIN/.test(text)) return 'that name does not resolve'
   if (/Timeout|aborted due to timeout|ETIMEDOUT/i.test(text))
-    return 'no answer in time: the host is down, or a firewall drops the connection'
+    return 'connection timed out: the host is down, or a firewall drops the connection'
   if (/UnexpectedPeer/i.test(text)) return `another peer has that address (${reason})`
   if (/EncryptionFailed|Cipher|decrypt|noise|invalid tag|handshake/i.test(text)) {
     return `it belongs to another network, which may have the same name, or is not a Swarm node (${reason})`

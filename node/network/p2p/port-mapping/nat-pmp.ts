@@ -13,11 +13,11 @@ const FORWARD: Readonly<Record<Protocol, number>> = { udp: 1, tcp: 2 }
 const ANSWER = 128
 
 const PROBLEMS: Readonly<Record<number, string>> = {
-  1: 'it speaks another version',
-  2: 'its settings forbid it',
-  3: 'it has no connection itself',
+  1: 'unsupported protocol version',
+  2: 'port mapping is disabled in its settings',
+  3: 'it has no uplink',
   4: 'it has no port left',
-  5: 'it does not know the request'
+  5: 'unsupported request'
 }
 
 /** @param port for tests */
@@ -68,7 +68,7 @@ async function ask(
     socket.on('message', (answer) => {
       if (!isAnswer(request, answer)) return
       const problem = answer.readUInt16BE(2)
-      if (problem !== 0) reject(new Error(`the router refuses: ${PROBLEMS[problem] ?? `code ${problem}`}`))
+      if (problem !== 0) reject(new Error(`the router refused: ${PROBLEMS[problem] ?? `code ${problem}`}`))
       else if (answer.length >= answerBytes) resolve(answer)
     })
     // Without a route to the gateway, as when the link has just gone, this gets an error.

@@ -17,7 +17,7 @@ export interface Control {
 export class UpnpError extends Error {
   readonly code: number
   constructor(code: number, text: string) {
-    super(`the router refuses: ${text === '' ? `code ${code}` : text}`)
+    super(`the router refused: ${text === '' ? `code ${code}` : text}`)
     this.code = code
   }
 }
@@ -65,7 +65,7 @@ export async function http(
   let text = ''
   for await (const chunk of answer.setEncoding('utf8')) {
     text += chunk
-    if (text.length > MAX_ANSWER_BYTES) throw new Error('the answer of the router is too long')
+    if (text.length > MAX_ANSWER_BYTES) throw new Error('the router\'s response is too long')
   }
   return { status: answer.statusCode ?? 0, text }
 }

@@ -41,7 +41,7 @@ export async function findUpnp(gateway: string, signal: AbortSignal, searchPort 
 /** The first service whose line is up with a public address, or else the best one. */
 async function findService(gateway: string, signal: AbortSignal, searchPort: number): Promise<Control> {
   const ownAddress = await sourceTowards({ address: gateway, port: searchPort })
-  if (ownAddress === undefined) throw new Error('there is no way to the router')
+  if (ownAddress === undefined) throw new Error('there is no route to the router')
   let best: { control: Control; rank: Rank } | undefined
   let hasAnswered = false
   for await (const location of descriptions(gateway, ownAddress, searchPort, signal)) {
@@ -53,7 +53,7 @@ async function findService(gateway: string, signal: AbortSignal, searchPort: num
     }
   }
   if (best !== undefined) return best.control
-  throw new Error(hasAnswered ? 'the router forwards no ports by UPnP' : 'no router answers')
+  throw new Error(hasAnswered ? 'the router does not support UPnP port forwarding' : 'no router responded')
 }
 
 async function forward(

@@ -114,8 +114,8 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
     },
     view: (): PublicDhtView => {
       const isUsed = outside.dhtNodes.length > 0
-      if (!isUsed) return { isUsed, problem: `the public DHT is not asked: ${outside.closed}` }
-      return isSilent ? { isUsed, problem: 'nobody answers over UDP: a firewall may block it' } : { isUsed }
+      if (!isUsed) return { isUsed, problem: `the public DHT is not used: ${outside.closed}` }
+      return isSilent ? { isUsed, problem: 'no response over UDP: a firewall may block it' } : { isUsed }
     },
     close: async (): Promise<void> => {
       closed.abort(new Error('this node is stopping'))

@@ -112,7 +112,7 @@ export function createReachability(options: ReachabilityOptions) {
       const isPrivate = place() === 'private'
       const foreigners = [...foreign()].map(
         ([host, peers]) =>
-          `${peers.size} peer(s) see this node as ${host}, which is not an address of this host: there is a router in between`
+          `${peers.size} peer(s) see this node as ${host}, which is not an address of this host: this node is behind NAT`
       )
       if (relays.length > 0) {
         const through = `others connect through ${relays.length} relay(s): ${relays.map(short).join(', ')}`
@@ -122,13 +122,13 @@ export function createReachability(options: ReachabilityOptions) {
       if (foreigners.length === 0) {
         const none =
           observed.size === 0
-            ? 'this node has not met a peer yet'
+            ? 'this node has not connected to a peer yet'
             : 'peers see an address of this host, but none has connected to it yet'
         return { reachable: 'unknown', evidence: [none] }
       }
       const what =
         announced().length > 0
-          ? `nobody has come through ${announced().join(', ')} yet`
+          ? `no peer has connected through ${announced().join(', ')} yet`
           : 'no relay is known yet; or forward a port to this node and announce it: --announce /ip4/ADDR/tcp/PORT'
       return { reachable: isPrivate ? 'no' : 'unknown', evidence: [...foreigners.slice(0, MAX_EVIDENCE), what] }
     }

@@ -169,7 +169,7 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     /** Ends all relayed connections. */
     stop: async (): Promise<void> => {
       if (running === undefined) return
-      running.abort(new Error('this node relays no more'))
+      running.abort(new Error('this node no longer relays'))
       running = undefined
       reservations.clear()
       await node.unhandle(HOP_PROTOCOL)
