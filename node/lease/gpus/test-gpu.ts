@@ -93,7 +93,7 @@ const FIXES: Readonly<Record<number, string>> = {
   34: 'install the driver’s own libcuda.so.1: the one found is a stub of the CUDA toolkit',
   46: `nvidia-smi -c DEFAULT   (if it is in another compute mode), or end the program that has the GPU: ${LOOK}`,
   100: 'nvidia-smi   (if it does not list the GPU, restart the machine)',
-  214: 'nvidia-smi --gpu-reset -i GPU   (its memory has errors; replace the card if they come back)',
+  214: 'nvidia-smi --gpu-reset -i GPU   (its memory has errors; replace the GPU if they recur)',
   802: 'systemctl enable --now nvidia-fabricmanager   (machines with NVSwitch need it, in exactly the version of the driver)',
   803: `${RESTART}   (its driver was updated, and the old one is still loaded)`,
   804: 'install a driver for this GPU, and remove the package cuda-compat',

@@ -103,8 +103,8 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   protected checkOutput(name: string, output: string, before = output): void {
     if (output === before) return
     const { are, a, them, their, command } = WORDS[this.kind]
-    const next = `name that folder with --output to go on with ${them}, choose another --name, or forget ${them} with \`swarm ${command} remove ${name}\` (${their} results stay)`
-    throw this.error('DIFFERS', `there ${are} ${a} ${name} already, with ${their} results in ${before}: ${next}`)
+    const next = `pass that directory with --output to resume ${them}, choose another --name, or remove ${them} with \`swarm ${command} remove ${name}\` (${their} results are kept)`
+    throw this.error('DIFFERS', `there ${are} already ${a} ${name}, with ${their} results in ${before}: ${next}`)
   }
 
   protected error(fault: WorkloadFault, message: string): WorkloadError {

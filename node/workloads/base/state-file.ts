@@ -24,7 +24,7 @@ export class StateFile<State> {
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException
       if (code === 'ENOENT') return undefined
-      const text = `${this.file} cannot be read (${message}): remove it to start again`
+      const text = `${this.file} cannot be read (${message}): remove it to start over`
       throw new WorkloadError(this.kind, 'DAMAGED', text, { cause })
     }
   }

@@ -69,7 +69,7 @@ export class Access implements Way {
       const served = find()
       this.#showIn(served?.spare ?? orphans)
       if (served === undefined) {
-        this.#waits = `no service has the model ${model} any more; start it again, or cancel the batch`
+        this.#waits = `no service serves the model ${model} any more; start it again, or cancel the batch`
         await this.#wait(LOOK_MS)
         continue
       }
@@ -158,7 +158,7 @@ export class Access implements Way {
       await eachPart(answer, (part) => {
         size += part.length
         // As much as a question may have.
-        if (size > MAX_BODY_BYTES) throw new Error('the answer is too long')
+        if (size > MAX_BODY_BYTES) throw new Error('the response is too long')
         meter.read(part, false)
         parts.push(part)
       })

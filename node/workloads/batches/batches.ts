@@ -38,7 +38,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
     files.keepFor(async (file) => {
       await this.open()
       const user = this.all.find(({ batch }) => batch.input_file_id === file && !hasEnded(batch))
-      return user && `the batch ${user.batch.id} reads ${file}`
+      return user && `the batch ${user.batch.id} is using ${file}`
     })
   }
 
@@ -59,7 +59,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
     }
     const others = this.all.filter((run) => run.owner === owner && !hasEnded(run.batch)).length
     if (others >= MAX_UNDER_WAY) {
-      const message = `${others} batches are under way already: wait until one of them is over, or cancel one`
+      const message = `${others} batches are already in progress: wait for one to finish, or cancel one`
       throw new RefusedError(429, 'batch_limit_exceeded', message)
     }
     const [id, created_at] = [newId('batch_'), nowS()]

@@ -24,10 +24,10 @@ export const CreateSchema = z
     completion_window: z
       .string()
       .regex(/^[1-9]\d{0,2}h$/, 'must be a number of hours, such as 24h')
-      .refine((window) => Number.parseInt(window, 10) <= MAX_HOURS, `must be ${MAX_HOURS}h at most`),
+      .refine((window) => Number.parseInt(window, 10) <= MAX_HOURS, `must be at most ${MAX_HOURS}h`),
     metadata: z
       .record(z.string().max(64), z.string().max(512))
-      .refine((fields) => Object.keys(fields).length <= 16, 'must have 16 fields at most')
+      .refine((fields) => Object.keys(fields).length <= 16, 'must have at most 16 fields')
       .nullish(),
     output_expires_after: z
       .object({ anchor: z.literal('created_at'), seconds: z.number().int().min(HOUR_S).max(BATCH_FILE_S) })

@@ -32,7 +32,7 @@ export async function checkInput(
   for await (const line of linesOf(path, MAX_BODY_BYTES)) {
     if (line.bytes !== undefined && isBlank(line.bytes)) continue
     if (seen.size === MAX_REQUESTS) {
-      const message = `The batch has more than ${MAX_REQUESTS} requests. Split it into several ones.`
+      const message = `The batch has more than ${MAX_REQUESTS} requests. Split it into several batches.`
       return { errors: [{ code: 'too_many_tasks', message, param: null, line: null }] }
     }
     const found = read(line, endpoint)
@@ -42,12 +42,12 @@ export async function checkInput(
     else {
       const id = digestOf(found.customId)
       if (seen.has(id))
-        fail('duplicate_custom_id', `The custom_id ${found.customId} stands in an earlier line too.`, 'custom_id')
+        fail('duplicate_custom_id', `The custom_id ${found.customId} is already used in an earlier line.`, 'custom_id')
       seen.add(id)
       const fault = model === undefined ? faultOf(found.model) : undefined
       if (fault !== undefined) fail('model_not_found', fault, 'body.model')
       else if (model !== undefined && found.model !== model)
-        fail('model_mismatch', `All requests of a batch need the same model, and the first has ${model}.`, 'body.model')
+        fail('model_mismatch', `All requests in a batch must use the same model; the first uses ${model}.`, 'body.model')
       model ??= fault === undefined ? found.model : undefined
     }
     if (errors.length >= MAX_ERRORS) break
@@ -90,7 +90,7 @@ function read({ bytes, number: line }: Line, endpoint: string): { customId: stri
   if (missing !== undefined) return missed(missing)
   const { custom_id: customId, method, url, body } = fields
   if (typeof customId !== 'string' || customId === '')
-    return wrong('invalid_request', 'The custom_id must be a text.', 'custom_id')
+    return wrong('invalid_request', 'The custom_id must be a string.', 'custom_id')
   if (method !== 'POST') return wrong('invalid_request', 'The method must be POST.', 'method')
   if (url !== endpoint)
     return wrong('url_mismatch', `The url must be the endpoint of the batch, which is ${endpoint}.`, 'url')
@@ -98,7 +98,7 @@ function read({ bytes, number: line }: Line, endpoint: string): { customId: stri
     return wrong('invalid_request', 'The body must be an object.', 'body')
   const { model, stream } = body as Record<string, unknown>
   if (model === undefined) return missed('body.model')
-  if (typeof model !== 'string') return wrong('invalid_request', 'The model must be a text.', 'body.model')
-  if (stream === true) return wrong('invalid_request', 'A batch cannot stream: leave out stream.', 'body.stream')
+  if (typeof model !== 'string') return wrong('invalid_request', 'The model must be a string.', 'body.model')
+  if (stream === true) return wrong('invalid_request', 'A batch cannot stream: omit the stream parameter.', 'body.stream')
   return { customId, model }
 }

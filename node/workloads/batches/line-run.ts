@@ -71,7 +71,7 @@ export class LineRun {
     } catch (error) {
       if (admission.isLost() || this.#way.signal.aborted) return undefined
       if (!isFull(error)) this.#losses += 1
-      const message = `${this.#losses} replicas were lost while they answered this; the last one: ${(error as Error).message}`
+      const message = `${this.#losses} replicas were lost while handling this request; the last one: ${(error as Error).message}`
       if (this.#losses >= MAX_LOSSES) return { customId, error: { code: 'replica_lost', message } }
       await this.#wait(FIRST_WAIT_MS)
     }
@@ -88,7 +88,7 @@ function jsonIn(bytes: Buffer, status: number): { body: string; fields: object }
   const text = bytes.toString('utf8')
   const fields = fieldsIn(text)
   // The connection of an answer without a length may have ended too early.
-  if (fields === undefined && status < 400) throw new Error('the answer is no JSON')
+  if (fields === undefined && status < 400) throw new Error('the response is not valid JSON')
   // Within JSON, a newline only stands between values.
   if (fields !== undefined) return { body: text.replace(/[\r\n]+/g, ' '), fields }
   const body = errorBody({ status, code: 'no_json', message: text.slice(0, 1000) })

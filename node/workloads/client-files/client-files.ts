@@ -222,6 +222,6 @@ function order(a: string, b: string): number {
 
 function full(used: number, max: number): RefusedError {
   const mib = (bytes: number): number => Math.round(bytes / 1024 / 1024)
-  const message = `your files take ${mib(used)} of ${mib(max)} MiB; delete some with DELETE /v1/files/ID`
+  const message = `your files use ${mib(used)} of ${mib(max)} MiB; delete some with DELETE /v1/files/ID`
   return new RefusedError(413, 'storage_full', message, 'file')
 }

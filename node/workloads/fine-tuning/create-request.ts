@@ -20,7 +20,7 @@ export const CreateSchema = z
     hyperparameters: HyperparametersSchema.nullish(),
     method: z
       .object({
-        type: z.literal('supervised', { error: 'must be supervised: preferences and rewards are not learned here' }),
+        type: z.literal('supervised', { error: 'must be supervised: preference and reinforcement fine-tuning are not supported' }),
         supervised: z.object({ hyperparameters: HyperparametersSchema.nullish() }).nullish()
       })
       .nullish(),
@@ -29,7 +29,7 @@ export const CreateSchema = z
       .regex(/^[A-Za-z0-9._-]{0,64}$/, 'must be up to 64 letters, digits, dots, dashes or underscores')
       .nullish(),
     seed: z.number().int().min(0).max(2_147_483_647).nullish(),
-    integrations: z.array(z.unknown()).max(0, 'must be empty: there are none').nullish(),
+    integrations: z.array(z.unknown()).max(0, 'must be empty: integrations are not supported').nullish(),
     metadata: z.record(z.string().max(64), z.string().max(512)).nullish()
   })
   .transform(({ validation_file, suffix, metadata, hyperparameters, method, ...asked }) => ({

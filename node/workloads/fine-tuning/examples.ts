@@ -32,7 +32,7 @@ export async function checkExamples(bytes: Uint8Array): Promise<number | string>
     pausedAt = start
     await setImmediate()
   }
-  return examples === 0 ? 'the file has no examples: it needs one JSON object in each line' : examples
+  return examples === 0 ? 'the file has no examples: it needs one JSON object per line' : examples
 }
 
 /** Returns what is wrong, or whether there is an example in the line. */
@@ -48,16 +48,16 @@ function faultOf(bytes: Uint8Array, decoder: TextDecoder): string | boolean {
   try {
     example = JSON.parse(text)
   } catch {
-    return `is no JSON: ${quoted(text)}`
+    return `is not valid JSON: ${quoted(text)}`
   }
-  if (!isObject(example)) return `is no JSON object: ${quoted(text)}`
+  if (!isObject(example)) return `is not a JSON object: ${quoted(text)}`
   const { messages, prompt, completion } = example
   if (messages === undefined && typeof prompt === 'string' && typeof completion === 'string') return true
   if (!Array.isArray(messages) || messages.length === 0)
     return 'needs "messages", a list like [{"role": "user", "content": "…"}, {"role": "assistant", "content": "…"}]'
   for (const [at, message] of messages.entries()) {
     const fault = messageFault(message)
-    if (fault !== undefined) return `has a wrong message ${at + 1}: ${fault}`
+    if (fault !== undefined) return `has an invalid message ${at + 1}: ${fault}`
   }
   const isLearned = messages.some((message: Message) => message.role === 'assistant' && message.weight !== 0)
   return isLearned || 'has no message with the role "assistant", so there is nothing to learn from it'
@@ -69,7 +69,7 @@ interface Message {
 }
 
 function messageFault(message: unknown): string | undefined {
-  if (!isObject(message)) return 'it is no JSON object'
+  if (!isObject(message)) return 'it is not a JSON object'
   const { role, content } = message
   if (typeof role !== 'string' || !ROLES.includes(role))
     return `its role is ${quoted(JSON.stringify(role) ?? 'missing')}; use one of ${ROLES.join(', ')}`
@@ -77,7 +77,7 @@ function messageFault(message: unknown): string | undefined {
   if (role === 'assistant' && (message['tool_calls'] !== undefined || message['function_call'] !== undefined))
     return undefined
   const isText = (part: unknown): boolean => isObject(part) && typeof part['text'] === 'string'
-  return Array.isArray(content) && content.every(isText) ? undefined : 'its "content" is no text'
+  return Array.isArray(content) && content.every(isText) ? undefined : 'its "content" is not a string'
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

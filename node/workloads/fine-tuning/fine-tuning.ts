@@ -96,7 +96,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const run = await this.find(id)
     const { job } = run.record
     if (hasEnded(job))
-      throw new RefusedError(400, 'job_ended', `the job ${id} has ended already: it is ${job.status}`, 'id')
+      throw new RefusedError(400, 'job_ended', `the job ${id} has already ended: it is ${job.status}`, 'id')
     await run.cancel()
     return run.job
   }
@@ -106,7 +106,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const user = (await this.list()).find(
       (job) => !hasEnded(job) && (job.training_file === file || job.validation_file === file)
     )
-    return user && `the job ${user.id} learns from ${file}`
+    return user && `the job ${user.id} is training on ${file}`
   }
 
   /** Forgets a fine-tuned model. Replicas that have it keep it until they end. @throws RefusedError */
@@ -127,7 +127,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   /** An engine did not take an adapter. */
   onRefused(model: string, reason: string): void {
     const run = this.#withModel(model)
-    const message = `The engine of ${run?.record.service} does not take ${model}: ${reason}`
+    const message = `The engine of ${run?.record.service} did not load ${model}: ${reason}`
     void run?.log({ level: 'error', message })
   }
 
@@ -139,12 +139,12 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const setups = this.#options.services.setups()
     const setup = setups.find(({ name }) => name === model)
     const tunable = setups.filter(({ tuning }) => tuning !== undefined).map(({ name }) => name)
-    const known = tunable.length === 0 ? 'no service can be fine-tuned yet' : `these can be: ${tunable.join(', ')}`
+    const known = tunable.length === 0 ? 'no service can be fine-tuned yet' : `these services can be fine-tuned: ${tunable.join(', ')}`
     if (setup === undefined)
       throw new RefusedError(404, 'model_not_found', `there is no service ${model} to fine-tune; ${known}`, 'model')
     const { tuning } = setup
     if (tuning !== undefined) return { ...setup, tuning }
-    const message = `the service ${model} cannot be fine-tuned: its service file has no section fineTuning; ${known}`
+    const message = `the service ${model} cannot be fine-tuned: its service file has no fineTuning section; ${known}`
     throw new RefusedError(400, 'not_tunable', message, 'model')
   }
 

@@ -28,7 +28,7 @@ export async function readResult(output: string): Promise<TrainingResult> {
   if (info?.isFile() !== true) return { metrics: [] }
   if (info.size > MAX_RESULT_BYTES) throw new Error('its result.json is too large')
   const parsed = ResultSchema.safeParse(await json(file))
-  if (!parsed.success) throw new Error(`its result.json is wrong: ${z.prettifyError(parsed.error)}`)
+  if (!parsed.success) throw new Error(`its result.json is invalid: ${z.prettifyError(parsed.error)}`)
   return parsed.data
 }
 
@@ -36,7 +36,7 @@ async function json(file: string): Promise<unknown> {
   try {
     return JSON.parse(await readFile(file, 'utf8'))
   } catch (cause) {
-    throw new Error('its result.json is no JSON', { cause })
+    throw new Error('its result.json is not valid JSON', { cause })
   }
 }
 

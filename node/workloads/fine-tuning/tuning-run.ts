@@ -88,7 +88,7 @@ export class TuningRun implements Workload {
       return await this.#fail('training_failed', outcome === undefined ? 'it has no result' : endDetail(outcome))
     const { providers } = await node.result(swarmJob)
     const output = providers.find(({ missing }) => !missing)?.folder
-    if (output === undefined) return await this.#fail('result_lost', 'the provider did not give the adapter back')
+    if (output === undefined) return await this.#fail('result_lost', 'the provider did not return the adapter')
     await this.#take(output, signal)
   }
 
@@ -117,7 +117,7 @@ export class TuningRun implements Workload {
 
   /** What happened before a restart of this node is not told again, because it is no longer in memory. */
   async #hear(events: AsyncIterable<LogEvent>): Promise<void> {
-    const message = 'The provider was lost; the job goes on elsewhere from its last checkpoint'
+    const message = 'The provider was lost; the job resumes from its last checkpoint on another provider'
     try {
       for await (const { event, step, metrics } of events) {
         if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
@@ -157,7 +157,7 @@ export class TuningRun implements Workload {
     if (!(await this.#keep(output, model, result, signal)))
       return await this.#fail(
         'no_adapter',
-        'there are no weights in $SWARM_OUTPUT/adapter: the program has written none, or they were too large to come back'
+        'there are no weights in $SWARM_OUTPUT/adapter: the program wrote none, or they were too large to download'
       )
     await this.log({ message: `New fine-tuned model created: ${model}` })
 
@@ -165,7 +165,7 @@ export class TuningRun implements Workload {
     const missing = await adapters.untilLoaded(service, model, signal)
     if (hasEnded(this.record.job) || signal.aborted) return
     if (missing !== '') {
-      const message = `No replica of ${service} has the new model yet (${missing}); those that start later are given it too`
+      const message = `No replica of ${service} has the new model yet (${missing}); replicas that start later will also load it`
       await this.log({ level: 'warn', message })
     }
     const done = { status: TuningStatus.succeeded, fine_tuned_model: model }

@@ -219,7 +219,7 @@ export class MapRun implements Run<MapView> {
     if (this.#options.now() - this.#savedAt > COST_MS) this.#saveCost()
     // The jobs need a moment to end.
     if (costMicroPerHour > 0 && this.#spentMicro + (costMicroPerHour * ENDING_MS) / HOUR_MS >= maxCostMicro)
-      void this.end(MapState.stopped, 'it has cost what --max-cost allows: enter the same command with more to go on')
+      void this.end(MapState.stopped, 'it reached --max-cost: run the same command with a higher limit to resume')
     else this.#onChange()
   }
 
@@ -300,7 +300,7 @@ export class MapRun implements Run<MapView> {
     else if (pieces.total(PiecePhase.done) === 0 && aside >= HOPELESS)
       void this.end(
         MapState.failed,
-        `the first ${aside} pieces have all failed: mend the program, and enter the same command again`
+        `the first ${aside} pieces all failed: fix the program and run the same command again`
       )
   }
 

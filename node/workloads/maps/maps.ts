@@ -109,7 +109,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         if (isRunning && isSame && asText(known) === asText(setup)) return
         await makeResultFolder(output)
         // Its jobs have the earlier program, or other pieces.
-        if (isRunning) await current.end(MapState.stopped, 'the command was entered again')
+        if (isRunning) await current.end(MapState.stopped, 'the command was run again')
         await current?.left
         this.drop(name)
         const results = new ResultFolder(folder.dir, plan)
@@ -128,7 +128,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   async resume(name: string): Promise<MapView> {
     return await this.take(name, async () => {
       const { end, ...setup } = await this.read(name)
-      if (end === undefined) throw this.error('RUNNING', `the map ${name} is running already`)
+      if (end === undefined) throw this.error('RUNNING', `the map ${name} is already running`)
       await checkUnchanged(this.#options.node, setup)
       await this.#checkFolder(setup)
       await this.get(name)?.left
@@ -161,7 +161,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     if (other !== undefined)
       throw this.error(
         'DIFFERS',
-        `the map ${other.setup.name} is writing to ${output}: name another folder with --output`
+        `the map ${other.setup.name} is writing to ${output}: choose another directory with --output`
       )
     await new ResultFolder(this.folder(name).dir, plan).check()
   }
@@ -199,7 +199,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
 
   /** A map that has ended, or could not be continued. */
   protected override viewOf({ name, output, openedAt, end, warnings = [] }: MapSetup): MapView {
-    const { state = MapState.stopped, reason = 'it could not go on', at = openedAt, ...counts } = end ?? {}
+    const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
     const shown = { note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
     return { name, state, reason, ...NOTHING, ...counts, ...shown }
   }

@@ -89,12 +89,12 @@ async function bodyOf<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
 
 async function jsonOf(request: Request): Promise<unknown> {
   const text = await textOf(request.body ?? [], MAX_JSON_BYTES)
-  if (text === undefined) throw new RefusedError(413, 'request_too_large', 'this can have 1 MiB at most')
+  if (text === undefined) throw new RefusedError(413, 'request_too_large', 'the request body is limited to 1 MiB')
   try {
     return parseExactly(text)
   } catch (error) {
     if (error instanceof RoundedNumberError) throw new RefusedError(400, 'invalid_value', error.message)
-    throw new RefusedError(400, 'invalid_json', `the body is no JSON: ${jsonFault(text) ?? 'nobody can read it'}`)
+    throw new RefusedError(400, 'invalid_json', `the body is not valid JSON: ${jsonFault(text) ?? 'nobody can read it'}`)
   }
 }
 

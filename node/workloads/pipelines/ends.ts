@@ -36,7 +36,7 @@ export function afterMap(step: SavedStep, view: MapView): SavedStep {
   if (state === MapState.completed && failed === 0) return { ...ended, phase: StepPhase.done }
   const [first] = failures
   const why = first === undefined ? '' : `, the first of them ${first.input}: ${first.reason}`
-  const reason = state === MapState.failed ? view.reason : `${failed} of ${pieces} pieces have failed${why}`
+  const reason = state === MapState.failed ? view.reason : `${failed} of ${pieces} pieces failed${why}`
   return { ...ended, phase: StepPhase.failed, reason }
 }
 

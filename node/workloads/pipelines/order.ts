@@ -57,13 +57,13 @@ export async function checkOrder(
 ): Promise<void> {
   const names = steps.map(({ name }) => name)
   const twice = names.find((name, at) => names.indexOf(name) !== at)
-  if (twice !== undefined) throw wrong(`two steps are called ${twice}: give each its own name`)
+  if (twice !== undefined) throw wrong(`two steps are named ${twice}: give each its own name`)
   const circle = circleIn(steps.map((step) => ({ name: step.name, after: stepsBefore(step, steps) })))
   if (circle !== undefined)
     throw wrong(
       circle.length === 2
-        ? `the step ${circle[0]} waits for itself`
-        : `these steps wait for each other in a circle: ${circle.join(' → ')}`
+        ? `the step ${circle[0]} depends on itself`
+        : `these steps form a dependency cycle: ${circle.join(' → ')}`
     )
   checkMapInputs(steps)
   for (const step of steps)
@@ -79,25 +79,25 @@ function checkMapInputs(steps: readonly Ordered[]): void {
   for (const { name, after, map, job } of steps) {
     if (map === undefined) continue
     if (job.result === 'provider')
-      throw wrong(`the results of the map ${name} come to this machine: leave out its \`result: provider\``)
+      throw wrong(`the results of the map ${name} are always downloaded to this machine: remove its \`result: provider\``)
     const unknown = after.find((other) => !steps.some((step) => step.name === other))
     if (unknown !== undefined)
-      throw wrong(`the map ${name} comes after ${unknown}, which is no step: a map can only wait for steps`)
+      throw wrong(`the map ${name} runs after ${unknown}, which is not a step: a map can only wait for steps`)
     const from = map.inputs.map(inputOfStep)
     const [first] = from
     if (from.some((input) => input?.step !== first?.step))
-      throw wrong(`the map ${name} has inputs of several places: name files of one step, or none of any step`)
+      throw wrong(`the map ${name} has inputs from several sources: use files from a single step, or no step's files at all`)
     if (first === undefined) continue
     if (from.some((input) => input?.file === ''))
-      throw wrong(`the map ${name} needs the names of files, like job:${first.step}/*.txt`)
+      throw wrong(`the map ${name} needs a file pattern, like job:${first.step}/*.txt`)
     const source = steps.find((step) => step.name === first.step)
     if (source === undefined)
       throw wrong(
-        `the map ${name} reads files of ${first.step}, which is no step: name a step, or the files themselves`
+        `the map ${name} reads files from ${first.step}, which is not a step: name a step, or the files themselves`
       )
     if (source.job.result === 'provider')
       throw wrong(
-        `the map ${name} reads files of ${first.step}, whose result stays with its provider: leave out \`result: provider\` there`
+        `the map ${name} reads files from ${first.step}, whose result stays on its provider: remove \`result: provider\` there`
       )
   }
 }

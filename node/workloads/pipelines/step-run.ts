@@ -129,7 +129,7 @@ export class StepRun implements Run<StepsView> {
         const changed = state.steps.map((step): SavedStep => {
           if (next.start.includes(step.name)) return this.#begun(step)
           if (![...next.stop, ...next.skip].includes(step.name)) return step
-          return { ...step, phase: StepPhase.skipped, reason: `${failed} has not ended well`, endedAt: Date.now() }
+          return { ...step, phase: StepPhase.skipped, reason: `${failed} did not succeed`, endedAt: Date.now() }
         })
         return changed.some(isOpen) ? { ...state, steps: changed } : { ...state, steps: changed, end: endOf(changed) }
       })
@@ -273,7 +273,7 @@ export class StepRun implements Run<StepsView> {
   /** The result that a step needs is gone with its provider. So the step before runs once more, and then this one. */
   async #repeat(name: string, lost: JobId): Promise<void> {
     const before = this.setup.steps.find(({ jobId }) => jobId === lost)
-    const reason = `the result of ${before?.name ?? lost} was gone with its provider`
+    const reason = `the result of ${before?.name ?? lost} was lost with its provider`
     await this.#state.settle((state) => {
       const step = state.steps.find((one) => one.name === name)
       if (step?.phase !== StepPhase.running) return undefined

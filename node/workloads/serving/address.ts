@@ -168,7 +168,7 @@ async function openNetwork(gateway: Gateway, { host, port }: Listener): Promise<
   try {
     return { host, port: await gateway.listenOnNetwork(host, port) }
   } catch (cause) {
-    const message = `the address ${host}:${port} cannot be opened (${(cause as Error).message}): choose another one of this machine`
+    const message = `cannot listen on ${host}:${port} (${(cause as Error).message}): choose another address of this machine`
     throw new WorkloadError('service', 'ADDRESS', message, { cause })
   }
 }

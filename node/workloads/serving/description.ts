@@ -11,7 +11,7 @@ import { given } from '../../core/given.ts'
 const LOADING_RETRY_MS = 5_000
 
 const NO_ROOM =
-  'no provider has room for the changed program beside the old one: enter the command again with `--replace` to end the old one first, with a short pause'
+  'no provider has room for the new version alongside the old one: run the command again with `--replace` to stop the old one first, with a short downtime'
 
 type Described = Pick<Service, 'setup' | 'spare' | 'models' | 'replicas' | 'scaler' | 'trouble' | 'version'>
 
@@ -55,7 +55,7 @@ function noteOf(service: Described): string {
 function progressOf({ setup, replicas, scaler }: Described): string {
   const { name, failure } = setup
   if (failure !== undefined) return failure
-  if (isResting(setup)) return `${name} rests; \`swarm serve scale ${name} 1\` wakes it`
+  if (isResting(setup)) return `${name} is scaled to zero; \`swarm serve scale ${name} 1\` starts it`
   const { all, trouble, lacksRoom } = replicas
   const ready = replicas.ready.length
   if (ready === scaler.wanted && all.length === ready) return ''
@@ -73,9 +73,9 @@ function progressOf({ setup, replicas, scaler }: Described): string {
 export function whyNone(service: Described): Refusal {
   const { name, failure } = service.setup
   if (failure !== undefined)
-    return { status: 503, code: 'service_failed', message: `the service ${name} was given up: ${failure}` }
+    return { status: 503, code: 'service_failed', message: `the service ${name} failed: ${failure}` }
   if (isResting(service.setup)) return { status: 503, code: 'service_resting', message: noteOf(service) }
-  const why = noteOf(service) || 'those that run are still being given the model'
+  const why = noteOf(service) || 'the running replicas are still loading the model'
   const message = `no replica of ${name} is ready yet: ${why}`
   return { status: 503, code: 'not_ready', message, retryAfterMs: LOADING_RETRY_MS }
 }

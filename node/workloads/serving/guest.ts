@@ -95,11 +95,11 @@ export class Guest {
     const now = this.#now()
     const { requestsPerMinute, tokensPerDay, maxRequests = Number.POSITIVE_INFINITY } = this.record
     const tokensMs = this.#day.waitMs(now)
-    if (tokensMs > 0) return exceeded(`${tokensPerDay} tokens a day`, tokensMs)
+    if (tokensMs > 0) return exceeded(`${tokensPerDay} tokens per day`, tokensMs)
     const requestsMs = this.#minute.waitMs(now)
-    if (requestsMs > 0) return exceeded(`${requestsPerMinute} requests a minute`, requestsMs)
+    if (requestsMs > 0) return exceeded(`${requestsPerMinute} requests per minute`, requestsMs)
     if (this.#running.size < maxRequests) return undefined
-    return { ...exceeded(`${maxRequests} requests at one time`, SOON_MS), mostRequests: maxRequests }
+    return { ...exceeded(`${maxRequests} concurrent requests`, SOON_MS), mostRequests: maxRequests }
   }
 
   /**
@@ -157,11 +157,11 @@ export class Guest {
 const REVOKED: Refusal = {
   status: 401,
   code: 'invalid_api_key',
-  message: 'this API key is not valid any more: ask the owner of this service for a new one'
+  message: 'this API key is no longer valid: ask the owner of this service for a new one'
 }
 
 function exceeded(limit: string, retryAfterMs: number): Refusal {
-  const message = `this key is good for ${limit}; try again in ${Math.ceil(retryAfterMs / 1000)} s`
+  const message = `this key is limited to ${limit}; try again in ${Math.ceil(retryAfterMs / 1000)} s`
   return { status: 429, code: 'rate_limit_exceeded', message, retryAfterMs }
 }
 

@@ -48,7 +48,7 @@ export class JoinedServices {
     }
     return await this.#requests.run(async () => {
       if (isTaken(called) || this.#joined.has(called)) {
-        const message = `this node has a service ${called} already: choose another name for this one with --name`
+        const message = `this node already has a service ${called}: choose another name for this one with --name`
         throw new WorkloadError('service', 'NAME_TAKEN', message)
       }
       const joined = this.#add(called, text)

@@ -97,7 +97,7 @@ export class Joined implements Served, Backend {
     const answer = await this.#connections.ask({ ...asked, path, headers })
     if (answer.statusCode === 401) {
       answer.resume()
-      throw new Error(`the invitation to ${service} is not valid any more; ask for a new one`)
+      throw new Error(`the invitation to ${service} is no longer valid; ask for a new one`)
     }
     const { location } = answer.headers
     if (location?.startsWith(`/${service}/`) === true) answer.headers.location = location.slice(service.length + 1)

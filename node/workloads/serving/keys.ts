@@ -28,7 +28,7 @@ export class Keys {
   async add(plan: KeyPlan, kind: KeyRecord['kind']): Promise<{ key: string; view: KeyView }> {
     const guests = await this.#load()
     if (guests.has(plan.name)) {
-      const message = `there is a key for ${plan.name} already: choose another name, or remove it with \`swarm serve key remove ${plan.name}\``
+      const message = `a key for ${plan.name} already exists: choose another name, or remove it with \`swarm serve key remove ${plan.name}\``
       throw new WorkloadError('service', 'KEY_TAKEN', message)
     }
     const key = `swarm-${randomBytes(24).toString('base64url')}`
@@ -49,7 +49,7 @@ export class Keys {
     const guests = await this.#load()
     const guest = guests.get(name)
     if (guest === undefined) {
-      const message = `there is no key for ${name}; \`swarm serve key list\` shows those that there are`
+      const message = `there is no key for ${name}; \`swarm serve key list\` lists the keys`
       throw new WorkloadError('service', 'KEY_UNKNOWN', message)
     }
     await this.#replace(name, undefined)

@@ -58,30 +58,30 @@ export class Figures {
   readonly #running: Known = new Map()
   readonly #waiting: Known = new Map()
   readonly #gauges = [
-    this.#gauge('num_requests_running', 'Requests that a replica answers', this.#running),
-    this.#gauge('num_requests_waiting', 'Requests that wait for a place at a replica', this.#waiting)
+    this.#gauge('num_requests_running', 'Requests in progress on a replica', this.#running),
+    this.#gauge('num_requests_waiting', 'Requests queued for a replica', this.#waiting)
   ]
   readonly #ended = new Counter({
     name: 'vllm:request_success_total',
-    help: 'Requests that are over, by how they ended',
+    help: 'Finished requests, by outcome',
     labelNames: [...LABELS, 'finished_reason'],
     registers: [this.#registry]
   })
-  readonly #prompt = this.#counter('prompt_tokens_total', 'Tokens of questions')
-  readonly #generated = this.#counter('generation_tokens_total', 'Tokens of answers')
+  readonly #prompt = this.#counter('prompt_tokens_total', 'Prompt tokens')
+  readonly #generated = this.#counter('generation_tokens_total', 'Completion tokens')
   readonly #firstToken = this.#histogram(
     'time_to_first_token_seconds',
-    'Until the first token of a stream',
+    'Time to first token of a stream',
     FIRST_TOKEN_S
   )
-  readonly #gap = this.#histogram('inter_token_latency_seconds', 'Between two parts of a stream', TOKEN_S)
+  readonly #gap = this.#histogram('inter_token_latency_seconds', 'Time between two chunks of a stream', TOKEN_S)
   readonly #perToken = this.#histogram(
     'request_time_per_output_token_seconds',
-    'For each token of a stream after the first, on average',
+    'Average time per output token of a stream, after the first',
     TOKEN_S
   )
-  readonly #whole = this.#histogram('e2e_request_latency_seconds', 'Until the end of an answer', REQUEST_S)
-  readonly #queue = this.#histogram('request_queue_time_seconds', 'Until a replica had the request', REQUEST_S)
+  readonly #whole = this.#histogram('e2e_request_latency_seconds', 'Time until the response is complete', REQUEST_S)
+  readonly #queue = this.#histogram('request_queue_time_seconds', 'Time until a replica received the request', REQUEST_S)
 
   /** Counts a request. @param key whose it is: '' for programs of this machine */
   begin(service: string, model: string, key: string): RequestFigures {

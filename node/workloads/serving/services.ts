@@ -110,12 +110,12 @@ export class Services extends Workloads<Service, ServiceSetup> {
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
     const { name } = plan
     if (this.joined.all.some((joined) => joined.name === name)) {
-      const message = `this node uses a service ${name} of another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
+      const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     const known = this.get(name)
     if (namedAfter !== undefined && known?.isGiven(namedAfter) === false) {
-      const message = `there is a service ${name} already, and it does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to change it`
+      const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     const asked = { ...plan, job: await this.#withCommits(plan.job) }

@@ -52,7 +52,7 @@ export class Sharing {
   /** @throws EntryError UNKNOWN */
   async leave(name: string): Promise<void> {
     if (!(await this.#services.joined.leave(name)))
-      throw unknown(`this node uses no service ${name} of another node; \`swarm serve list\` shows those that it uses`)
+      throw unknown(`this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`)
     await this.#services.settleAddress()
   }
 
@@ -67,7 +67,7 @@ export class Sharing {
     const names = await this.#services.names()
     const missing = services.find((name) => !names.includes(name))
     if (missing === undefined) return
-    const known = names.length === 0 ? 'this node has none' : `there are ${names.join(', ')}`
+    const known = names.length === 0 ? 'this node has none' : `the services are ${names.join(', ')}`
     throw unknown(`this node has no service ${missing}: ${known}`)
   }
 }

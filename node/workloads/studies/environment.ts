@@ -48,7 +48,7 @@ export async function ensureOptuna({
   return await withFileLock(
     join(root, `${key}.lock`),
     async () => (await findOptuna(root)) ?? (await build(root, key, found.executable, onProgress, signal)),
-    (pid) => onProgress(`waiting for another process (${pid}) that makes the same environment`),
+    (pid) => onProgress(`waiting for another process (${pid}) that is building the same environment`),
     signal
   )
 }
@@ -80,7 +80,7 @@ async function build(
   try {
     await mkdir(root, { recursive: true })
     await removeAbandoned(root)
-    onProgress(`making a Python environment with Optuna ${OPTUNA_VERSION} for the searcher`)
+    onProgress(`creating a Python environment with Optuna ${OPTUNA_VERSION} for the searcher`)
     await run(python, ['-I', '-m', 'venv', folder], signal)
     const interpreter = join(folder, 'bin', 'python')
     const flags = '--no-input --disable-pip-version-check --retries 2 --progress-bar off --only-binary=:all:'.split(' ')
@@ -103,7 +103,7 @@ async function run(file: string, args: readonly string[], signal: AbortSignal | 
     const last = output.trimEnd().split('\n').slice(-SHOWN_LINES).join('\n')
     throw new EnvironmentError(
       EnvironmentErrorCode.pipFailed,
-      `Optuna could not be installed (${file} ${args.slice(0, 4).join(' ')} …). Check network and disk space, or use the searcher random, which needs no Python. The end of its output:\n${last}`,
+      `Optuna could not be installed (${file} ${args.slice(0, 4).join(' ')} …). Check network and disk space, or use the random searcher, which needs no Python. The end of its output:\n${last}`,
       { cause }
     )
   }

@@ -108,7 +108,7 @@ class OptunaProcess {
     return new SwarmError(
       'StudyError',
       'ERR_SEARCHER_MISSING',
-      `the searcher gp needs ${packages} in the Python environment for studies: install them with \`${install}\` (about 1 GB), or use the searcher tpe, which does not need them`
+      `the gp searcher needs ${packages} in the Python environment for studies: install them with \`${install}\` (about 1 GB), or use the tpe searcher, which does not need them`
     )
   }
 

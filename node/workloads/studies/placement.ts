@@ -100,7 +100,7 @@ export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> |
 
 /** The reason of a study that gives up. */
 export function noProviderText(name: string, reason: string): string {
-  return `no provider took a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists what there is, and \`swarm tune resume ${name}\` continues the study`
+  return `no provider accepted a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists the providers, and \`swarm tune resume ${name}\` resumes the study`
 }
 
 /** How many leases each matching provider could give if nobody else used it. Throws if the search fails. */

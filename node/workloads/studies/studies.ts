@@ -61,8 +61,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       const known = await folder.read()
       const different = known && difference(known, asked)
       if (different !== undefined) {
-        const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results stay)`
-        throw this.error('DIFFERS', `a study ${name} exists and has another ${different}: ${next}`)
+        const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
+        throw this.error('DIFFERS', `a study ${name} already exists with a different ${different}: ${next}`)
       }
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
@@ -110,7 +110,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     this.drop(name)
     const before = await this.#runOf(await this.read(name))
     const retry = shouldRetry(before, isChanged)
-    const repeated = retry ? '; failed trials are repeated' : ''
+    const repeated = retry ? '; failed trials are retried' : ''
     const renewed = `from trial ${before.view.trials.length} on with the changed ${changed.join(', ')}${repeated}`
     try {
       await folder.save({ ...setup, ...(isChanged ? { renewed } : {}) }, program)
@@ -176,5 +176,5 @@ function changes(known: ProgramJob, asked: ProgramJob, isOtherFolder: boolean): 
   const textOf = (part: unknown): string => JSON.stringify(part ?? [])
   const names = Object.keys(RENEWABLE) as Array<keyof typeof RENEWABLE>
   const changed = names.filter((name) => textOf(known[name]) !== textOf(asked[name]))
-  return [...(isOtherFolder ? ['program folder'] : []), ...changed.map((name) => RENEWABLE[name])]
+  return [...(isOtherFolder ? ['program directory'] : []), ...changed.map((name) => RENEWABLE[name])]
 }

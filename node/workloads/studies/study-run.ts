@@ -281,7 +281,7 @@ export class StudyRun implements Run<StudyView> {
     const isAlone = this.#study.trials.every(({ job }) => this.#jobs.view(job)?.phase !== JobPhase.running)
     const waitMs = this.#placement.missed(Date.now(), isAlone)
     const reason = noProviderReason(detail, view)
-    this.#setNote(`no provider takes a trial now (${reason}); trying again`)
+    this.#setNote(`no provider is accepting trials now (${reason}); retrying`)
     if (this.#placement.isHopeless(Date.now())) this.#fail(new Error(noProviderText(this.setup.name, reason)))
     void this.#pause(waitMs).then(() => this.#runTasks())
   }

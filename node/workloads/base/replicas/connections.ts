@@ -101,8 +101,8 @@ export class Connections {
       reject(new Error(why))
       sent.destroy()
     }
-    follow(signal, sent, () => giveUp('the request was ended'))
-    if (hasOthers === true && !sent.reusedSocket) this.#hurry(sent, () => giveUp('it takes too long to connect'))
+    follow(signal, sent, () => giveUp('the request was aborted'))
+    if (hasOthers === true && !sent.reusedSocket) this.#hurry(sent, () => giveUp('the connection timed out'))
     let answer: IncomingMessage | undefined
     sent.on('response', (response) => {
       answer = response
@@ -115,7 +115,7 @@ export class Connections {
     })
     sent.on('upgrade', (_, socket) => {
       socket.destroy()
-      reject(new Error('it switched protocols although nothing asked for it'))
+      reject(new Error('it switched protocols without an upgrade request'))
     })
     sent.end(body)
     return await promise
@@ -180,7 +180,7 @@ class ReplicaAgent extends Agent {
     // In a burst of requests the last ones wait long, which is no fault as long as others are connected meanwhile.
     for (let before = -1; !(await this.#opening.acquire(1, this.#waitMs, this.#ended.signal)); before = this.opened)
       if (before === this.opened || this.#ended.signal.aborted)
-        throw new Error('it takes too long to accept connections')
+        throw new Error('it did not accept the connection in time')
     try {
       const stream = await this.#connect()
       this.opened += 1

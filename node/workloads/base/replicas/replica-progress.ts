@@ -46,11 +46,11 @@ export class ReplicaProgress {
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'
-          : `waiting for the program to answer at port ${port}`
+          : `waiting for the program to respond on port ${port}`
       case ReplicaState.silent:
         return 'does not answer'
       case ReplicaState.leaving:
-        return 'ending, after the requests that it has'
+        return 'stopping after its current requests'
       case ReplicaState.ready:
         return ''
     }

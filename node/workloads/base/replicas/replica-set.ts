@@ -183,7 +183,7 @@ export class ReplicaSet {
     if (!this.#isPaused) return false
     if (isEnding || coming.some(({ isPlaced }) => isPlaced)) this.#roomSince &&= now()
     else if (this.#roomSince !== undefined && now() - this.#roomSince > PLACE_MS)
-      void this.#giveUp('no provider has taken it since the earlier one ended for it')
+      void this.#giveUp('no provider has accepted it since the previous replica was stopped to make room')
     return isEnding
   }
 
@@ -250,7 +250,7 @@ export class ReplicaSet {
     const { outcome, reason } = end
     if (replica.state === ReplicaState.leaving && reason === '') return
     const hasLog = reason !== '' || (outcome !== undefined && HAS_LOG.includes(outcome.cause))
-    const detail = `${detailOf(end)}${hasLog ? ` (\`swarm job logs ${replica.id}\` has all that it said)` : ''}`
+    const detail = `${detailOf(end)}${hasLog ? ` (\`swarm job logs ${replica.id}\` shows its full output)` : ''}`
     this.#trouble = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id
@@ -268,9 +268,9 @@ export class ReplicaSet {
     this.#failures += 1
     // Requests wait, and the earlier program is known to run.
     if (this.isPaused && this.#roomSince !== undefined)
-      return await this.#giveUp(`it ended before it answered: ${detail}`)
+      return await this.#giveUp(`it exited before becoming ready: ${detail}`)
     if (this.#failures < MAX_FAILURES) return
-    await this.#giveUp(`${MAX_FAILURES} replicas in a row ended before they answered; the last one: ${detail}`)
+    await this.#giveUp(`${MAX_FAILURES} replicas in a row exited before becoming ready; the last one: ${detail}`)
   }
 
   async #giveUp(failure: string): Promise<void> {
@@ -289,15 +289,15 @@ function busyFirst(replicas: readonly Replica[]): Replica[] {
 /** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
 function detailOf({ outcome, reason, funnel }: ReplicaEnd): string {
   if (reason !== '' || outcome === undefined) return reason
-  if (outcome.cause === EndCause.succeeded) return 'its program ended by itself, without an error'
+  if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
   if (outcome.cause !== EndCause.noProvider) return endDetail(outcome)
   const { matched, answered, refusals = [] } = funnel ?? {}
   if (refusals.length === 0)
     return matched === 0 && answered === 0
-      ? 'no provider has what it needs (`swarm providers` lists what there is)'
+      ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
   const kinds = refusals.map(({ code, count, example }) => `${count} × ${code}${example === '' ? '' : ` (${example})`}`)
-  return `no provider takes it: ${kinds.join(', ')}`
+  return `no provider accepts it: ${kinds.join(', ')}`
 }
 
 function isReady({ state }: Replica): boolean {

@@ -307,11 +307,11 @@ export class Replica {
       .then((answer) => {
         answer.resume()
         this.#isAway = false
-        this.#healthText = `${path} answered ${answer.statusCode} at port ${port}`
+        this.#healthText = `${path} returned HTTP ${answer.statusCode} on port ${port}`
         return answer.statusCode ?? 500
       })
       .catch((error: unknown) => {
-        this.#healthText = `port ${port} did not answer`
+        this.#healthText = `port ${port} did not respond`
         this.#isAway = isAway(error)
         if (isShut(error)) void this.leave((error as Error).message)
         // A program with so many connections is busy, and not silent.

@@ -39,7 +39,7 @@ export class Checker {
   /** Why checks say nothing. Empty if they do. */
   get trouble(): string {
     return this.#checks.isPointless
-      ? 'checks have ended, because the program gives another result each time: --tolerance or --compare says what counts as the same'
+      ? 'result checks have stopped, because the program is not deterministic: use --tolerance or --compare to define which results count as equal'
       : ''
   }
 

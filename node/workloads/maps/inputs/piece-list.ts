@@ -196,7 +196,7 @@ class LineReader {
     try {
       return Buffer.from(new TextDecoder(this.#encoding, { fatal: true }).decode(raw))
     } catch {
-      throw wrong(`${this.#file.path} begins as UTF-16, and a part of it is not: save it as UTF-8`)
+      throw wrong(`${this.#file.path} starts as UTF-16 but contains invalid UTF-16: save it as UTF-8`)
     }
   }
 
@@ -208,5 +208,5 @@ class LineReader {
 }
 
 export function hasChanged({ path }: InputFile): WorkloadError {
-  return wrong(`${path} has changed since the map began: enter the same command again, which does what has changed`)
+  return wrong(`${path} has changed since the map started: run the same command again to process the changes`)
 }

@@ -75,7 +75,7 @@ export function commandWarnings(command: readonly string[]): string[] {
   ]
   if (placeholdersIn(code).length > 0)
     warnings.push(
-      '{} in the code of python -c is replaced by the piece, also if it means an empty dict: write dict() for that, and pass the piece as an argument after the code'
+      '{} in the code of python -c is replaced by the piece, even where it means an empty dict: write dict() for that, and pass the piece as an argument after the code'
     )
   if (placeholdersIn(line.match(SHELL_IN_LINE) ?? []).length > 0)
     warnings.push(
@@ -84,7 +84,7 @@ export function commandWarnings(command: readonly string[]): string[] {
   const [unsupported] = command.flatMap((word) => UNSUPPORTED.exec(word) ?? [])
   if (unsupported !== undefined)
     warnings.push(
-      `${unsupported} stays as it is: the placeholders are ${Object.keys(VALUES).join(' ')}, and $SWARM_PIECE has the number of the piece`
+      `${unsupported} is not replaced: the placeholders are ${Object.keys(VALUES).join(' ')}, and $SWARM_PIECE holds the piece number`
     )
   return warnings
 }

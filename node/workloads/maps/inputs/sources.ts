@@ -60,7 +60,7 @@ export interface SourceOptions extends PatternPlace {
 /** @throws EntryError INPUT */
 export async function findSources(words: readonly string[], options: SourceOptions): Promise<Source[]> {
   if (options.header === true && options.chunk === undefined)
-    throw wrong('--header repeats the first line of a file in each chunk: add --chunk, or leave --header out')
+    throw wrong('--header repeats the first line of a file in each chunk: add --chunk, or omit --header')
   const header = options.header === true ? { header: true as const } : {}
   const sources: Source[] = []
   for (const word of words) {
@@ -71,7 +71,7 @@ export async function findSources(words: readonly string[], options: SourceOptio
     else sources.push(source)
     if (options.chunk === undefined) continue
     if (source.type !== 'files')
-      throw wrong(`'${word}' is no file, and --chunk cuts files into pieces: name a file, or leave --chunk out`)
+      throw wrong(`'${word}' is not a file, and --chunk splits files into pieces: pass a file, or omit --chunk`)
     for (const file of source.files) await checkLines(file)
     const each = options.chunk
     sources.splice(-1, 1, ...source.files.map((file) => ({ type: 'lines' as const, file, each, ...header })))
@@ -117,12 +117,12 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
   const numbers = NUMBERS.exec(word)
   if (numbers !== null) return numbersIn(word, numbers[1] ?? '', numbers[2] ?? '')
   if (STREAM.test(word))
-    throw wrong(`a map cannot read its inputs from a pipe ('${word}'): save them in a file, and name that`)
+    throw wrong(`a map cannot read its inputs from a pipe ('${word}'): save them to a file and pass that`)
   const path = resolve(from, word)
   const found = await stat(path).catch(() => undefined)
   if (found?.isFile() === true) return { type: 'files', files: [await inputFile(word, from)] }
   if (found?.isDirectory() === true)
-    throw wrong(`'${word}' is a folder: name its files, like '${word.replace(/\/+$/, '')}/*'`)
+    throw wrong(`'${word}' is a directory: pass its files, like '${word.replace(/\/+$/, '')}/*'`)
   if (PATTERN.test(word)) {
     const files: InputFile[] = []
     const folders: string[] = []
@@ -139,12 +139,12 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
     }
     if (folders.length > 0 && !word.includes('**')) {
       const which = folders.length === 1 ? 'the folder' : `${folders.length} folders, such as`
-      const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, and only files are pieces: for the files in folders, add '${word.replace(/\/+$/, '')}/**/*'`
+      const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, but only files can be pieces: to include files in subdirectories, add '${word.replace(/\/+$/, '')}/**/*'`
       if (files.length === 0 && leftOut.length === 0) throw wrong(problem)
       place.warn?.(problem)
     }
-    if (files.length === 0 && leftOut.length > 0) throw wrong(`all that '${word}' matches is left out: ${leftOut[0]}`)
-    if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the folder`)
+    if (files.length === 0 && leftOut.length > 0) throw wrong(`everything that '${word}' matches is excluded: ${leftOut[0]}`)
+    if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the directory`)
     return { type: 'files', files }
   }
   if (isResult || word.includes('/')) throw wrong(`there is no file ${path}: check its name`)
@@ -162,8 +162,8 @@ export async function leftOutOfInputs(words: readonly string[], place: PatternPl
 
 function numbersIn(word: string, from: string, to: string): Source {
   const [first, last] = [Number(from), Number(to)]
-  if (first > last) throw wrong(`${word} counts down: write ${to}..${from}`)
-  if (last - first >= MAX_PIECES) throw wrong(`${word} are more than ${MAX_PIECES} pieces: do several in one`)
+  if (first > last) throw wrong(`${word} is a descending range: write ${to}..${from}`)
+  if (last - first >= MAX_PIECES) throw wrong(`${word} has more than ${MAX_PIECES} pieces: process several inputs per piece`)
   return { type: 'numbers', first, last, width: /^0\d/.test(from) ? from.length : 0 }
 }
 
@@ -186,7 +186,7 @@ async function checkLines({ path, name }: InputFile): Promise<void> {
   const start = Buffer.concat(await Array.fromAsync(chunks)).toString('hex')
   const format = Object.keys(BINARY_FORMATS).find((one) => BINARY_FORMATS[one]?.test(start))
   if (format !== undefined)
-    throw wrong(`${name} is a ${format} file, and --chunk cuts lines of text: unpack it first, or leave --chunk out`)
+    throw wrong(`${name} is a ${format} file, and --chunk splits lines of text: decompress it first, or omit --chunk`)
 }
 
 export function wrong(message: string): WorkloadError {

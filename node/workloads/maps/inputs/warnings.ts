@@ -27,9 +27,9 @@ async function mistyped(sources: readonly Source[], from: string): Promise<strin
   const warnings = suspects.slice(0, MAX_NAMED).map((word) => {
     const similar = similarName(word, names)
     const advice = similar === undefined ? 'if you meant a file, check its name' : `did you mean ${similar}?`
-    return `there is no file '${word}' in ${from}, so the program gets it as a word: ${advice}`
+    return `there is no file '${word}' in ${from}, so the program receives it as a plain string: ${advice}`
   })
-  if (suspects.length > MAX_NAMED) warnings.push(`${suspects.length - MAX_NAMED} more inputs are no files either`)
+  if (suspects.length > MAX_NAMED) warnings.push(`${suspects.length - MAX_NAMED} more inputs are not files either`)
   return warnings
 }
 

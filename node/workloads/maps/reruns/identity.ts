@@ -89,7 +89,7 @@ export async function changeSince(
   const changed = before.data.find(
     ([, content], at) => jobInAddress(content) === undefined && content !== now.data[at]?.[1]
   )
-  return changed && `the data set ${changed[0]}`
+  return changed && `the dataset ${changed[0]}`
 }
 
 export interface RunParts {

@@ -14,8 +14,8 @@ interface Begun {
 export async function checkUnchanged(node: IdentityNode, { job, contents }: Begun): Promise<void> {
   const change = contents && (await changeSince(contents, node, job))
   if (change === undefined) return
-  const next = 'enter the same command again, which repeats all pieces'
-  throw new WorkloadError('map', 'INPUT', `${change} has changed since the map began: ${next}`)
+  const next = 'run the same command again to redo all pieces'
+  throw new WorkloadError('map', 'INPUT', `${change} has changed since the map started: ${next}`)
 }
 
 /** The node for the workers of a map. Each job reads the data sets anew, so it is refused once they have changed. */

@@ -22,7 +22,7 @@ const MAX_FAILURES = 20
 
 /** 128 plus the number of SIGKILL. A sandbox without memory ends the largest program so. */
 const KILLED = 137
-const NO_MEMORY = 'it was killed, probably because it needs more than --memory gives it'
+const NO_MEMORY = 'it was killed, probably because it exceeded --memory'
 
 /** The standard output and the files of a piece, as files here, by their names. */
 export type PieceFiles = ReadonlyMap<string, string>
@@ -185,7 +185,7 @@ export class Collector {
         this.#trouble = ''
         return
       } catch (error) {
-        this.#trouble = `results cannot be stored (${(error as Error).message}): free some space; the workers keep them meanwhile`
+        this.#trouble = `results cannot be stored (${(error as Error).message}): free some space; the workers keep them until then`
         await delay(RETRY_MS, undefined, { signal: this.#closed.signal }).catch(() => {})
       }
     }

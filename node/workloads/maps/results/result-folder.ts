@@ -63,7 +63,7 @@ export class ResultFolder {
   get warnings(): string[] {
     const blocked = [...this.#blocked].map(
       (name) =>
-        `${this.written.pathOf(name)} was not written by this map and stays; ${TABLE_FILE} says where the new file is`
+        `${this.written.pathOf(name)} was not written by this map and was left in place; ${TABLE_FILE} lists where the new file is`
     )
     if (this.#shared === undefined) return [...this.written.warnings, ...blocked]
     const shared = `several pieces wrote ${this.#shared}: files/ has the first piece's, and files/piece-N/ has the others`
@@ -85,7 +85,7 @@ export class ResultFolder {
     const { written } = this
     const foreign = SUMMARIES.find((name) => !written.files.has(name) && written.isTaken(name))
     if (foreign === undefined || this.#isOfOldVersion || (await this.#hasTable())) return
-    const message = `${written.pathOf(foreign)} was not written by this map: move it away, or name another folder with --output`
+    const message = `${written.pathOf(foreign)} was not written by this map: move it away, or choose another directory with --output`
     throw new WorkloadError('map', 'DIFFERS', message)
   }
 

@@ -52,13 +52,13 @@ export async function bodyOf(answer: IncomingMessage, maxBytes = MAX_BYTES): Pro
   let size = 0
   for await (const part of answer as AsyncIterable<Buffer>) {
     size += part.length
-    if (size > maxBytes) throw new Error('the worker sends more than it may')
+    if (size > maxBytes) throw new Error('the worker sent more data than allowed')
     parts.push(part)
   }
   const body = Buffer.concat(parts)
   if (answer.statusCode === 200) return body
   const reason = body.length === 0 ? '' : `: ${body.toString('utf8', 0, MAX_TEXT)}`
-  throw new Error(`the worker answered with ${answer.statusCode}${reason}`)
+  throw new Error(`the worker returned HTTP ${answer.statusCode}${reason}`)
 }
 
 /** What a program did after its loop over `swarm.pieces()`. With a `problem`, the results are incomplete. */
@@ -88,10 +88,10 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
   const end = body.indexOf(LINE_FEED)
   const { worker, waiting, running, results, answered } = fieldsIn(body.subarray(0, end)) ?? {}
   if (typeof worker !== 'string' || !Array.isArray(waiting) || !Array.isArray(results))
-    throw new Error('the worker sends no state')
+    throw new Error('the worker sent no state')
   const pieceIn = (id: unknown): number => {
     const piece = typeof id === 'string' && ID.test(id) ? Number.parseInt(id, 10) : pieces
-    if (piece >= pieces) throw new Error('the worker names a piece that cannot be')
+    if (piece >= pieces) throw new Error('the worker reported an invalid piece')
     return piece
   }
   let at = end + 1
@@ -99,7 +99,7 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
     const inline = numberIn(result['inline'])
     const outputBytes = numberIn(result['bytes'])
     const output = outputBytes === inline ? body.subarray(at, at + inline) : undefined
-    if (output !== undefined && output.length !== inline) throw new Error('the worker sends less than it said')
+    if (output !== undefined && output.length !== inline) throw new Error('the worker sent less data than it announced')
     at += inline
     return {
       piece: pieceIn(result['piece']),
@@ -122,12 +122,12 @@ function fileIn({ path, bytes, mode }: Record<string, unknown>): WrittenFile {
   // Written as it is, a name that is not UTF-8 would lose bytes, and could replace another file.
   const name = String(path).isWellFormed() ? String(path) : plainPath(String(path))
   const problem = pathProblem(name)
-  if (problem !== undefined) throw new Error(`the worker sends a file whose name cannot be: ${problem}`)
+  if (problem !== undefined) throw new Error(`the worker sent a file with an invalid name: ${problem}`)
   return { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }
 }
 
 function numberIn(value: unknown): number {
   const number = value === undefined ? 0 : Number(value)
-  if (!Number.isSafeInteger(number) || number < 0) throw new Error('the worker sends a number that cannot be')
+  if (!Number.isSafeInteger(number) || number < 0) throw new Error('the worker sent an invalid number')
   return number
 }

@@ -27,7 +27,7 @@ export class Failures {
   async add(error: unknown): Promise<void> {
     const { code = '', message } = error as NodeJS.ErrnoException
     if (DISK_FULL.includes(code))
-      this.trouble = `results cannot be stored (${message}): free some space; the workers keep them meanwhile`
+      this.trouble = `results cannot be stored (${message}): free some space; the workers keep them until then`
     else if ((await this.#replica.isThere()) && ++this.#count === MAX_IN_A_ROW) this.#giveUp(message)
   }
 }

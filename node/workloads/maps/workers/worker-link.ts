@@ -72,7 +72,7 @@ export class WorkerLink {
     const { replica, onBroken } = options
     this.#options = options
     this.#collecting = new Failures(replica, (reason) => onBroken(`its results cannot be collected: ${reason}`))
-    this.#delivering = new Failures(replica, (reason) => onBroken(`it cannot take pieces: ${reason}`))
+    this.#delivering = new Failures(replica, (reason) => onBroken(`it cannot accept pieces: ${reason}`))
   }
 
   /** Why this node cannot take results at the moment, or ''. */
@@ -216,13 +216,13 @@ export class WorkerLink {
         for await (const part of parts) {
           timer.refresh()
           left -= part.length
-          if (left < 0) throw new Error('the worker sends more than it said')
+          if (left < 0) throw new Error('the worker sent more data than it announced')
           yield part
         }
       },
       createWriteStream(at)
     )
-    if (left > 0) throw new Error('the worker sends less than it said')
+    if (left > 0) throw new Error('the worker sent less data than it announced')
     return at
   }
 

@@ -18,7 +18,7 @@ import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.
 const PORT = 20_070
 /** It only has to start Python. */
 const LOAD_MS = 120_000
-const ENDED_JOB = 'it ended the job that did it, perhaps because it needs more than --memory'
+const ENDED_JOB = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
 const WRONG = 'its results were wrong'
 /** After so many workers in a row that were given up, the next one would do no better. */
 const MAX_BROKEN = 3
@@ -240,12 +240,12 @@ export class Workers {
   #giveUp(linked: Linked, reason: string): void {
     if (linked.over.signal.aborted) return
     const { onWarning, giveUp, onChange } = this.#options
-    const text = `the worker at ${linked.provider} was given up, because ${reason}`
+    const text = `the worker on ${linked.provider} was dropped, because ${reason}`
     onWarning(text)
     this.#unlink(linked, text)
     void linked.replica.leave(reason)
     if (++this.#broken < MAX_BROKEN) onChange()
-    else void giveUp(`${MAX_BROKEN} workers in a row were given up, the last one because ${reason}`)
+    else void giveUp(`${MAX_BROKEN} workers in a row were dropped, the last one because ${reason}`)
   }
 
   /** @param fault why the piece that it has first may be to blame */

@@ -82,7 +82,7 @@ export async function pass(
   if (saysItsEnd(answer)) return await eachPart(answer, take, end)
   await eachPart(answer, take)
   // Such an answer ends with its connection, which also ends if the program is lost.
-  if (!(await isThere())) throw new Error('its connection ended')
+  if (!(await isThere())) throw new Error('its connection closed')
   end()
 }
 

@@ -56,11 +56,11 @@ export class BodyRoom {
 const TOO_LARGE: Refusal = {
   status: 413,
   code: 'request_too_large',
-  message: `a request can have ${MAX_BODY_BYTES / 1024 / 1024} MiB at most; give large files to the service as data sets`
+  message: `a request is limited to ${MAX_BODY_BYTES / 1024 / 1024} MiB; pass large files to the service as datasets`
 }
 const NO_ROOM: Refusal = {
   status: 429,
   code: 'busy',
-  message: 'too many large requests at the same time; try again',
+  message: 'too many concurrent large requests; try again',
   retryAfterMs: 1000
 }

@@ -14,7 +14,7 @@ export async function eachPart(
   onEnd: () => void = () => {}
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const cut = (): void => reject(message.errored ?? new Error('its connection ended'))
+  const cut = (): void => reject(message.errored ?? new Error('its connection closed'))
   message.on('data', (part: Buffer) => {
     try {
       take(part)

@@ -123,7 +123,7 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
           continue
         }
         backend.failed(error)
-        refusal = { status: 502, code: 'replica_failed', message: `no replica answered; the last one: ${message}` }
+        refusal = { status: 502, code: 'replica_failed', message: `no replica responded; the last one: ${message}` }
       } finally {
         turn.end()
         backends.spare.went(backend)
@@ -158,7 +158,7 @@ function reasonOf({ reason }: AbortSignal): Refusal | undefined {
 }
 
 function lost(reason: string): Refusal {
-  const message = `the replica was lost in the middle of its answer (${reason}); ask again`
+  const message = `the replica was lost in the middle of its response (${reason}); retry the request`
   return { status: 502, code: 'replica_lost', message }
 }
 

@@ -28,7 +28,7 @@ export class HeldRequests {
   async wait(signal: AbortSignal): Promise<Refusal | undefined> {
     const { most, whyNone } = this.#options
     if (this.#waiting.size >= most()) {
-      const message = `${this.#waiting.size} requests wait already for a replica to start; try again later`
+      const message = `${this.#waiting.size} requests are already waiting for a replica to start; try again later`
       return { status: 429, code: 'busy', message, retryAfterMs: RETRY_MS }
     }
     const { promise, resolve } = Promise.withResolvers<Refusal | undefined>()

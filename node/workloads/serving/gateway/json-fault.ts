@@ -19,7 +19,7 @@ export function jsonFault(text: string): string | undefined {
   let next: Next = 'value'
   let [before, beforeAt] = ['', 0]
   for (let [at, words] = [0, 0]; ; words++) {
-    if (words === MAX_WORDS) return `a fault somewhere after ${place(text, at)}`
+    if (words === MAX_WORDS) return `a syntax error somewhere after ${place(text, at)}`
     at += matchAt(SPACE, text, at).length
     const inside = open.at(-1)
     const closing = CLOSING[inside ?? '']
@@ -28,7 +28,7 @@ export function jsonFault(text: string): string | undefined {
       return isOver ? undefined : `${closing === undefined ? 'nothing' : `no ${closing}`} at its end`
     const isText = text.charCodeAt(at) === QUOTE
     const word = isText ? textAt(text, at) : matchAt(WORD, text, at)
-    if (isOver) return `something after its end, at ${place(text, at)}`
+    if (isOver) return `unexpected data after its end, at ${place(text, at)}`
     if (word === closing && (next === 'more' || before === inside)) {
       open.pop()
       next = 'more'
@@ -39,7 +39,7 @@ export function jsonFault(text: string): string | undefined {
       open.push(word)
       next = word === '{' ? 'name' : 'value'
     } else if (next === 'value' && (isText ? word.length > 1 : /^(?:-?\d|true$|false$|null$)/.test(word))) next = 'more'
-    else if (before === ',' && (word === closing || word === ',')) return `a comma too many at ${place(text, beforeAt)}`
+    else if (before === ',' && (word === closing || word === ',')) return `an extra comma at ${place(text, beforeAt)}`
     else return `${faultOf(word, next)} at ${place(text, at)}`
     ;[before, beforeAt] = [word, at]
     at += word.length
@@ -67,11 +67,11 @@ function matchAt(expression: RegExp, text: string, at: number): string {
 
 function faultOf(word: string, next: Next): string {
   if (["'", '“', '”', '„'].includes(word)) return `${word} instead of "`
-  if (['//', '/*', '#'].includes(word)) return 'a comment, which JSON does not have,'
+  if (['//', '/*', '#'].includes(word)) return 'a comment, which JSON does not allow,'
   if (next === 'colon') return 'no colon'
   if (next === 'more' && !/^[}\]:]$/.test(word)) return 'no comma'
-  if (word === '"') return 'a text with a line break, a wrong backslash or no end'
-  if (next === 'name' && /^[\w$]/.test(word)) return `a name without quotes (${word.slice(0, MAX_SHOWN)})`
+  if (word === '"') return 'a string with a line break, an invalid escape or no closing quote'
+  if (next === 'name' && /^[\w$]/.test(word)) return `an unquoted key (${word.slice(0, MAX_SHOWN)})`
   return `an unexpected ${word.slice(0, MAX_SHOWN)}`
 }
 

@@ -81,7 +81,7 @@ export function faultOf(req: IncomingMessage, body: Buffer): Refusal | undefined
   const fault = jsonFault(body.toString('utf8'))
   return fault === undefined
     ? undefined
-    : { status: 400, code: 'invalid_json', message: `the body is no JSON: ${fault}` }
+    : { status: 400, code: 'invalid_json', message: `the body is not valid JSON: ${fault}` }
 }
 
 /** The text that engines read first. */

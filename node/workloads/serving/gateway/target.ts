@@ -70,7 +70,7 @@ function serviceWith(model: string, services: readonly Served[]): Served | Refus
   if (found === undefined) return unknownService(model, services)
   if (given.length > 0 || others.length === 0) return found
   const names = [found, ...others].map(({ name }) => name).join(', ')
-  const message = `several services have the model ${model}: name the service instead, which is one of ${names}`
+  const message = `several services serve the model ${model}: name the service instead, which is one of ${names}`
   return { status: 400, code: 'model_ambiguous', message }
 }
 
@@ -94,7 +94,7 @@ export function namesOf(services: ReadonlyArray<Pick<Served, 'name' | 'models'>>
 
 export function unknownService(asked: string, services: readonly Served[]): Refusal {
   const names = namesOf(services)
-  const known = names.length === 0 ? 'none runs; start one with swarm serve' : `there are ${names.join(', ')}`
-  const message = asked === '' ? `say which model is meant: ${known}` : `no service has the model ${asked}: ${known}`
+  const known = names.length === 0 ? 'no service is running; start one with swarm serve' : `the services are ${names.join(', ')}`
+  const message = asked === '' ? `specify a model: ${known}` : `no service serves the model ${asked}: ${known}`
   return { status: asked === '' ? 400 : 404, code: asked === '' ? 'model_missing' : 'model_not_found', message }
 }

@@ -68,6 +68,6 @@ export class WebPages {
 }
 
 function notFor(origin: string): Refusal {
-  const message = `web pages of ${origin} may not use these services: start the node with --web-origins ${origin}`
+  const message = `web pages from ${origin} may not use these services: start the node with --web-origins ${origin}`
   return { status: 403, code: 'origin_not_allowed', message }
 }

@@ -44,7 +44,7 @@ export class Scaler {
 
   /** @param wanted how many replicas there are now */
   start(wanted: number): void {
-    this.#last = this.#keep(wanted, 'so many run already')
+    this.#last = this.#keep(wanted, 'that many are already running')
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref()
   }
 

@@ -63,13 +63,13 @@ export function decideReplicas(last: Scale, demand: Demand, atMs: number): Decis
   const needed = Math.min(most, Math.max(range.min, busy + Number(hasSpare)))
   const idle = last.neededAt.slice(needed, most).filter((neededAt) => atMs - neededAt < idleMs)
   const neededAt = [...Array.from({ length: needed }, () => atMs), ...idle]
-  const reasons = [busy === 0 ? 'no requests' : `${countText(requests)} at a time`]
+  const reasons = [busy === 0 ? 'no requests' : `${countText(requests)} in flight`]
   const [nextEnd] = idle.slice(-1)
   if (Math.max(busy, range.min) > most)
-    reasons.push(most < range.max ? `the budget allows ${most}` : `${most} is the most`)
+    reasons.push(most < range.max ? `the budget allows ${most}` : `${most} is the maximum`)
   else if (nextEnd !== undefined)
-    reasons.push(`${needed} would do, and the next one ends in ${timeText(nextEnd + idleMs - atMs)}`)
-  else if (needed > Math.max(range.min, busy)) reasons.push('one replica is started before it is needed')
+    reasons.push(`${needed} would be enough; the next replica stops in ${timeText(nextEnd + idleMs - atMs)}`)
+  else if (needed > Math.max(range.min, busy)) reasons.push('one replica is started ahead of demand')
   const wanted = Math.max(neededAt.length, Math.min(most, forBatches))
   // Those for batches end with them, and not after the idle time.
   if (wanted > neededAt.length) reasons.push(`a batch has work for ${forBatches}`)
