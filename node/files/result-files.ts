@@ -39,7 +39,8 @@ export async function openFile(folder: string, path: string): Promise<FileHandle
   const place = join(folder, path)
   try {
     const [top, real] = await Promise.all([realpath(folder), realpath(place)])
-    if (real !== join(top, path) || !real.startsWith(`${top}${sep}`)) throw new Error('it is a symlink, or outside the directory')
+    if (real !== join(top, path) || !real.startsWith(`${top}${sep}`))
+      throw new Error('it is a symlink, or outside the directory')
     // Without O_NONBLOCK, opening a named pipe would wait for somebody who writes.
     const handle = await open(real, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
     if ((await handle.stat()).isFile()) return handle

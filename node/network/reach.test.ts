@@ -5,7 +5,7 @@ const HOME = { udp: '', seenAs: '203.0.113.7', isPublic: false, relays: ['r1', '
 const ALONE = { udp: '', isPublic: false, relays: [], connectedPeers: 0 } as const
 
 const CASES = [
-  ['nobody was met yet', ALONE, 'not known yet: no other node has been met'],
+  ['nobody was met yet', ALONE, 'not known yet: no peer is connected'],
   ['only nodes in a LAN were met', { ...ALONE, connectedPeers: 2 }, /^from the local network;/],
   [
     'a public address',
@@ -19,8 +19,8 @@ const CASES = [
   ],
   [
     'nobody was met, and it is known why',
-    { ...ALONE, publicDht: { isUsed: true, problem: 'nobody answers over UDP' } },
-    /no other node has been met, and nobody answers over UDP$/
+    { ...ALONE, publicDht: { isUsed: true, problem: 'no response over UDP' } },
+    /no peer is connected, and no response over UDP$/
   ],
   [
     'a forwarded port',
@@ -30,14 +30,14 @@ const CASES = [
   [
     'a router that keeps ports',
     { ...HOME, udp: 'easy' },
-    'behind a router that can be punched: jobs with others work; relays: 2'
+    'behind a router that allows hole punching: multi-node jobs work; relays: 2'
   ],
-  ['a router that changes ports', { ...HOME, udp: 'hard' }, /jobs with others work over relays; relays: 2$/],
-  ['blocked UDP', { ...HOME, udp: 'none' }, /blocks UDP: .* one-provider jobs only; relays: 2$/],
+  ['a router that changes ports', { ...HOME, udp: 'hard' }, /multi-node jobs work through relays; relays: 2$/],
+  ['blocked UDP', { ...HOME, udp: 'none' }, /blocks UDP: .* only single-node jobs; relays: 2$/],
   [
     'blocked UDP at a public address',
     { ...ALONE, isPublic: true, udp: 'none' },
-    /UDP is blocked: .* one-provider jobs only$/
+    /UDP is blocked: .* only single-node jobs$/
   ],
   ['no relay', { ...HOME, udp: 'easy', relays: [] }, /no relay found yet: others cannot reach this node$/]
 ] as const

@@ -38,7 +38,8 @@ export interface ReachView extends Reach {
   router?: PortMappingView
 }
 
-const LISTED = "its address is listed in BitTorrent's public DHT, where new nodes find it (disable with --no-public-dht)"
+const LISTED =
+  "its address is listed in BitTorrent's public DHT, where new nodes find it (disable with --no-public-dht)"
 
 export function describeReach(facts: ReachFacts): { kind: ReachKind; text: string } {
   const { udp, isPublic, relays, seenAs, connectedPeers, publicDht } = facts

@@ -81,7 +81,7 @@ keep("run/1", 15_000_000)
 keep("run/2", 15_000_000)
 keep("run/3", 100)
 `
-  t.regex(await run(t, program), /^kept run\/1\nPUT run\/2\/model.pt: the storage has no room: .*\nkept run\/3$/)
+  t.regex(await run(t, program), /^kept run\/1\nPUT run\/2\/model.pt: the storage is full: .*\nkept run\/3$/)
 })
 
 test('a Ray Train run keeps its last two checkpoints by default', async (t) => {

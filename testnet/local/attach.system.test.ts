@@ -87,7 +87,7 @@ it(`${NEEDS} a shell is in the sandbox of the job, with its user, variables and 
   t.is((await guest.ended).code, 123, 'who is in has to leave')
   const refused = await exec(job, '--rank', rank, '--', 'true')
   t.is(refused.code, 2)
-  t.regex(refused.stderr, /lets nobody into running jobs: its owner has chosen that/)
+  t.regex(refused.stderr, /does not allow attaching to running jobs: its owner disabled it/)
   await stage.swarm(other!, 'provider', 'set', '--attach')
 
   const open = stage.start(requester, ['job', 'exec', job, ...sleeping])

@@ -243,13 +243,13 @@ it(`${NEEDS} a data set that changes while it is read ends the job, with the nam
     )
     // The exit code depends on whether the program had started.
     t.true(code === 122 || code === 123, `${code} ${stderr}`)
-    t.regex(stderr, /a dataset transfer failed on .*data set corpus: .*part-47\.bin changed while it was read/)
+    t.regex(stderr, /a dataset transfer failed on .*dataset corpus: .*part-47\.bin changed while it was read/)
   } finally {
     await shape('del')
   }
   const missing = await stage.swarm(stage.requester, 'run', ...flags, '--data', 'corpse', '--', 'python', '-c', 'pass')
   t.is(missing.code, 2)
-  t.regex(missing.stderr, /no data set is called corpse/)
+  t.regex(missing.stderr, /no dataset named corpse/)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
 })

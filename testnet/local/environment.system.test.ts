@@ -133,7 +133,7 @@ it(`${NEEDS} packages and their scripts are available in the program and in acto
 it(`${NEEDS} requirements that cannot be installed end the job in its first attempt, with their line and without a receipt`, async (t) => {
   const cases: Array<[string, string, RegExp]> = [
     ['missing.txt', 'tiny_dep\nnosuch==1\n', /line 2: 'nosuch==1': there is no such package/],
-    ['source.txt', 'tiny_source\n', /line 1: 'tiny_source': there is only a source package/],
+    ['source.txt', 'tiny_source\n', /line 1: 'tiny_source': only a source distribution exists/],
     ['clash.txt', 'tiny_dep\ntiny_old\n', /numpy<2.*numpy==2\.4\.6/],
     ['constrained.txt', 'tiny_top\n-c older.txt\n', /older\.txt, line 2/]
   ]
@@ -158,7 +158,7 @@ it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal co
   t.is(wrong.code, 2, wrong.stderr)
   t.regex(
     wrong.stderr,
-    /requirements, line 2: '--find-links \.\/wheels': it names a place with packages, and each provider has its own/
+    /requirements, line 2: '--find-links \.\/wheels': it names a package location, and each provider has its own/
   )
   const all = await run(file('all.txt', 'tiny_dep\n'), '--nodes', '3')
   t.is(all.code, 121, all.stderr)

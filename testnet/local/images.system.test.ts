@@ -216,7 +216,7 @@ it(`${NEEDS} a wrong name and what an image cannot be combined with are refused 
   const before = asked()
   for (const [args, message] of [
     [['--image', `${REGISTRY}/test/tools:2`], /tools:2 does not exist.* use .*tools:1/],
-    [['--image', `${REGISTRY}/test/Tools`], /small letters/],
+    [['--image', `${REGISTRY}/test/Tools`], /must be lowercase/],
     [['--image', './missing.tar'], /missing\.tar/],
     [['--image', IMAGE, '--python', '3.12'], /--python cannot be combined with --image/]
   ] as const) {

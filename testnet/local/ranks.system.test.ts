@@ -162,11 +162,11 @@ it(`${NEEDS} if a rank's provider is killed, the job ends with the provider's na
 it(`${NEEDS} out of memory is reported as the cause, both for a child process and for an actor on another provider`, async (t) => {
   const child = await (await perNode('oom')).run.ended
   t.true(child.code === 1 || child.code === 7, child.stderr)
-  t.regex(child.stderr, /the program failed on \S+: out of memory: cap 800 MiB/)
+  t.regex(child.stderr, /the program failed on \S+: out of memory: limit 800 MiB/)
   const args = ['run', '--nodes', '2', '--memory', '800MB', '--working-dir', stage.folder(HUNGRY), '--json']
   const actor = await stage.swarm(stage.requester, ...args, '--output', stage.output(), '--', 'python', 'main.py')
   t.is(actor.code, 1, actor.stderr)
-  t.like(JSON.parse(actor.stdout), { outcome: { cause: 'out-of-memory', detail: 'out of memory: cap 800 MiB' } })
+  t.like(JSON.parse(actor.stdout), { outcome: { cause: 'out-of-memory', detail: 'out of memory: limit 800 MiB' } })
   const { job, outcome } = JSON.parse(actor.stdout) as { job: string; outcome: { peer: string } }
   const view = await answer(stage.testnet.client(stage.requester).jobs[':job'].$get({ param: { job } }))
   const starved = view.members.find(({ peer }) => peer === outcome.peer)

@@ -105,7 +105,7 @@ for (const [title, flags, files] of [
     const again = /begins at [1-9]\d* with (\[.*\])/
     await run.waitFor('stdout', again)
     t.deepEqual(JSON.parse((again.exec(run.stdout)?.[1] ?? '').replaceAll("'", '"')), files)
-    t.regex(run.stdout, /swarm: the program goes on with what it had saved: out\/checkpoint-\d+/)
+    t.regex(run.stdout, /swarm: the program resumes from its saved files: out\/checkpoint-\d+/)
     const view = await stage.view(requester, job)
     // The signal would kill a program that has not come so far.
     await run.waitFor('stdout', new RegExp(`(?:begins at [1-9][^]*?){${view.members.length}}`))

@@ -60,7 +60,7 @@ test('a node in the background is ready when start --detach returns, and leaves 
   chmodSync(dataDir, 0o777)
   const open = await run('start', '-d')
   t.is(open.code, 0)
-  t.regex(open.stdout + open.stderr, /can be written by other users \(mode 777\)/)
+  t.regex(open.stdout + open.stderr, /is writable by other users \(mode 777\)/)
   t.is((JSON.parse((await run('status', '--json')).stdout) as { peer: string }).peer, peer)
 })
 

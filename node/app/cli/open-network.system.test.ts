@@ -45,7 +45,7 @@ test('a node that a test starts without naming a DHT asks no stranger, and says 
   const { at, status } = setUp(t, {})
   const node = start(['start'], at)
   await node.printed('stderr', /running; Ctrl\+C stops it/)
-  t.regex((await status()).reach.text, /the public DHT is not asked: the data folder .* is temporary/)
+  t.regex((await status()).reach.text, /the public DHT is not used: the data directory .* is temporary/)
   node.kill('SIGINT')
   await node.ended
 })

@@ -287,7 +287,7 @@ export function createNodeDouble(): NodeDouble {
       async remove(name) {
         node.calls.push(['removeData', name])
         if (!node.state.sets.some((set) => set.name === name))
-          throw new DataError(DataErrorCode.unknown, `no data set is called ${name}`)
+          throw new DataError(DataErrorCode.unknown, `no dataset named ${name}`)
         node.state.sets = node.state.sets.filter((set) => set.name !== name)
       }
     },

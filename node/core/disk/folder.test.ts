@@ -33,7 +33,7 @@ onLinux('a folder that cannot be made is an error and not an endless loop', asyn
 onLinux('a result folder that cannot be made is an error that says what to do next', async (t) => {
   await t.throwsAsync(makeResultFolder('/proc/x/y'), {
     code: 'ERR_OUTPUT_BLOCKED',
-    message: /^results cannot be written to \/proc\/x\/y \(ENOENT.*\): name another folder with --output$/
+    message: /^results cannot be written to \/proc\/x\/y \(ENOENT.*\): name another directory with --output$/
   })
 })
 

@@ -20,12 +20,12 @@ test('a text is the same in UTF-8 and UTF-16, with a byte-order mark or without'
 for (const [what, bytes, message] of [
   ['Windows-1252', Buffer.from('a\nb\nname: Müller\n', 'latin1'), /^a\.yaml, line 3: this is not UTF-8$/],
   ['Windows-1252 without a last line feed', Buffer.from('é', 'latin1'), /line 1: this is not UTF-8$/],
-  ['UTF-16 without a mark', Buffer.from('a\nb', 'utf16le'), /line 1: there is a zero byte/],
-  ['UTF-16 that was cut', utf16('ab').subarray(0, 5), /this begins as UTF-16, and a part of it is not$/],
+  ['UTF-16 without a mark', Buffer.from('a\nb', 'utf16le'), /line 1: found a NUL byte/],
+  ['UTF-16 that was cut', utf16('ab').subarray(0, 5), /the file starts as UTF-16 but contains invalid UTF-16$/],
   [
     'UTF-16 to which a shell appended UTF-8',
     Buffer.concat([utf16('ab\n'), Buffer.from('abc')]),
-    /a part of it is not$/
+    /contains invalid UTF-16$/
   ],
   ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 65, 0, 0, 0]), /this is UTF-32$/]
 ] as const) {

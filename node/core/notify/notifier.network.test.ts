@@ -91,7 +91,7 @@ test('a webhook is told how a job ended, again if it was down, and a job with ta
   t.is(got.length, 3)
   const body = { event: 'job-ended', job: 'j-1', cause: 'failed', exitCode: 3, output: '/out' }
   t.like(got.at(-1), { path: '/hook', authorization: `Basic ${btoa('me:pass')}`, body })
-  t.is(got[0]?.body['text'], 'train (j-1) has failed with exit code 3')
+  t.is(got[0]?.body['text'], 'train (j-1) failed with exit code 3')
   t.deepEqual(failed(), [])
 })
 
@@ -128,7 +128,7 @@ test('a redirect is not followed, and a refusal is not repeated', async (t) => {
 test('a pause is told with its end, and the end of the hours is no news', async (t) => {
   const { got, url } = await serve(t, (response) => response.end())
   const { events, notifier } = follow({ targets: [url] })
-  events.emit({ event: 'provider:withdrawn', reason: 'outside of its hours (22-8)', isPlanned: true })
+  events.emit({ event: 'provider:withdrawn', reason: 'outside its scheduled hours (22-8)', isPlanned: true })
   events.emit({ event: 'provider:withdrawn', reason: 'paused until 18:00', isPlanned: false })
   // Closing waits for what is on its way.
   await notifier.close()
@@ -157,9 +157,9 @@ test('a program gets the text as an argument and in variables, and no shell read
   end({ detail: `$(touch ${dir}/shell) \`id\`; "x"` })
   end({ dryRun: true })
   await notifier.close()
-  const news = `train (j-1) has failed with exit code 3: $(touch ${dir}/shell) \`id\`; "x"`
+  const news = `train (j-1) failed with exit code 3: $(touch ${dir}/shell) \`id\`; "x"`
   t.is(readFileSync(join(dir, 'told'), 'utf8'), `--to|a b|${news}|j-1|3|`)
-  t.like(failed(), [{ target: '/nowhere/tell', reason: 'there is no program /nowhere/tell' }])
+  t.like(failed(), [{ target: '/nowhere/tell', reason: 'command not found: /nowhere/tell' }])
 })
 
 test('targets are read as written, and programs keep their folder', (t) => {

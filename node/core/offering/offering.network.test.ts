@@ -85,6 +85,6 @@ test('a machine is offered in its hours only, as the clock goes on and as they a
   node.provider.refresh()
   const closed = node.provider.view()
   t.like(closed, { closed: { by: 'hours', untilAt: at('2026-12-23T10:00') }, settings: { offering: false } })
-  t.is(closed.notOffered, 'outside of its hours (10-14); it is offered again at Wednesday 10:00')
+  t.is(closed.notOffered, 'outside its scheduled hours (10-14); it is offered again at Wednesday 10:00')
   t.like(await node.provider.set({ hours: '' }), { settings: { offering: true, leasesEndAt: undefined } })
 })

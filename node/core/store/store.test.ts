@@ -204,7 +204,7 @@ test('an error names a missing database file', async (t) => {
   await writeFile(join(dir, 'store', manifest), 'rubbish')
   await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED' })
   await rm(join(dir, 'store', 'CURRENT'))
-  await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED', message: /CURRENT is gone/ })
+  await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED', message: /CURRENT file is missing/ })
   t.true(existsSync(join(dir, 'store', manifest)))
 })
 
@@ -252,6 +252,6 @@ test('after a failed write, all appends fail', async (t) => {
   await store.recover(fold)
   await store.journal.append([added(1)])
   await store.close()
-  await t.throwsAsync(store.journal.append([added(2)]), { code: 'ERR_STORE_WRITE', message: /the node stops/ })
+  await t.throwsAsync(store.journal.append([added(2)]), { code: 'ERR_STORE_WRITE', message: /the node is stopping/ })
   await t.throwsAsync(store.journal.append([added(3)]), { code: 'ERR_STORE_WRITE' })
 })

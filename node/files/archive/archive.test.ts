@@ -191,7 +191,7 @@ test('links that point outside are refused by name, and sockets are left out and
   await once(server, 'listening')
   t.teardown(() => server.close())
   const { leftOut, files } = await packDirectory(dir, { into: folder(t) })
-  t.deepEqual([leftOut, files], [['sock: neither a file, a folder nor a link'], 1])
+  t.deepEqual([leftOut, files], [['sock: not a regular file, directory or symlink'], 1])
 })
 
 test('a virtual environment of Python is left out and reported, since it only works where it was made', async (t) => {
@@ -231,7 +231,7 @@ test('a missing folder, a file instead of a folder, and an abort give different 
   })
   await t.throwsAsync(packDirectory(join(dir, 'a'), { into }), {
     code: ArchiveErrorCode.source,
-    message: /is not a folder/
+    message: /is not a directory/
   })
   await t.throwsAsync(packDirectory(dir, { into, signal: AbortSignal.abort() }), { name: 'AbortError' })
   t.deepEqual(readdirSync(into), [])

@@ -24,7 +24,7 @@ async function packWhile(t: ExecutionContext, change: (dir: string) => void, sec
 }
 
 test('a file that is deleted while its folder is packed is left out and named', async (t) => {
-  const gone = 'second: it was deleted while the folder was packed'
+  const gone = 'second: it was deleted while the directory was packed'
   t.deepEqual(await packWhile(t, (dir) => rmSync(join(dir, 'second'))), { files: 1, bytes: 1, leftOut: [gone] })
 })
 
@@ -50,6 +50,6 @@ test('a file that grows while it is read is packed as it was, and the missing en
   t.deepEqual(written, {
     files: 1,
     bytes: LARGE.length,
-    leftOut: ['log: it grew while it was packed, and what came last is missing']
+    leftOut: ['log: it grew while it was packed, so its end is missing']
   })
 })

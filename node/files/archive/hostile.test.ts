@@ -102,7 +102,7 @@ for (const [what, entries] of Object.entries(UNSAFE)) {
   test(`refused before anything is written: ${what}`, async (t) => {
     const parts = what.startsWith('name that') ? [rawPax({ path: 'n'.repeat(256) }), ...entries] : entries
     const message = await refused(t, [{ path: 'fine', content: 'x' }, ...parts], ArchiveErrorCode.unsafe)
-    t.regex(message, /^the archive is refused for its entry "/)
+    t.regex(message, /^the archive was rejected because of its entry "/)
   })
 }
 

@@ -30,8 +30,8 @@ export function pathProblem(path: string): string | undefined {
   if (path.includes('\0')) return 'it contains a NUL byte'
   if (byteLength(path) > MAX_PATH_BYTES) return `it is longer than ${MAX_PATH_BYTES} bytes`
   for (const name of path.split('/')) {
-    if (name === '..') return 'it contains \'..\''
-    if (name === '' || name === '.') return 'it has an empty or \'.\' path component'
+    if (name === '..') return "it contains '..'"
+    if (name === '' || name === '.') return "it has an empty or '.' path component"
     if (byteLength(name) > MAX_NAME_BYTES) return `a path component is longer than ${MAX_NAME_BYTES} bytes`
   }
   return undefined
@@ -96,7 +96,8 @@ export class ArchiveTree {
         return `it is inside ${shownName(parent)}, which is not a directory`
     }
     const before = this.#types.get(path)
-    if (before !== undefined) return before === 'folder' && type === 'folder' ? undefined : 'it appears twice in the archive'
+    if (before !== undefined)
+      return before === 'folder' && type === 'folder' ? undefined : 'it appears twice in the archive'
     const alike = this.#folded.get(fold(path))
     if (alike !== undefined && (alike === 'link' || type === 'link'))
       return 'it only differs from another name in case or accents, and one of them is a link'

@@ -32,7 +32,7 @@ async function project(t: ExecutionContext) {
 }
 
 const pack = async (dir: string) => await selectEntries(dir, { maxEntries: 1000 })
-const STAYS = /is the folder of a Swarm node, whose private keys never leave this machine/
+const STAYS = /is the data directory of a Swarm node, whose private keys never leave this machine/
 
 test('the data folders of all releases are recognised, with all that nodes make in them', async (t) => {
   const { dir, nodes } = await project(t)
@@ -69,7 +69,7 @@ test("a node's folder is refused as a working directory, also by a link or from 
   const node = join(dir, '0.2.0', 'requester')
   symlinkSync(node, join(dir, 'link'))
   for (const path of [node, join(dir, 'link'), join(node, 'services'), join(node, 'studies', 'rates')])
-    await t.throwsAsync(pack(path), { code: 'ERR_ARCHIVE_SOURCE', message: /Swarm node.*use a folder outside of it$/ })
+    await t.throwsAsync(pack(path), { code: 'ERR_ARCHIVE_SOURCE', message: /Swarm node.*use a directory outside it$/ })
 })
 
 test('a project or a fine-tuned model that lies in the folder of a node can be used', async (t) => {

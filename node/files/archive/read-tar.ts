@@ -59,9 +59,13 @@ export async function readEntries(
 
 /** The error for a file that is not an archive, or incomplete. */
 function damaged(why: string, cause?: unknown): ArchiveError {
-  return new ArchiveError(ArchiveErrorCode.damaged, `the archive is damaged, or not a zstd-compressed tar archive: ${why}`, {
-    cause
-  })
+  return new ArchiveError(
+    ArchiveErrorCode.damaged,
+    `the archive is damaged, or not a zstd-compressed tar archive: ${why}`,
+    {
+      cause
+    }
+  )
 }
 
 async function* limitBytes(source: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Buffer> {

@@ -39,8 +39,8 @@ test('what the file system takes for an existing name gets another one, with eve
     'second'
   ])
   t.deepEqual(writer.renamed, [
-    'taken.txt: this disk cannot hold the name; it is here as taken-2.txt',
-    'folder: this disk cannot hold the name; it is here as folder-2'
+    'taken.txt: this file system does not allow the name; saved as taken-2.txt',
+    'folder: this file system does not allow the name; saved as folder-2'
   ])
 })
 

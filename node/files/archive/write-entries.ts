@@ -76,7 +76,9 @@ export class EntryWriter {
       await this.#make(path, async (place) => await symlink(bytesOf(target), place))
     } catch (error) {
       if (!this.#tolerates(error)) throw error
-      this.leftOut.push(`${shownName(path)}: this file system does not support symlinks; it points to ${shownName(target)}`)
+      this.leftOut.push(
+        `${shownName(path)}: this file system does not support symlinks; it points to ${shownName(target)}`
+      )
     }
   }
 

@@ -188,7 +188,10 @@ test('a full cache names the setting to raise, and deletes nothing', async (t) =
   await cache.release('other')
   const large = memoryBlob({ a: lengths(11) }, 3)
   const error = await t.throwsAsync(cache.hold(large.manifest, 'another'), { code: 'cache-full' })
-  t.regex(error.message, /cache full: 1 MiB more do not fit into 1 MiB, of which 1 MiB are used by running jobs/)
+  t.regex(
+    error.message,
+    /cache full: 1 MiB more would exceed the limit of 1 MiB, of which 1 MiB are used by running jobs/
+  )
   t.regex(error.message, /SWARM_BLOB_CACHE_MIB \(--blob-cache-mib\)/)
   t.truthy(await cache.find(idle.manifest.digest), 'nothing was deleted in vain')
   t.is((await cache.hold(held.manifest, 'third')).have.count, 20)

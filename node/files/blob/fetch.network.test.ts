@@ -64,7 +64,7 @@ test('a source is banned at its first wrong chunk, with both digests in the even
 test('a fetch fails if its only source sends wrong bytes, and the error names the source', async (t) => {
   const blob = plain()
   const { fetch, into } = start(blob, [memorySource('liar', blob, { lies: (index) => index === 7 })])
-  await t.throwsAsync(fetch.done, { code: BlobErrorCode.digest, message: /liar sent wrong bytes for chunk 7 of test/ })
+  await t.throwsAsync(fetch.done, { code: BlobErrorCode.digest, message: /liar sent corrupt data for chunk 7 of test/ })
   t.false(into.written.has(7))
 })
 

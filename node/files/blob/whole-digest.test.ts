@@ -22,7 +22,7 @@ test('a file with a digest of its own is cut as the chunker says, within the sam
   t.deepEqual(chunks.map(({ at, length, sha256 }) => [at, length, sha256]).at(-1), [3 * MIB, 5, ''])
   const huge = { path: 'a', sizeBytes: 2 ** 50, sha256: digest(CONTENT) }
   t.throws(() => sealManifest({ name: '', chunker: fixedChunker(MIB), files: [huge] }), { message: /too many chunks/ })
-  t.throws(() => sealManifest({ name: '', chunker: 'fixed-1', files: [huge] }), { message: /no size for chunks/ })
+  t.throws(() => sealManifest({ name: '', chunker: 'fixed-1', files: [huge] }), { message: /not a valid chunk size/ })
 })
 
 test('a file with a wrong byte is never complete: all of it is forgotten when the last chunk arrives', async (t) => {

@@ -93,12 +93,12 @@ test('a refused data set names the path and the reason', async (t) => {
   await writeFile(join(dir, 'latin', 'caf\ufffd'), 'x')
   const cases: Array<[string, string, RegExp]> = [
     ['none', 'ERR_DATA_MISSING', /none does not exist/],
-    ['empty', 'ERR_DATA_EMPTY', /empty holds no files/],
-    ['hollow', 'ERR_DATA_EMPTY', /hollow holds nothing but empty files/],
-    ['marked', 'ERR_DATA_UNREADABLE', /\.complete.*marks a complete set/],
+    ['empty', 'ERR_DATA_EMPTY', /empty contains no files/],
+    ['hollow', 'ERR_DATA_EMPTY', /hollow contains only empty files/],
+    ['marked', 'ERR_DATA_UNREADABLE', /\.complete.*reserved to mark a complete dataset/],
     ['line', 'ERR_DATA_UNREADABLE', /a\\nb.*control character/],
-    ['loop', 'ERR_DATA_UNREADABLE', /loop\/again is a link to a folder that it lies in/],
-    ['dangling', 'ERR_DATA_MISSING', /dangling\/b is a link to nothing/],
+    ['loop', 'ERR_DATA_UNREADABLE', /loop\/again is a symlink to one of its parent directories/],
+    ['dangling', 'ERR_DATA_MISSING', /dangling\/b is a broken symlink/],
     ['latin', 'ERR_DATA_UNREADABLE', /the name of .*latin\/caf\\xe9 is not UTF-8: rename it/]
   ]
   for (const [path, code, message] of cases) await t.throwsAsync(made.hash(join(dir, path)), { code, message }, path)
@@ -180,7 +180,7 @@ test('a name is added once, listed and removed, and the files stay', async (t) =
   t.deepEqual(await made.inspect(root), { sizeBytes: 100, files: 1, unread: 0 })
   await writeFile(join(root, 'b.bin'), 'more')
   t.deepEqual(await made.inspect(root), { sizeBytes: 104, files: 2, unread: 1 })
-  t.throws(() => made.path('other'), { code: 'ERR_DATA_UNKNOWN', message: /other.*the names are corpus/ })
+  t.throws(() => made.path('other'), { code: 'ERR_DATA_UNKNOWN', message: /other.*known datasets are corpus/ })
   await made.remove('corpus')
   t.deepEqual(made.names(), [])
   t.is((await made.inspect(root)).unread, 2, 'its digests are forgotten too')

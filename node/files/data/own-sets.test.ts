@@ -35,7 +35,7 @@ test('after a restart a job gets the files that it was submitted with, whatever 
   await t.throwsAsync(folder!.read(0), { code: 'changed', message: /b\.bin changed/ })
   await rm(join(dir, 'one'))
   const last = restarted(store.data, data)
-  await t.throwsAsync(last.holding(JOB, data[1]!.manifest.sha256), { code: 'changed', message: /data set file/ })
+  await t.throwsAsync(last.holding(JOB, data[1]!.manifest.sha256), { code: 'changed', message: /dataset file/ })
 })
 
 test('the list of files of a set is deleted with its last job, but not while a job with it is being submitted', async (t) => {

@@ -79,7 +79,10 @@ export class OwnSets {
     const { library } = this.#options
     const twice = asked.find(({ name }, at) => asked.findIndex((each) => each.name === name) !== at)
     if (twice !== undefined)
-      throw new DataError(DataErrorCode.name, `the dataset ${twice.name} is given twice: use a different name for each dataset`)
+      throw new DataError(
+        DataErrorCode.name,
+        `the dataset ${twice.name} is given twice: use a different name for each dataset`
+      )
     const sets: JobData[] = []
     for (const each of asked) {
       const { name, path, hub: named, from, isResult } = each

@@ -72,7 +72,7 @@ test('the route lists sets and files, serves files and ranges, and names what is
   t.deepEqual([beyond.status, beyond.headers.get('content-range')], [416, 'bytes */10'])
   for (const [path, status, message] of [
     ['other/', 404, /no data set other; this job has corpus/],
-    ['corpus/z', 404, /no file z in the data set corpus/],
+    ['corpus/z', 404, /no file z in the dataset corpus/],
     ['corpus/../y.txt', 404, /y\.txt/]
   ] as const) {
     const answer = await fetch(`${url}/${path}`)
@@ -127,12 +127,12 @@ test('HEAD can wait for a whole file, and a set that cannot be fetched is 502 wi
   const waiting = fetch(`${url}/corpus/x.bin?whole`, { method: 'HEAD' })
   gate('file 0').resolve()
   t.is((await waiting).status, 200)
-  gate('file 1').reject(new Error('data set corpus: y.bin is lost'))
+  gate('file 1').reject(new Error('dataset corpus: y.bin is lost'))
   const failed = await fetch(`${url}/corpus/y.bin?whole`, { method: 'HEAD' })
   t.is(failed.status, 502)
-  t.is(decodeURIComponent(failed.headers.get('x-swarm-error') ?? ''), 'data set corpus: y.bin is lost')
+  t.is(decodeURIComponent(failed.headers.get('x-swarm-error') ?? ''), 'dataset corpus: y.bin is lost')
   blocked.add(1)
-  gate('chunk 1').reject(new Error('data set corpus: y.bin is lost'))
+  gate('chunk 1').reject(new Error('dataset corpus: y.bin is lost'))
   const body = await fetch(`${url}/corpus/y.bin`)
-  t.deepEqual([body.status, await body.json()], [502, { error: 'data set corpus: y.bin is lost' }])
+  t.deepEqual([body.status, await body.json()], [502, { error: 'dataset corpus: y.bin is lost' }])
 })

@@ -103,7 +103,10 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
         throw new DataError(DataErrorCode.unreadable, `${file} is a symlink to one of its parent directories`)
       await walk(file, inside, { above: new Set([...above, real]), files, refuse, filter })
     } else
-      throw new DataError(DataErrorCode.unreadable, `${file} is neither a file nor a directory: remove it from the dataset`)
+      throw new DataError(
+        DataErrorCode.unreadable,
+        `${file} is neither a file nor a directory: remove it from the dataset`
+      )
     if (files.length > MAX_FILES)
       throw new DataError(
         DataErrorCode.tooLarge,

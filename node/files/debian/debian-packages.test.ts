@@ -56,7 +56,7 @@ test('a mirror that lacks the release or sends another list is named', async (t)
   mirror.wrong.set(mirror.asked.at(-1)!, Buffer.from('another'))
   const other = open(mirror.url)
   t.teardown(() => other.close())
-  await refused(other, /another list of packages than its release names/)
+  await refused(other, /a package list that does not match its release file/)
 })
 
 test('a provider asks its mirror for packages alone', async (t) => {

@@ -25,7 +25,8 @@ test('a registry with a certificate of its own is trusted if docker trusts it', 
   t.teardown(() => images.close())
   const said = async (): Promise<string> =>
     (await t.throwsAsync(async () => await images.resolve(`${host}/x`)))?.message ?? ''
-  const advice = /nobody whom this machine trusts has signed .* into \/etc\/docker\/certs\.d\/127\.0\.0\.1:\d+\/ca\.crt/
+  const advice =
+    /its TLS certificate is not signed by a trusted CA.* into \/etc\/docker\/certs\.d\/127\.0\.0\.1:\d+\/ca\.crt/
   t.regex(await said(), advice)
   await writeSet(HOME, { [`.docker/certs.d/${host}/ca.crt`]: readFileSync(cert) })
   t.regex(await said(), /does not exist: .* has no such image/)

@@ -59,7 +59,8 @@ export function readManifest(
   const isImage = /^application\/vnd\.(oci\.image\.config|docker\.container\.image)\.v1\+json$/
   const described = descriptorOf(config)
   if (described === undefined || !Array.isArray(layers)) throw bad(name, 'has a manifest without config and layers')
-  if (!isImage.test(described.mediaType)) throw bad(name, `is not a container image; its media type is ${described.mediaType}`)
+  if (!isImage.test(described.mediaType))
+    throw bad(name, `is not a container image; its media type is ${described.mediaType}`)
   if (layers.length > MAX_LAYERS)
     throw bad(name, `has ${layers.length} layers, and at most ${MAX_LAYERS} are allowed: build it in fewer steps`)
   return { manifest: { config: described, layers: layers.map((each) => layerOf(each, name)) } }
@@ -81,8 +82,7 @@ function layerOf(value: unknown, name: string): Descriptor & { ending: LayerEndi
   const layer = descriptorOf(value)
   if (layer === undefined) throw bad(name, 'has a layer without a SHA-256 and a size')
   const { mediaType } = layer
-  if (/foreign|nondistributable/.test(mediaType))
-    throw bad(name, 'has a non-distributable layer, as Windows images do')
+  if (/foreign|nondistributable/.test(mediaType)) throw bad(name, 'has a non-distributable layer, as Windows images do')
   if (/encrypted/.test(mediaType)) throw bad(name, 'has encrypted layers, which no provider can read')
   const [, packed] =
     /^application\/vnd\.(?:oci\.image\.layer\.v1\.tar|docker\.image\.rootfs\.diff\.tar)(?:[.+](gzip|zstd))?$/.exec(

@@ -78,7 +78,7 @@ export class ImageReader {
       const next = adviceFor(code, name)
       throw new ImageError(
         ImageErrorCode.registry,
-        `${name} is not responding for ${this.#name}: ${REASONS[code] ?? message}; ${next}`,
+        `${name} does not answer for ${this.#name}: ${REASONS[code] ?? message}; ${next}`,
         { cause }
       )
     })

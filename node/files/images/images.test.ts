@@ -62,7 +62,7 @@ test('a registry that a stranger names is asked at public addresses alone, unles
   const read = async (): Promise<void> => {
     for await (const _ of stranger.read('', [{ index: 0, length: 1 }], AbortSignal.timeout(60_000))) t.fail()
   }
-  await t.throwsAsync(read, { message: /127\.0\.0\.1, which is not on the internet/ })
+  await t.throwsAsync(read, { message: /127\.0\.0\.1, which is not a public address/ })
   t.deepEqual(registry.asked, [])
   for (const registries of ['off', 'ghcr.io'])
     t.is((await imagesOf(t, { registries: [registries] })).source(list), undefined)

@@ -24,17 +24,17 @@ test('names mean the same image as for Docker', (t) => {
 
 test('what is no name is refused with what to type instead', (t) => {
   for (const [text, message] of [
-    ['Python:3.12', /small letters; use python:3\.12$/],
-    ['python:', /the tag behind the colon is missing; use python:latest$/],
-    ['python 3.12', /has a space in it/],
+    ['Python:3.12', /must be lowercase; use python:3\.12$/],
+    ['python:', /the tag after the colon is missing; use python:latest$/],
+    ['python 3.12', /contains a space/],
     ['https://hub.docker.com/_/python', /that `docker pull` takes/],
     ['python@sha256:1234', /64 digits/],
     ['', /python:3\.12 or ghcr\.io/],
-    ['../etc/passwd', /no name of an image/],
-    ['a//b', /no name of an image/],
-    ['ghcr.io:99999999/a', /no name of an image/],
-    ['a/b@sha256:x@y', /no name of an image/],
-    ['-x', /no name of an image/]
+    ['../etc/passwd', /not a valid image name/],
+    ['a//b', /not a valid image name/],
+    ['ghcr.io:99999999/a', /not a valid image name/],
+    ['a/b@sha256:x@y', /not a valid image name/],
+    ['-x', /not a valid image name/]
   ] as const)
     t.throws(() => parseImageName(text), { code: 'ERR_IMAGE_NAME', message }, text)
 })

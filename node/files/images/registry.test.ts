@@ -76,7 +76,7 @@ test('a busy registry is waited for as long as it says, and one that says six ho
   registry.busy = { 'ratelimit-limit': '100;w=21600', 'ratelimit-remaining': '0;w=21600' }
   await t.throwsAsync(async () => await images.resolve(name), {
     code: 'ERR_IMAGE_REGISTRY',
-    message: /lets nobody here read more images for now.*`docker login 127\.0\.0\.1:\d+`/
+    message: /has rate-limited image pulls from this machine.*`docker login 127\.0\.0\.1:\d+`/
   })
 })
 
@@ -130,19 +130,19 @@ test('what a registry sends has to be what it names', async (t) => {
     return (await t.throwsAsync(async () => await images.resolve(name)))?.message ?? ''
   }
   const [layer] = fields.layers
-  t.regex(await said({ schemaVersion: 1 }), /in the format of 2015/)
-  t.regex(await said({ config: { ...fields.config, size: 7 } }), /sends another config than it names/)
+  t.regex(await said({ schemaVersion: 1 }), /schema 1 manifest format/)
+  t.regex(await said({ config: { ...fields.config, size: 7 } }), /sent a config that does not match its digest/)
   t.regex(await said({ config: { ...fields.config, size: 2 ** 40 } }), /has a config of 1099511627776 bytes/)
   t.regex(await said({ config: { ...fields.config, mediaType: 'application/vnd.cncf.helm.config.v1+json' } }), /helm/)
   t.regex(await said({ layers: [{ ...layer, size: -1 }] }), /without a SHA-256 and a size/)
   t.regex(await said({ layers: Array.from({ length: 1000 }, () => layer) }), /1000 layers, and at most 127/)
   const foreign = 'application/vnd.docker.image.rootfs.foreign.diff.tar.gzip'
-  t.regex(await said({ layers: [{ ...layer, mediaType: foreign }] }), /may not pass on/)
+  t.regex(await said({ layers: [{ ...layer, mediaType: foreign }] }), /non-distributable layer/)
   t.regex(await said({ layers: [{ ...layer, mediaType: `${layer.mediaType}+encrypted` }] }), /encrypted layers/)
-  t.regex(await said({ layers: [{ ...layer, mediaType: 'text/plain' }] }), /unknown kind, text\/plain/)
+  t.regex(await said({ layers: [{ ...layer, mediaType: 'text/plain' }] }), /unknown media type, text\/plain/)
   manifests.set('1', manifest)
   blobs.set(fields.config.digest, Buffer.from('{}'))
-  await t.throwsAsync(async () => await images.resolve(name), { message: /sends another config/ })
+  await t.throwsAsync(async () => await images.resolve(name), { message: /sent a config that does not match/ })
 })
 
 test('layers go on arriving when the token expires or the registry loses a connection', async (t) => {
@@ -203,7 +203,7 @@ test('a registry without encryption is asked so only if the owner of the node na
   const images = new Images({ dir: await scratch(t), registries: [`https://${registry.host}`] })
   t.teardown(() => images.close())
   await t.throwsAsync(async () => await images.resolve(name), {
-    message: /if it knows no encryption, .*`swarm provider set --images on,http:\/\/127\.0\.0\.1:\d+`/
+    message: /if it does not support TLS, .*`swarm provider set --images on,http:\/\/127\.0\.0\.1:\d+`/
   })
   images.allow(['on', `http://${registry.host}`])
   t.is((await images.resolve(name)).name, name, 'the advice helps')

@@ -71,5 +71,8 @@ export async function withResponseMemory<T>(
 }
 
 function tooMuch({ capacity }: Semaphore): JobApiRefusal {
-  return new JobApiRefusal(503, `the job API is already buffering ${capacity} bytes of request bodies; try again in a moment`)
+  return new JobApiRefusal(
+    503,
+    `the job API is already buffering ${capacity} bytes of request bodies; try again in a moment`
+  )
 }

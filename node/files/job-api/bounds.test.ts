@@ -71,7 +71,7 @@ test('a request above the limit of its route waits and then gets a 503, while ot
   const refused = await fetch(`${url}/slow/3`)
   t.is(refused.status, 503)
   t.is(refused.headers.get('retry-after'), '1')
-  t.regex(((await refused.json()) as { error: string }).error, /^2 requests to \/slow are under way.*try again/)
+  t.regex(((await refused.json()) as { error: string }).error, /^2 requests to \/slow are in progress.*try again/)
   t.is((await fetch(`${url}/quick`)).status, 200)
   open()
   for (const answer of two) t.is((await answer).status, 200)
@@ -102,7 +102,7 @@ test('a connection above the limit gets a 503', async (t) => {
   door.add(route)
   const two = [fetch(`${url}/x/1`), fetch(`${url}/x/2`)]
   await until(2)
-  t.regex(await sendRaw(url, ''), /^HTTP\/1.1 503 [^]*2 connections already/)
+  t.regex(await sendRaw(url, ''), /^HTTP\/1.1 503 [^]*already has 2 connections/)
   open()
   for (const answer of two) t.is((await answer).status, 200)
 })
@@ -125,7 +125,7 @@ test('all request bodies share the memory of a door, and release it when they ar
   await read.promise
   const refused = await post(600)
   t.is(refused.status, 503)
-  t.regex(await refused.text(), /1000 bytes are in this door's memory/)
+  t.regex(await refused.text(), /already buffering 1000 bytes/)
   gate.resolve()
   t.is(await (await first).json(), 600)
   t.is(await (await post(600)).json(), 600)

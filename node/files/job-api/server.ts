@@ -163,7 +163,9 @@ export class JobApiServer {
     if (!known) this.#options.onError?.((request.url ?? '').slice(0, 200), error)
     if (response.headersSent) return void response.destroy()
     if (known && error.status === 503) response.setHeader('retry-after', '1')
-    reply(response, known ? error.status : 500, { error: known ? error.message : 'the node failed to handle the request' })
+    reply(response, known ? error.status : 500, {
+      error: known ? error.message : 'the node failed to handle the request'
+    })
   }
 }
 
@@ -198,7 +200,9 @@ function refuseInvalid(_: Error, socket: Duplex): void {
 
 /** Sends the reason and closes the connection without waiting until the client reads it. */
 function refuseConnection(socket: Socket, connections: number): void {
-  const body = JSON.stringify({ error: `this job API already has ${connections} connections; close some, or try again` })
+  const body = JSON.stringify({
+    error: `this job API already has ${connections} connections; close some, or try again`
+  })
   const head = `HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\nretry-after: 1\r\ncontent-length: ${body.length}`
   socket.on('error', () => {})
   socket.end(`${head}\r\ncontent-type: application/json\r\n\r\n${body}`, () => socket.destroy())

@@ -44,7 +44,8 @@ export async function filesOf(
   const info = valueIn(await repository.text(url))
   const { sha, siblings, gated } = (info ?? {}) as { sha?: unknown; siblings?: unknown; gated?: unknown }
   const commit = digestOf(GIT, sha)
-  const noList = (): Error => repository.fault(`is not a model hub: its response for ${repository.wanted} lists no files`)
+  const noList = (): Error =>
+    repository.fault(`is not a model hub: its response for ${repository.wanted} lists no files`)
   if (commit === undefined) throw noList()
   const files = Array.isArray(siblings) ? readFiles(siblings) : await treeOf(repository, commit)
   if (files === undefined) throw noList()

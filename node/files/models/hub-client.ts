@@ -136,7 +136,7 @@ export class Repository {
   #hidden(why: string): ModelError {
     const fix = this.hasToken
       ? 'your token has no access to it'
-      : 'log in with `hf auth login` or set HF_TOKEN. This machine then sends the model\'s files to the providers; they never receive your token'
+      : "log in with `hf auth login` or set HF_TOKEN. This machine then sends the model's files to the providers; they never receive your token"
     const page = `${this.#client.hub}/${this.#name}`
     return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${why} ${page}; ${fix}`)
   }
@@ -163,7 +163,7 @@ export class Repository {
       const { message } = cause as Error
       throw new ModelError(
         ModelErrorCode.hub,
-        `${this.#client.name} is not responding for ${this.wanted}: ${message}; set SWARM_MODEL_HUB to a mirror, or use a directory with the model's files`,
+        `${this.#client.name} does not answer for ${this.wanted}: ${message}; set SWARM_MODEL_HUB to a mirror, or use a directory with the model's files`,
         { cause }
       )
     }

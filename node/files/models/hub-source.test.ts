@@ -88,7 +88,7 @@ test('a wrong byte is found out when a file is complete', async (t) => {
   const bytes = Buffer.from(MODEL.files['m.safetensors']!)
   bytes[5 * MIB]! ^= 1
   const { blob, fetch } = await opened(t, { ...MODEL, wrong: { 'm.safetensors': bytes } })
-  await t.throwsAsync(fetch, { code: 'digest', message: /m\.safetensors arrived with other bytes/ })
+  await t.throwsAsync(fetch, { code: 'digest', message: /m\.safetensors does not match its digest/ })
   t.false(blob.hasFile(2))
 })
 

@@ -100,5 +100,7 @@ test('what is missing, gated or no hub at all is said with what to do', async (t
 
 test('a small file with other bytes than the hub lists is refused', async (t) => {
   const [models] = await opened(t, { 'a/b': { ...MODEL, wrong: { 'config.json': Buffer.from('[]') } } })
-  await t.throwsAsync(async () => await models.list('hf:a/b'), { message: /other bytes for config\.json/ })
+  await t.throwsAsync(async () => await models.list('hf:a/b'), {
+    message: /data for config\.json .* does not match its file list/
+  })
 })

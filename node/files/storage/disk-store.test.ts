@@ -91,7 +91,7 @@ test('a body that ends early, is too large or has another digest leaves no file'
       throw new Error('cut')
     })()
   )
-  await t.throwsAsync(store.receive(broken, 100), { message: /broke off/ })
+  await t.throwsAsync(store.receive(broken, 100), { message: /body is incomplete/ })
   await t.throwsAsync(store.receive(Readable.from([randomBytes(101)]), 100), { message: /no room: 100 bytes/ })
   await t.throwsAsync(store.receive(Readable.from([randomBytes(10)]), 100, { sha256: 'a'.repeat(64) }), {
     message: /are not/

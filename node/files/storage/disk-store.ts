@@ -130,10 +130,7 @@ export class DiskStore {
     const claim = (bytes: number): void => {
       const leftBytes = Math.max(0, limitBytes - this.#bytes - this.#comingBytes) + mine
       if (bytes > leftBytes)
-        throw new JobApiRefusal(
-          507,
-          `the storage is full: ${leftBytes} bytes are left; delete old checkpoints first`
-        )
+        throw new JobApiRefusal(507, `the storage is full: ${leftBytes} bytes are left; delete old checkpoints first`)
       this.#comingBytes += Math.max(0, bytes - mine)
       mine = Math.max(mine, bytes)
     }

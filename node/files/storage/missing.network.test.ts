@@ -37,7 +37,7 @@ test('a file whose bytes no holder can send stays in the listing, and is fetched
   t.is(await get(`${head!.url}/run/1.pt`), 'one')
   const refused = await fetch(`${head!.url}/run/2.pt`)
   t.is(refused.status, 503)
-  t.regex(await refused.text(), /run\/2\.pt is in the storage.*a: its disk does not answer.*asked again/)
+  t.regex(await refused.text(), /run\/2\.pt is in the storage.*a: its disk does not answer.*next read will retry/)
   t.true(head!.events.some(({ event, key }) => event === 'storage:missing' && key === 'run/2.pt'))
   t.true(head!.events.some(({ event, missing }) => event === 'storage:restored' && missing === 1))
 

@@ -121,7 +121,7 @@ export function forwardRoute(
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       const address = headAddress()
-      if (address === undefined) throw new JobApiRefusal(503, 'the job\'s head node is not known yet; try again')
+      if (address === undefined) throw new JobApiRefusal(503, "the job's head node is not known yet; try again")
       const hasBody = request.method === 'PUT'
       const gone = new AbortController()
       response.once('close', () => gone.abort())

@@ -93,11 +93,11 @@ test.serial('when either side leaves without an end, the other one hears of it',
 
 test.serial('only the requester gets a connection, and hears why there is none', async (t) => {
   const nothing = async (): Promise<never> => {
-    throw new TransferError(TransferErrorCode.gone, 'no program listens on port 8888')
+    throw new TransferError(TransferErrorCode.gone, 'no program is listening on port 8888')
   }
   const { client, servers } = await startNetwork(t, [{ port: nothing }, { port: nothing, access: refuseAll }])
   const [own, other] = servers.map(({ self }) => self) as [string, string]
-  await t.throwsAsync(client.port(own, JOB, 1, 8888, soon()), { code: 'gone', message: /listens on port 8888/ })
+  await t.throwsAsync(client.port(own, JOB, 1, 8888, soon()), { code: 'gone', message: /is listening on port 8888/ })
   await t.throwsAsync(client.port(other, JOB, 1, 8888, soon()), { code: 'refused' })
   await t.throwsAsync(client.port(own, JOB, 1, 65_536, soon()), { code: 'bad-request' })
 })

@@ -110,7 +110,8 @@ export class TransferServer {
 
   /** Ends the connections of all requesters into their jobs. The jobs go on. */
   closeAttachments(): void {
-    for (const stream of this.#attached) stream.abort(new Error('this provider no longer allows attaching to running jobs'))
+    for (const stream of this.#attached)
+      stream.abort(new Error('this provider no longer allows attaching to running jobs'))
   }
 
   #throwIfClosed(): void {
@@ -167,8 +168,7 @@ export class TransferServer {
       }
       case 'service': {
         using connection = this.#connections.take(from)
-        if (connection === undefined)
-          throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
+        if (connection === undefined) throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
         const take = await this.#options.service(request.key, from)
         slot.free()
         await sendLine(stream, { ok: true, sizeBytes: 0 })
@@ -187,8 +187,7 @@ export class TransferServer {
       case 'port': {
         this.#throwIfClosed()
         using connection = this.#connections.take(from)
-        if (connection === undefined)
-          throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
+        if (connection === undefined) throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
         slot.free()
         this.#attached.add(stream)
         return await servePort(reader, async (signal) => {

@@ -15,7 +15,7 @@ test('a login in the content of a request goes to no other server', async (t) =>
   t.teardown(() => web.close())
   const signal = AbortSignal.timeout(60_000)
   await t.throwsAsync(web.get(asked.url, { method: 'POST', content: 'refresh_token=secret', signal }), {
-    message: /which gets nothing that was meant for/
+    message: /and requests meant for/
   })
   t.is(arrived, 0)
 })

@@ -28,7 +28,7 @@ test('a name is found at its public addresses alone', async (t) => {
     })
   t.is(await lookup('store', false), '8.8.8.8')
   t.deepEqual(await lookup('store', true), [ip4('8.8.8.8')])
-  await t.throwsAsync(async () => await lookup('inside', true), { message: /inside, which is not on the internet/ })
+  await t.throwsAsync(async () => await lookup('inside', true), { message: /inside, which is not a public address/ })
 })
 
 function ip4(address: string): LookupAddress {

@@ -28,7 +28,7 @@ test('a server that no owner chose is not even connected to in a private network
   const web = client(t)
   for (const host of ['127.0.0.1', 'localhost', '[::1]', '[::ffff:127.0.0.1]', '2130706433', '0x7f.1'])
     await t.throwsAsync(async () => await web.get(`http://${host}:${port}/`, request()), {
-      message: /which is not on the internet/
+      message: /which is not a public address/
     })
   t.deepEqual(asked, [])
 })

@@ -72,7 +72,7 @@ test('a node where all is well says nothing, and each rule finds its fault', (t)
       [rule]
     )
   t.deepEqual(
-    look({ settings: { withheld: [{ unit: 'g', model: 'a100', reason: 'its owner uses it', ownUse: 'a game' }] } }),
+    look({ settings: { withheld: [{ unit: 'g', model: 'a100', reason: 'its owner is using it', ownUse: 'a game' }] } }),
     []
   )
   t.deepEqual(look({ rest: { jobs: [failed('j-1'), failed('j-2')] } }), [], 'two failures may be an accident')

@@ -145,7 +145,7 @@ test('a provider whose data folder is an older copy hears of it from others and 
   t.like(await restored.heard, { event: 'journal:older', untilAt: NOW + 60_000 })
   t.regex(
     restored.promises.warnings.join(),
-    /data folder is an older copy: jobs and receipts up to 2026-02-02 02:41 UTC/
+    /data directory is an outdated copy: jobs and receipts up to 2026-02-02 02:41 UTC/
   )
   t.deepEqual(requester.promises.warnings, [])
 })

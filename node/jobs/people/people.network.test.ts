@@ -34,8 +34,8 @@ test('friends run jobs at each other after one invitation, and a ban ends that a
   const { job } = await anna.submit(await network.submission(undefined, { needs, waitMs: 0, times: { bidsMs: 1000 } }))
   const refused = await anna.wait(job)
   t.not(refused.outcome?.cause, 'succeeded')
-  await t.throwsAsync(ben.people.join(invitation), { message: /from this node itself/ })
-  await t.throwsAsync(anna.people.join(invitation), { message: /not valid any more/ })
+  await t.throwsAsync(ben.people.join(invitation), { message: /created by this node/ })
+  await t.throwsAsync(anna.people.join(invitation), { message: /no longer valid/ })
   await t.throwsAsync(ben.people.join(anna.people.invite('ben', Date.now() + 60_000)), { message: /swarm unban anna/ })
 })
 

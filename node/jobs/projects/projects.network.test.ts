@@ -46,7 +46,10 @@ test('fresh machines with the key of a project run jobs at the friends of its ow
   t.deepEqual(await Promise.all(runners.map(run)), ['not-allowed', 'not-allowed'])
   const late = await fresh('runner-3', key)
   t.is(await run(late), 'not-allowed')
-  t.regex((await late.status()).warnings.join(), /no machine takes jobs of the project ci: .*has withdrawn its key/)
+  t.regex(
+    (await late.status()).warnings.join(),
+    /no machine accepts jobs of the project ci: .*has revoked the project key/
+  )
 })
 
 test('a project that has used up its hours gets no more, and a banned owner has no guests', async (t) => {

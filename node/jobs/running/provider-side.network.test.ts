@@ -71,7 +71,7 @@ test('a machine that could offer nothing at the start is examined again when it 
   missing = []
   t.like(await node.provider.set({ offering: true }), { notOffered: undefined, settings: { offering: true } })
   await node.provider.set({ offering: false })
-  t.regex(node.provider.view().notOffered ?? '', /switched off/)
+  t.regex(node.provider.view().notOffered ?? '', /is disabled/)
   const seen: unknown[] = []
   const until = new AbortController()
   for await (const { event, reason } of node.events({ sinceAt: 0, signal: until.signal })) {

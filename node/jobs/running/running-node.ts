@@ -154,7 +154,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
 
   async metrics(): Promise<string> {
     const { leases, jobs, registry } = this.parts.metrics
-    if (registry === undefined) return '# metrics are disabled on this node: start it with --metrics (SWARM_METRICS=true)\n'
+    if (registry === undefined)
+      return '# metrics are disabled on this node: start it with --metrics (SWARM_METRICS=true)\n'
     leases.reset()
     jobs.reset()
     for (const { phase } of this.provider.view().leases) leases.inc({ phase })

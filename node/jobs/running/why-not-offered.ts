@@ -32,7 +32,8 @@ export function whyNotOffered(
   { clock, traffic, config }: Pick<NodeParts, 'clock' | 'traffic' | 'config'>
 ): WhyNot {
   if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
-  if (isDraining) return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
+  if (isDraining)
+    return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
   if (runtimeMissing !== '') return { reason: runtimeMissing }
   const nowAt = clock.wallMs()
   const closed = times.closed(nowAt)

@@ -25,11 +25,11 @@ real(`a lock file can have a line for each version of Python, and versions with 
   }
   t.false((await use(`ray==${rayVersion}`)).wasBuilt)
   t.false((await use('packaging==25.0')).wasBuilt, 'Ray needs 24.2 or newer, whichever version it came with')
-  const ray = { code: LayerErrorCode.clash, message: /ray==2\.0 clashes with/ }
+  const ray = { code: LayerErrorCode.clash, message: /ray==2\.0 conflicts with/ }
   await t.throwsAsync(use('ray==2.0'), ray)
   const packaging = {
     code: LayerErrorCode.clash,
-    message: /packaging==20\.0 clashes with Ray .*, which needs packaging>=24/
+    message: /packaging==20\.0 conflicts with Ray .*, which needs packaging>=24/
   }
   await t.throwsAsync(use('packaging==20.0'), packaging)
 })

@@ -45,7 +45,7 @@ GPU 00000000:5E:00.0
         {
           unit: 'GPU-aa',
           model: 'rtx4090',
-          reason: 'its owner uses it',
+          reason: 'its owner is using it',
           ownUse: `python3, pid ${process.pid}`
         }
       ]
@@ -56,7 +56,7 @@ GPU 00000000:5E:00.0
 test('a GPU that cannot have its power limit is withheld until it can, or has another one', async (t) => {
   const gpus = [{ uuid: 'GPU-cc', index: 0, mig: [] }]
   const resources = { gpus, units: [unit('GPU-cc')], devices: new Map() } as unknown as Resources
-  const problems: Array<string | undefined> = ['it can be 100 to 450 W', undefined, 'nvidia-smi does not answer']
+  const problems: Array<string | undefined> = ['it can be 100 to 450 W', undefined, 'nvidia-smi is not responding']
   const tests = {
     sandboxes: { privileged: { powerProblem: async () => problems.pop() } },
     events: { subscribe: () => () => {} }
@@ -65,7 +65,7 @@ test('a GPU that cannot have its power limit is withheld until it can, or has an
   const cards = new Gpus({ config: { powerLimit: '250W' } as Config, clock: systemClock, resources, jobs, tests })
   t.teardown(async () => await cards.close())
   await new Promise<void>((resolve) => cards.subscribe(resolve))
-  t.is(cards.settings().withheld?.[0]?.reason, 'nvidia-smi does not answer (--power-limit)')
+  t.is(cards.settings().withheld?.[0]?.reason, 'nvidia-smi is not responding (--power-limit)')
   await cards.retry()
   t.deepEqual(cards.settings().withheld, [])
   await cards.limitPower('50W')

@@ -74,7 +74,7 @@ test('a program that computes withholds its GPU at once, until that was quiet fo
   t.deepEqual(used, {
     unit: 'GPU-a',
     model: 'rtx4090',
-    reason: 'its owner uses it',
+    reason: 'its owner is using it',
     ownUse: 'blender, pid 300'
   })
   t.deepEqual(play(295, DESKTOP), used)
@@ -98,7 +98,7 @@ test('a game withholds its GPU after a minute, and one that runs already when th
   const { play } = setUp()
   play(60, DESKTOP)
   t.is(play(5, playing), 'offered with 24 GB')
-  t.like(play(55, playing), { reason: 'its owner uses it' })
+  t.like(play(55, playing), { reason: 'its owner is using it' })
   const unknown = setUp()
   t.like(unknown.play(60, { utilisationPct: 40 }), { ownUse: '' }, 'where the driver tells no programs')
 })
@@ -118,7 +118,7 @@ test('a game that begins during a job keeps the next one away, and its owner is 
   play(60, DESKTOP)
   leased.add(UNIT.unit)
   t.like(play(5, { utilisationPct: 100, processes: [SHELL, JOB, GAME] }), {
-    ownUse: 'Orbit.exe, pid 400; the job there goes on; to end it: swarm provider pause --now'
+    ownUse: 'Orbit.exe, pid 400; the job on it keeps running; to stop it: swarm provider pause --now'
   })
   leased.clear()
   t.like(play(60, { utilisationPct: 60, processes: [SHELL, GAME] }), { ownUse: 'Orbit.exe, pid 400' })
@@ -132,7 +132,7 @@ test('a desktop that holds much memory for a minute lowers what is offered, in w
   t.is(play(65, { ...DESKTOP, memoryUsedMib: 7300 }), 'offered with 16 GB')
   t.deepEqual(changes, ['memory', 'memory'])
   t.is(play(5, DESKTOP), 'offered with 24 GB')
-  t.like(play(70, { ...DESKTOP, memoryUsedMib: 23_500 }), { reason: 'its owner uses it' })
+  t.like(play(70, { ...DESKTOP, memoryUsedMib: 23_500 }), { reason: 'its owner is using it' })
 })
 
 test('a job that asks for the whole memory of a GPU does not get one that a desktop has shrunk', (t) => {

@@ -12,5 +12,5 @@ test('a GPU that cannot have the wanted power limit is named with its range, and
   const found = await powerProblems(resources, '250W,1:50W', {
     powerProblem: async (limit) => await limits.problem(limit)
   })
-  t.deepEqual([...found], [['GPU-bbbbbbbb', 'its power limit can be 100 to 450 W, and not 50 (--power-limit)']])
+  t.deepEqual([...found], [['GPU-bbbbbbbb', 'its power limit must be between 100 and 450 W, not 50 (--power-limit)']])
 })

@@ -89,7 +89,7 @@ test('metadata reaches Ray with and without variables', (t) => {
 test('the summary says how a program ended, and names limits before exit codes', (t) => {
   const exit = { code: 1, signal: null, oomKilled: false, logLimitHit: false }
   t.is(summarise(exit, 800, MIB), 'exit code 1')
-  t.is(summarise({ ...exit, oomKilled: true }, 800, MIB), 'out of memory: cap 800 MiB')
+  t.is(summarise({ ...exit, oomKilled: true }, 800, MIB), 'out of memory: limit 800 MiB')
   t.is(
     summarise({ ...exit, code: 0, oomKilled: true }, 800, MIB),
     'exit code 0',
@@ -127,6 +127,6 @@ test('if Ray killed an actor for lack of memory, its message tells where', async
     const running = { stdin: new PassThrough(), exited } as unknown as SandboxProcess
     return await followDriver(running, { argv: [], env: {}, headAddress: '', logFile }, 800).exited
   }
-  t.like(await end(1), { oomKilled: true, starvedAddress: '100.64.0.2', summary: 'out of memory: cap 800 MiB' })
+  t.like(await end(1), { oomKilled: true, starvedAddress: '100.64.0.2', summary: 'out of memory: limit 800 MiB' })
   t.like(await end(0), { oomKilled: false, starvedAddress: undefined })
 })

@@ -53,7 +53,7 @@ test('output is compressed, hashed and limited, and a failure leaves neither fil
 test('a packer that sends nothing is killed', async (t) => {
   const held = { ...packer([], 0), stdout: new PassThrough() }
   await t.throwsAsync(receiveOutput(held, { file: join(await folder(t), 'out'), maxBytes: 100 }, 20), {
-    message: /nothing came for 0.02 s/
+    message: /no data received for 0.02 s/
   })
   t.true(held.killed.includes('SIGKILL'))
 })

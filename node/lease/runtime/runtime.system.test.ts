@@ -193,7 +193,7 @@ real(
       headAddress: HEAD,
       logFile: member.log('hungry.log')
     })
-    t.like(await hungry.exited, { oomKilled: true, summary: 'out of memory: cap 900 MiB' })
+    t.like(await hungry.exited, { oomKilled: true, summary: 'out of memory: limit 900 MiB' })
 
     const chatty = await member.ray.startDriver({
       argv: ['yes', 'line'],

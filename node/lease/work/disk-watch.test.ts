@@ -49,7 +49,7 @@ const FULL = [
     'freeMib',
     6_000,
     4_900,
-    /full but for 5000 MiB, and this lease has 35000 MiB/
+    /full except for a reserve of 5000 MiB, and this lease uses 35000 MiB/
   ],
   [
     'a lease is ended if the disk has no room for more files',
@@ -57,7 +57,7 @@ const FULL = [
     'freeFiles',
     60_000,
     40_000,
-    /room for only 40000 more files/
+    /inodes for only 40000 more files/
   ]
 ] as const
 
@@ -80,7 +80,7 @@ test('a lease with small folders is ended only if the disk stays full for three 
   await moreChecks(5)
   t.is(disk.failed, '')
   disk.freeMib = 100
-  t.regex(await full(), /this lease has 10 MiB/)
+  t.regex(await full(), /this lease uses 10 MiB/)
 })
 
 test('a program that fails on a full disk is told so at once, also while the files of another lease are removed', async (t) => {
@@ -106,16 +106,16 @@ test('while the files of a lease that filled the disk are removed, other leases 
   const culprit = await watch(t, () => 35_000, watches)
   const other = await watch(t, () => 3, watches)
   culprit.disk.freeMib = 100
-  t.regex(await culprit.full(), /this lease has 35000 MiB/)
+  t.regex(await culprit.full(), /this lease uses 35000 MiB/)
   other.disk.freeMib = 100
   await other.moreChecks(10)
   t.is(other.disk.failed, '')
   watches.clearingUntil = 0
-  t.regex(await other.full(), /this lease has 3 MiB/)
+  t.regex(await other.full(), /this lease uses 3 MiB/)
 })
 
 test('a lease leaves the owner what he wants for himself', async (t) => {
   const { disk, full } = await watch(t, () => 11_000, undefined, 30_000)
   disk.freeMib = 29_000
-  t.regex(await full(), /full but for 30000 MiB/)
+  t.regex(await full(), /full except for a reserve of 30000 MiB/)
 })

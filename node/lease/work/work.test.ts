@@ -69,8 +69,8 @@ test('a Python program on one member starts while Ray still does, and fails with
   await reported('workReady')
   work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
   while (!done.includes('before Ray')) await new Promise((resolve) => setImmediate(resolve))
-  ray.reject(new RayError(RayErrorCode.died, "Ray's node ended: raylet ended"))
-  t.like(await reported('workFailed'), { cause: 'not-started', detail: "Ray's node ended: raylet ended" })
+  ray.reject(new RayError(RayErrorCode.died, 'the Ray node exited: raylet ended'))
+  t.like(await reported('workFailed'), { cause: 'not-started', detail: 'the Ray node exited: raylet ended' })
 })
 
 for (const [why, gates] of [

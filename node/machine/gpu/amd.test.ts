@@ -109,6 +109,6 @@ test('GPUs without a driver, and those that Swarm cannot use, are told in words'
   put('0000:83:00.0', '0x120000', '0x1002')
   const both = await detectGpus({ ...places, platform: 'linux' })
   t.regex(both.problems.join('\n'), /^this machine has an NVIDIA GPU, but .*install the NVIDIA driver/)
-  t.regex(both.remarks.join('\n'), /^the AMD GPU is not offered: that needs ROCm/)
+  t.regex(both.remarks.join('\n'), /^the AMD GPU is not offered: it needs ROCm/)
   t.regex((await detectGpus({ platform: 'darwin' })).remarks.join('\n'), /^Apple's GPU cannot be offered/)
 })

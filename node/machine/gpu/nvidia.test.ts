@@ -178,7 +178,7 @@ const failures: Array<[before: string, code: number, said: RegExp]> = [
   [
     "NVIDIA-SMI has failed because it couldn't communicate with the NVIDIA driver. Make sure that the latest NVIDIA driver is installed and running.\n\n",
     9,
-    /driver does not run; restart/
+    /driver is not loaded; restart/
   ],
   [
     "NVIDIA-SMI couldn't find libnvidia-ml.so library in your system. Please make sure that the NVIDIA Display Driver is properly installed and present in your system.\n",
@@ -201,7 +201,7 @@ test('a driver without a card is no problem, and one whose card does not start i
   t.deepEqual(await detectNvidia(standIn(t, nothing)), { gpus: [], problems: [] })
   const driverFiles = { 'nvidia/gpus/0000:18:00.0/information': 'Model: \t\t Unknown\nDevice Minor: \t 0\n' }
   const { problems } = await detectNvidia(standIn(t, { ...nothing, driverFiles }))
-  t.regex(problems.join('\n'), /the driver sees 1 and can start none/)
+  t.regex(problems.join('\n'), /the driver sees 1 but cannot initialize any/)
 })
 
 test('a machine without nvidia-smi has no GPUs and no problem', async (t) => {

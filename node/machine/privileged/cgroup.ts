@@ -143,7 +143,10 @@ export class Cgroups {
   async destroy(path: string): Promise<void> {
     if (this.#folders(path).length === 0) return
     if (!(await until(() => this.#killOnce(path), KILL_MS, 4))) {
-      throw new PrivilegedError('destroy-incomplete', `processes in cgroup ${path} cannot be killed: look for state D in ps`)
+      throw new PrivilegedError(
+        'destroy-incomplete',
+        `processes in cgroup ${path} cannot be killed: look for state D in ps`
+      )
     }
     if (!(await until(() => this.#killOnce(path) && this.#removeOnce(path), REMOVE_MS, 4))) {
       throw new PrivilegedError('destroy-incomplete', `cgroup ${path} stays busy`)

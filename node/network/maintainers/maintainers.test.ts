@@ -36,7 +36,7 @@ test('a node has all versions of its package, so that it can give them to nodes 
 test('an expired file warns, and its seeds still count', (t) => {
   const clock = { ...systemClock, wallMs: () => first.file.endsAt + 1 }
   const keepers = open(t, { clock })
-  t.regex(keepers.warnings.join(), /good until .* The network goes on/)
+  t.regex(keepers.warnings.join(), /expired on .* The network keeps working/)
   t.is(keepers.sources(undefined, () => false).length, 1)
   t.deepEqual(open(t, {}).warnings, [])
 })

@@ -168,7 +168,9 @@ export class Maintainers {
   #known(): NetworkFiles {
     if (this.#files !== undefined) return this.#files
     const { network } = this.#options
-    throw new NetworkFileError(`the network ${network} has no maintainers known to this node: start the node with --network-file FILE`)
+    throw new NetworkFileError(
+      `the network ${network} has no maintainers known to this node: start the node with --network-file FILE`
+    )
   }
 
   /** Takes a file that the owner of this machine has got, and passes it on to others. @throws NetworkFileError */

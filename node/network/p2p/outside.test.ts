@@ -60,7 +60,7 @@ test('this test, which forgets everything, cannot open it, and neither can a pro
     console.log(openOutside(${JSON.stringify(start)}).closed)`
   const words = ['--input-type=module', '--eval', program]
   const { stdout } = await execa(process.execPath, words, { env: {}, extendEnv: false, cwd: '/', detached: true })
-  t.regex(stdout, /has started this node/)
+  t.regex(stdout, /this node was (not )?started by/)
 })
 
 test('the profile testnet and temporary data folders keep it closed', (t) => {

@@ -89,7 +89,7 @@ test('routers are told apart by the ports that they show and by what they let in
     mirrors,
     patient
   )
-  t.like(unsteady, { udp: 'none', problem: 'the router changes the port with each datagram' })
+  t.like(unsteady, { udp: 'none', problem: 'the NAT changes the port for each datagram' })
 })
 
 test('where no datagram comes back, UDP can do nothing', async (t) => {

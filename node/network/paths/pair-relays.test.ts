@@ -30,7 +30,7 @@ async function joinedWithinAnHour(
     find: () => named(reviews++).map((peer) => ({ peer, address: '127.0.0.1', port: 443, rttUs: 30_000 })),
     join: async ({ peer }) => {
       joined.push(peer)
-      if (refuses.includes(peer)) throw new Error('it relays as much as it can')
+      if (refuses.includes(peer)) throw new Error('it is at capacity')
       return await Promise.resolve({ address: '127.0.0.1', port: 1, bind: () => {}, close: () => {} })
     },
     port: { send: () => {}, listen: () => () => {} },

@@ -23,6 +23,6 @@ test('joining a relay fails if it starts anew before its port has answered', asy
   const join = relayJoiner({ openRelayStream, learn: () => {} }, new Uint8Array())
   await t.throwsAsync(
     join(relay, 'other', silent, () => {}),
-    { message: /no datagram comes back/ }
+    { message: /no UDP response/ }
   )
 })

@@ -132,8 +132,8 @@ test.serial('a relay serves only members of a job that all of them have granted,
   await refuses(/does not have both members/, join(requester, a, port))
   await refuses(/job is over/, join(a, b, port, commitBytes(requester, [a, b], {}, 2 * 3_600_000)))
   const forged = commitOf([grantOf(a, requester), { ...grantOf(a, requester), from: b.p2p.self }])
-  await refuses(/does not believe/, join(a, b, port, a.seal(forged)))
-  await refuses(/does not believe/, join(a, b, port, Buffer.from('no envelope')))
+  await refuses(/cannot verify/, join(a, b, port, a.seal(forged)))
+  await refuses(/cannot verify/, join(a, b, port, Buffer.from('no envelope')))
   const flood = Array.from({ length: 60 }, () =>
     join(a, b, port, Buffer.from('no envelope')).catch((error: Error) => error.message)
   )

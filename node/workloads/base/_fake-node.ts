@@ -129,7 +129,7 @@ export class FakeNode implements ReplicaNode {
 
   async openPort(job: string, { port }: PortTarget): Promise<Duplex> {
     const running = this.#running.get(job)
-    if (running?.port !== port) throw new Error(`nothing listens on port ${port} in ${job}`)
+    if (running?.port !== port) throw new Error(`nothing is listening on port ${port} in ${job}`)
     const refusal = this.away.has(job) ? 'unreachable' : this.refusal
     if (refusal !== undefined)
       throw new NodeError(NodeErrorCode.noPort, `the provider refuses: ${refusal}`, {

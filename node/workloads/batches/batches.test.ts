@@ -185,7 +185,7 @@ test('a batch whose service was stopped says so, and goes on when there is one a
   await services.stop('chat')
   while ((await services.list()).batches === undefined) await delay(5)
   t.like((await services.list()).batches?.[0], { batch: id, total: 2, done: 1 })
-  t.regex(JSON.stringify(await client.batches.retrieve(id)), /"waits":"no service has the model chat any more/)
+  t.regex(JSON.stringify(await client.batches.retrieve(id)), /"waits":"no service serves the model chat any more/)
   isOpen = true
   await begin({})
   t.like(await ended(client, id), { status: 'completed', request_counts: { completed: 2 }, waits: undefined })
@@ -223,7 +223,7 @@ test('a key sees its own files and batches, its limits count, and its batches an
   )
   const waits = async (): Promise<string | undefined> => (await services.view('chat')).batches?.[0]?.waits
   while ((await waits()) === undefined) await reached(anna, id, () => true)
-  t.regex((await waits()) ?? '', /7 tokens a day/)
+  t.regex((await waits()) ?? '', /7 tokens per day/)
   const { request_counts: counts } = await reached(anna, id, (batch) => batch.request_counts?.completed !== 0)
   t.is(counts?.completed, 1)
   await keys.remove('anna')

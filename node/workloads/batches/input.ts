@@ -47,7 +47,11 @@ export async function checkInput(
       const fault = model === undefined ? faultOf(found.model) : undefined
       if (fault !== undefined) fail('model_not_found', fault, 'body.model')
       else if (model !== undefined && found.model !== model)
-        fail('model_mismatch', `All requests in a batch must use the same model; the first uses ${model}.`, 'body.model')
+        fail(
+          'model_mismatch',
+          `All requests in a batch must use the same model; the first uses ${model}.`,
+          'body.model'
+        )
       model ??= fault === undefined ? found.model : undefined
     }
     if (errors.length >= MAX_ERRORS) break
@@ -99,6 +103,7 @@ function read({ bytes, number: line }: Line, endpoint: string): { customId: stri
   const { model, stream } = body as Record<string, unknown>
   if (model === undefined) return missed('body.model')
   if (typeof model !== 'string') return wrong('invalid_request', 'The model must be a string.', 'body.model')
-  if (stream === true) return wrong('invalid_request', 'A batch cannot stream: omit the stream parameter.', 'body.stream')
+  if (stream === true)
+    return wrong('invalid_request', 'A batch cannot stream: omit the stream parameter.', 'body.stream')
   return { customId, model }
 }

@@ -20,7 +20,9 @@ export const CreateSchema = z
     hyperparameters: HyperparametersSchema.nullish(),
     method: z
       .object({
-        type: z.literal('supervised', { error: 'must be supervised: preference and reinforcement fine-tuning are not supported' }),
+        type: z.literal('supervised', {
+          error: 'must be supervised: preference and reinforcement fine-tuning are not supported'
+        }),
         supervised: z.object({ hyperparameters: HyperparametersSchema.nullish() }).nullish()
       })
       .nullish(),

@@ -24,15 +24,15 @@ test('conversations and pairs of prompt and completion are examples, and empty l
 })
 
 for (const [line, message] of [
-  ['{"messages"', /^line 2 is no JSON: \{"messages"$/],
-  ['[]', /^line 2 is no JSON object/],
+  ['{"messages"', /^line 2 is not valid JSON: \{"messages"$/],
+  ['[]', /^line 2 is not a JSON object/],
   [{}, /^line 2 needs "messages"/],
   [{ messages: [] }, /^line 2 needs "messages"/],
   [
     { messages: [{ role: 'bot', content: '' }, assistant] },
-    /^line 2 has a wrong message 1: its role is "bot"; use one of system/
+    /^line 2 has an invalid message 1: its role is "bot"; use one of system/
   ],
-  [{ messages: [user, { role: 'assistant' }] }, /^line 2 has a wrong message 2: its "content" is no text/],
+  [{ messages: [user, { role: 'assistant' }] }, /^line 2 has an invalid message 2: its "content" is not a string/],
   [{ messages: [user] }, /^line 2 has no message with the role "assistant"/],
   [{ messages: [user, { ...assistant, weight: 0 }] }, /^line 2 has no message with the role "assistant"/]
 ] as const)

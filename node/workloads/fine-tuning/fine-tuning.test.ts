@@ -304,7 +304,7 @@ test('a failed program is reported with its last words, and an ended job cannot 
   const { status, error } = await ended(client, id)
   t.is(status, 'failed')
   t.regex(error?.message ?? '', /CUDA out of memory/)
-  await t.throwsAsync(client.fineTuning.jobs.cancel(id), { message: /has ended already: it is failed/ })
+  await t.throwsAsync(client.fineTuning.jobs.cancel(id), { message: /has already ended: it is failed/ })
 })
 
 test('a cancelled job stops, and its file is kept until then', async (t) => {
@@ -312,7 +312,7 @@ test('a cancelled job stops, and its file is kept until then', async (t) => {
   const client = await connect()
   const file = await upload(client)
   const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: file.id })
-  await t.throwsAsync(client.files.delete(file.id), { message: /learns from file-.*cancel it first/ })
+  await t.throwsAsync(client.files.delete(file.id), { message: /is training on file-.*cancel it first/ })
   t.is((await client.fineTuning.jobs.cancel(id)).status, 'cancelled')
   t.deepEqual(await client.files.delete(file.id), { id: file.id, object: 'file', deleted: true })
   t.false(node.running.some((one) => node.views.get(one)?.name === 'tune-chat'))
@@ -340,14 +340,19 @@ test("what cannot be done is refused with OpenAI's errors, which name the field"
     const error = await t.throwsAsync(asked, { instanceOf: OpenAI.APIError, message })
     t.like(error, { status, param, type: 'invalid_request_error' })
   }
-  await refused(jobs.create({ model: 'gpt-9', training_file }), 404, 'model', /no service gpt-9.*these can be: chat/)
-  await refused(jobs.create({ model: 'plain', training_file }), 400, 'model', /no section fineTuning/)
+  await refused(
+    jobs.create({ model: 'gpt-9', training_file }),
+    404,
+    'model',
+    /no service gpt-9.*these services can be fine-tuned: chat/
+  )
+  await refused(jobs.create({ model: 'plain', training_file }), 400, 'model', /no fineTuning section/)
   await refused(jobs.create({ model: 'chat', training_file: 'file-1' }), 404, 'training_file', /no file file-1/)
   await refused(jobs.create({ model: 'chat', training_file, suffix: 'a b' }), 400, 'suffix', /up to 64 letters/)
   await refused(jobs.retrieve('ftjob-1'), 404, 'id', /no fine-tuning job/)
   await refused(client.files.retrieve('../../x'), 404, 'id', /no file/)
   await refused(upload(client, ''), 400, 'file', /pirate.jsonl: the file has no examples/)
-  await refused(upload(client, `${LINES}{oops`), 400, 'file', /line 4 is no JSON: {oops/)
+  await refused(upload(client, `${LINES}{oops`), 400, 'file', /line 4 is not valid JSON: {oops/)
   const stranger = new OpenAI({ baseURL: client.baseURL, apiKey: 'wrong', maxRetries: 0 })
   await t.throwsAsync(stranger.files.list(), { instanceOf: OpenAI.AuthenticationError })
 })

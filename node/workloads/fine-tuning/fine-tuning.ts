@@ -139,7 +139,10 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const setups = this.#options.services.setups()
     const setup = setups.find(({ name }) => name === model)
     const tunable = setups.filter(({ tuning }) => tuning !== undefined).map(({ name }) => name)
-    const known = tunable.length === 0 ? 'no service can be fine-tuned yet' : `these services can be fine-tuned: ${tunable.join(', ')}`
+    const known =
+      tunable.length === 0
+        ? 'no service can be fine-tuned yet'
+        : `these services can be fine-tuned: ${tunable.join(', ')}`
     if (setup === undefined)
       throw new RefusedError(404, 'model_not_found', `there is no service ${model} to fine-tune; ${known}`, 'model')
     const { tuning } = setup

@@ -95,7 +95,7 @@ test('a program that fails for the first pieces ends the map', async (t) => {
   await begin(['1..1000'], ['./missing', '{}'])
   const { state, reason, failures } = await ended()
   t.is(state, 'failed')
-  t.regex(reason, /the first \d+ pieces have all failed: mend the program/)
+  t.regex(reason, /the first \d+ pieces all failed: fix the program/)
   t.regex(failures[0]?.reason ?? '', /exit code 127: .*missing cannot be started/)
 })
 
@@ -104,9 +104,9 @@ test('inputs that are not there are named, and nothing begins', async (t) => {
   write({ 'in/a': '' })
   for (const [input, message] of [
     ['on/*.wav', /no file matches 'on\/\*\.wav' in .+: check the pattern/],
-    ['in', /'in' is a folder: name its files, like 'in\/\*'/],
+    ['in', /'in' is a directory: pass its files, like 'in\/\*'/],
     ['in/b', /there is no file .+in\/b/],
-    ['9..1', /9\.\.1 counts down: write 1\.\.9/]
+    ['9..1', /9\.\.1 is a descending range: write 1\.\.9/]
   ] as const)
     await t.throwsAsync(async () => await begin([input], ['cat']), { message, code: 'ERR_MAP_INPUT' })
   t.deepEqual(await maps.list(), [])
@@ -172,7 +172,7 @@ test('as long as results cannot be stored, workers keep them, and the map says s
   write({ [join('..', 'results', 'files')]: 'a file where the folder should be' })
   await begin(['1..3'], ['sh', '-c', 'echo $1; echo $1 > "out $1"', '_', '{}'])
   const { note, done } = await until((view) => view.note !== '')
-  t.regex(note, /results cannot be stored .+: free some space; the workers keep them meanwhile/)
+  t.regex(note, /results cannot be stored .+: free some space; the workers keep them until then/)
   t.true(done <= 3)
   rmSync(join(output, 'files'))
   t.like(await ended(), { state: 'completed', done: 3, note: '' })
@@ -223,7 +223,7 @@ test('a map whose input has changed while the node was down says so, and the sam
   await stage.maps.open()
   const { state, reason } = await stage.maps.view('test')
   t.is(state, 'failed')
-  t.regex(reason, /lines\.txt has changed since the map began: enter the same command again/)
+  t.regex(reason, /lines\.txt has changed since the map started: run the same command again/)
   await stage.begin(['lines.txt'], command, { chunk: 1 })
   t.like(await stage.ended(), { state: 'completed', done: 4 })
 })

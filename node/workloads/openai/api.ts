@@ -94,7 +94,11 @@ async function jsonOf(request: Request): Promise<unknown> {
     return parseExactly(text)
   } catch (error) {
     if (error instanceof RoundedNumberError) throw new RefusedError(400, 'invalid_value', error.message)
-    throw new RefusedError(400, 'invalid_json', `the body is not valid JSON: ${jsonFault(text) ?? 'nobody can read it'}`)
+    throw new RefusedError(
+      400,
+      'invalid_json',
+      `the body is not valid JSON: ${jsonFault(text) ?? 'it cannot be parsed'}`
+    )
   }
 }
 

@@ -79,14 +79,18 @@ function checkMapInputs(steps: readonly Ordered[]): void {
   for (const { name, after, map, job } of steps) {
     if (map === undefined) continue
     if (job.result === 'provider')
-      throw wrong(`the results of the map ${name} are always downloaded to this machine: remove its \`result: provider\``)
+      throw wrong(
+        `the results of the map ${name} are always downloaded to this machine: remove its \`result: provider\``
+      )
     const unknown = after.find((other) => !steps.some((step) => step.name === other))
     if (unknown !== undefined)
       throw wrong(`the map ${name} runs after ${unknown}, which is not a step: a map can only wait for steps`)
     const from = map.inputs.map(inputOfStep)
     const [first] = from
     if (from.some((input) => input?.step !== first?.step))
-      throw wrong(`the map ${name} has inputs from several sources: use files from a single step, or no step's files at all`)
+      throw wrong(
+        `the map ${name} has inputs from several sources: use files from a single step, or no step's files at all`
+      )
     if (first === undefined) continue
     if (from.some((input) => input?.file === ''))
       throw wrong(`the map ${name} needs a file pattern, like job:${first.step}/*.txt`)

@@ -254,7 +254,7 @@ export class StepRun implements Run<StepsView> {
   async #checkContents({ name, job, contents }: SavedStep): Promise<void> {
     if (contents === undefined) return
     const names = this.setup.steps.map((step) => step.name)
-    const change = await changeSince(contents, this.#options.node, job, names).catch(() => 'what it reads')
+    const change = await changeSince(contents, this.#options.node, job, names).catch(() => 'its input')
     if (change === undefined) return
     await this.#change(name, (step) => ({ ...step, isStale: true }))
     await this.#warn([

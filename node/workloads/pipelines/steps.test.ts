@@ -92,7 +92,7 @@ test('a step reads the result of the job before, and the same steps again repeat
   t.is(node.submitted[0]?.result, 'provider')
   end('train', 'failed')
   const failed = await until('done failed skipped done')
-  t.deepEqual([failed.state, failed.steps[2]?.reason], ['failed', 'train has not ended well'])
+  t.deepEqual([failed.state, failed.steps[2]?.reason], ['failed', 'train did not succeed'])
   await begin('prepare', 'train < prepare', 'tell, train', 'apart')
   await until('done running waiting done', 4)
   end('train')
@@ -153,9 +153,9 @@ test('a circle, an unknown name and a name that is there twice are named before 
   const refuses = async (message: RegExp, ...steps: string[]): Promise<void> =>
     void (await t.throwsAsync(begin(...steps), { code: 'ERR_STEPS_ORDER', message }))
   await refuses(/in a circle: a → b → a/, 'a < b', 'b, a')
-  await refuses(/a waits for itself/, 'a, a')
+  await refuses(/a depends on itself/, 'a, a')
   await refuses(/b needs prepar, .* the steps are a, b/, 'a', 'b < prepar')
-  await refuses(/two steps are called a/, 'a', 'a')
+  await refuses(/two steps are named a/, 'a', 'a')
   t.deepEqual(node.submitted, [])
   await begin('a < earlier')
 })
@@ -210,10 +210,7 @@ test('a step that has read a data set which changed after the command is not reu
   end('prepare')
   await until('done running')
   end('train')
-  t.regex(
-    (await until('done done')).warnings?.join() ?? '',
-    /the data set corpus changed before the step train started/
-  )
+  t.regex((await until('done done')).warnings?.join() ?? '', /the dataset corpus changed before the step train started/)
   content = 'first'
   await steps.begin(submission)
   await until('done running', 3)

@@ -190,5 +190,5 @@ test('a comma too many is named, and not the model that nobody could read', asyn
   const answer = await ask('{\n"model": "chat",\n"messages": [],\n}')
   t.is(answer.status, 400)
   const { error } = (await answer.json()) as { error: { message: string } }
-  t.is(error.message, 'the body is no JSON: a comma too many at line 3, column 15')
+  t.is(error.message, 'the body is not valid JSON: an extra comma at line 3, column 15')
 })

@@ -47,12 +47,12 @@ test('an invitation is for one node, until it is withdrawn', async (t) => {
   const { anna, ben, keys, invite, clientOf } = await start(t)
   const invitation = await invite()
   await anna.services.joined.join(invitation, undefined, isTaken)
-  await t.throwsAsync(ben.services.joined.join(invitation, undefined, isTaken), { message: /another node uses it/ })
+  await t.throwsAsync(ben.services.joined.join(invitation, undefined, isTaken), { message: /another node is using it/ })
   t.deepEqual(ben.services.joined.all, [])
   const client = await clientOf(anna)
   await keys.remove('anna')
-  await t.throwsAsync(client.chat.completions.create({ model: 'chat', messages }), { message: /not valid any more/ })
-  await t.throwsAsync(ben.services.joined.join(invitation, undefined, isTaken), { message: /not valid any more/ })
+  await t.throwsAsync(client.chat.completions.create({ model: 'chat', messages }), { message: /no longer valid/ })
+  await t.throwsAsync(ben.services.joined.join(invitation, undefined, isTaken), { message: /no longer valid/ })
 })
 
 test('limits of an invitation reach the programs behind it, and its key opens no other door', async (t) => {
@@ -95,5 +95,5 @@ test('a changed or cut invitation is refused in words', async (t) => {
     invitation.replace('swarm-invitation-', 'swarm-invitation-A')
   ])
     await t.throwsAsync(join(text), { message: whole })
-  await t.throwsAsync(owner.services.joined.join(invitation, undefined, isTaken), { message: /from this node itself/ })
+  await t.throwsAsync(owner.services.joined.join(invitation, undefined, isTaken), { message: /created by this node/ })
 })

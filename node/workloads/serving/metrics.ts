@@ -81,7 +81,11 @@ export class Figures {
     TOKEN_S
   )
   readonly #whole = this.#histogram('e2e_request_latency_seconds', 'Time until the response is complete', REQUEST_S)
-  readonly #queue = this.#histogram('request_queue_time_seconds', 'Time until a replica received the request', REQUEST_S)
+  readonly #queue = this.#histogram(
+    'request_queue_time_seconds',
+    'Time until a replica received the request',
+    REQUEST_S
+  )
 
   /** Counts a request. @param key whose it is: '' for programs of this machine */
   begin(service: string, model: string, key: string): RequestFigures {

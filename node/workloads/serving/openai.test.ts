@@ -88,5 +88,5 @@ test('a request of 50 MB is answered, and a larger one than the limit is refused
   const { clientOf } = await start(t)
   const ask = async (bytes: number) => await clientOf().completions.create({ model: 'chat', prompt: 'x'.repeat(bytes) })
   t.is((await ask(50_000_000)).choices[0]?.text, SAID)
-  await t.throwsAsync(ask(70_000_000), { message: /413 a request can have 64 MiB at most/ })
+  await t.throwsAsync(ask(70_000_000), { message: /413 a request is limited to 64 MiB;/ })
 })

@@ -12,7 +12,7 @@ test('without room for a changed program beside the old one, the service says so
   await until(services, isReady)
   await begin({ env: { MODEL: 'other' } })
   const { note, replicas } = await until(services, ({ lacksRoom }) => lacksRoom === true)
-  t.regex(note, /no provider has room for the changed program .* `--replace`/)
+  t.regex(note, /no provider has room for the new version .* `--replace`/)
   t.like(replicas, [
     { job: 'j-1', state: 'ready' },
     {
@@ -68,7 +68,7 @@ test('after a pause the old program is back, and answers what waited, if the cha
   await until(services, ({ replicas }) => replicas.every(({ state }) => state !== 'ready'))
   const held = ask({ model: 'chat' })
   const { takenBack = '' } = await until(services, (view) => view.takenBack !== undefined)
-  t.regex(takenBack, /^it ended before it answered: exit code 1: no such model/)
+  t.regex(takenBack, /^it exited before becoming ready: exit code 1: no such model/)
   t.is((await held).status, 200)
   t.like(await until(services, isReady), { generation: 1 })
 })
@@ -84,7 +84,7 @@ test('a service rests without replicas, says how to wake it, and does so after a
   const refused = await ask({ model: 'tiny-llm' })
   t.is(refused.status, 503)
   t.like(await refused.json(), {
-    error: { code: 'service_resting', message: 'chat rests; `swarm serve scale chat 1` wakes it' }
+    error: { code: 'service_resting', message: 'chat is scaled to zero; `swarm serve scale chat 1` starts it' }
   })
   await services.close()
   const again = open()

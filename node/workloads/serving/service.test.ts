@@ -104,7 +104,7 @@ test('if nobody takes a changed program after a pause has begun for it, the old 
   await until(({ replicas }) => replicas.length === 1 && replicas[0]?.job === 'j-3' && replicas[0].state === 'waiting')
   skippedMs = 121_000
   const { takenBack = '' } = await until((view) => view.takenBack !== undefined)
-  t.regex(takenBack, /^no provider has taken it/)
+  t.regex(takenBack, /^no provider has accepted it/)
   node.room = 1
   t.like(await until(({ replicas }) => replicas.some(({ state }) => state === 'ready')), { generation: 1 })
 })

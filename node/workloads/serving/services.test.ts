@@ -15,7 +15,7 @@ test('a question goes to the service that its model names, under the name that t
   const unknown = await ask({ model: 'gpt-9' })
   t.is(unknown.status, 404)
   t.like(await unknown.json(), {
-    error: { code: 'model_not_found', message: 'no service has the model gpt-9: there are chat, tiny-llm' }
+    error: { code: 'model_not_found', message: 'no service serves the model gpt-9: the services are chat, tiny-llm' }
   })
   const { address } = await services.list()
   t.is((await ask({ model: 'chat' }, { path: `${new URL(address).origin}//v1//chat/completions` })).status, 200)
@@ -136,7 +136,7 @@ test('a program that ends three times before it answers is given up with its las
   const { node, services, begin, ask } = await setUp(t, (id) => () => node.end(id, 'failed', 'no such model'))
   await begin()
   const { note, failedJob } = await until(services, (view) => view.state === 'failed')
-  t.regex(note, /3 replicas in a row.*exit code 1: no such model \(`swarm job logs j-3` has all that it said\)/)
+  t.regex(note, /3 replicas in a row.*exit code 1: no such model \(`swarm job logs j-3` shows its full output\)/)
   t.is(failedJob, 'j-3')
   t.is(node.submitted.length, 3)
   t.like(await (await ask({ model: 'chat' })).json(), { error: { code: 'service_failed' } })
@@ -303,7 +303,7 @@ test('a model that is too large for all providers is told with its size and thei
   await until(services, ({ replicas }) => replicas.length === 1)
   node.end('j-1', 'no-provider')
   const { note } = await until(services, (view) => view.note.includes('the last one ended'))
-  t.regex(note, /no provider takes it: 2 × disk \(asked 30 MiB of data, have 24 MiB for data\)/)
+  t.regex(note, /no provider accepts it: 2 × disk \(asked 30 MiB of data, have 24 MiB for data\)/)
 })
 
 test('a service that fits no provider says so in words, and where to look', async (t) => {
@@ -313,7 +313,7 @@ test('a service that fits no provider says so in words, and where to look', asyn
   await until(services, ({ replicas }) => replicas.length === 1)
   node.end('j-1', 'no-provider')
   const { note } = await until(services, (view) => view.note.includes('the last one ended'))
-  t.regex(note, /no provider has what it needs \(`swarm providers` lists what there is\)/)
+  t.regex(note, /no provider meets its requirements \(`swarm providers` lists the providers\)/)
 })
 
 test('a service says that it waits for a provider, until it has one', async (t) => {
@@ -336,7 +336,7 @@ test('a program that opens no port, or whose health path fails, ends with what w
   const lastWords = async (): Promise<string> =>
     (await until(services, ({ note }) => note.includes('the last one'))).note
   await begin({ loadMs: 1 })
-  t.regex(await lastWords(), /port 8000 did not answer for \d+ s/)
+  t.regex(await lastWords(), /port 8000 did not respond for \d+ s/)
   await services.stop('chat')
   await begin({ loadMs: 1, health: '/ready' })
   t.regex(await lastWords(), /\/ready answered 404 at port 8000 for \d+ s/)

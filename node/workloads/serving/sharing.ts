@@ -52,7 +52,9 @@ export class Sharing {
   /** @throws EntryError UNKNOWN */
   async leave(name: string): Promise<void> {
     if (!(await this.#services.joined.leave(name)))
-      throw unknown(`this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`)
+      throw unknown(
+        `this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`
+      )
     await this.#services.settleAddress()
   }
 

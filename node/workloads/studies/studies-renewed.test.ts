@@ -41,7 +41,7 @@ test('a study that failed because of its program continues with the corrected on
   await studies.begin(submission({ trials: 4 }))
   const view = await until(studies, isOver)
   t.like(view, { state: 'completed', wanted: 4 })
-  t.regex(view.note, /^from trial \d on with the changed program folder; failed trials are repeated$/)
+  t.regex(view.note, /^from trial \d on with the changed program directory; failed trials are retried$/)
   t.true(view.trials.every(({ value }) => value !== undefined))
   t.deepEqual(
     view.trials.map(({ params }) => params).slice(0, failed.trials.length),
@@ -63,7 +63,7 @@ test('new trials of a running study use changed files if it is submitted again, 
   const asked = submission()
   const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements: '/needs.txt' }
   const renewed = await studies.begin({ ...asked, job })
-  t.regex(renewed.note, /^from trial \d+ on with the changed program folder, data, requirements$/)
+  t.regex(renewed.note, /^from trial \d+ on with the changed program directory, data, requirements$/)
   isHeld = false
   const { trials } = await until(studies, isOver)
   t.is(trials.length, 12)

@@ -27,7 +27,7 @@ export const example: Example = {
       check: ({ stderr, find }, expect) => {
         expect(
           'Swarm reports the memory limit',
-          stderr.includes(`out of memory: cap ${CAP_MIB} MiB`),
+          stderr.includes(`out of memory: limit ${CAP_MIB} MiB`),
           stderr.slice(-600)
         )
         expect('nothing was trained', find('stage.json').length === 0)

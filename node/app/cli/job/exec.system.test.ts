@@ -102,10 +102,10 @@ test('if the connection is lost, the session ends, and is told apart from the en
 test('a refusal is said in words, and nothing starts', async (t) => {
   const { node, exec, ended } = await setUp(t)
   node.onAttach = () => {
-    throw new NodeError(NodeErrorCode.notAttached, 'amber-newt lets nobody into running jobs')
+    throw new NodeError(NodeErrorCode.notAttached, 'amber-newt does not allow attaching to running jobs')
   }
   const refused = await exec(['--', 'true']).ended
-  t.like(refused, { code: 2, stdout: '', stderr: 'error: amber-newt lets nobody into running jobs\n' })
+  t.like(refused, { code: 2, stdout: '', stderr: 'error: amber-newt does not allow attaching to running jobs\n' })
   t.regex((await exec(['--rank', 'x']).ended).stderr, /--rank: 'x' is not a rank/)
   t.is(ended.length, 0)
 })

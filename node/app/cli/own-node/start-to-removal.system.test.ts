@@ -50,7 +50,7 @@ test('`swarm providers` starts a node, which keeps secrets, refuses wrong values
       promisify(execFile)('python3', ['-B', '-c', PYTHON_CLIENT], { cwd: workDir, env })
     ])
     for (const said of [stderr, ...clients.map((client) => client.stderr)])
-      t.regex(said, /left out \.ssh\/id_ed25519: [^]*left out of the data set d .*: \.netrc: /)
+      t.regex(said, /left out \.ssh\/id_ed25519: [^]*left out of the dataset d .*: \.netrc: /)
     t.is((await run('job', 'show', `\u202a${stdout.trim()}\u202c\r`)).code, 0)
     t.notRegex(readFileSync(join(dataDir, 'node.log'), 'utf8'), /Debugger listening|Starting inspector/)
   } finally {

@@ -33,7 +33,7 @@ test('a GPU that its owner uses is named with the program, and hours with their 
   const status = statusOf()
   status.provider.settings = {
     ...{ ...status.provider.settings, offering: true, leasesEndAt: new Date().setHours(23, 59) },
-    withheld: [{ unit: 'GPU-a', model: 'rtx4090', reason: 'its owner uses it', ownUse: 'blender, pid 7' }]
+    withheld: [{ unit: 'GPU-a', model: 'rtx4090', reason: 'its owner is using it', ownUse: 'blender, pid 7' }]
   }
   const fields = offer(out, status)
   t.is(fields['not offered'], 'rtx4090: its owner uses it (blender, pid 7)')

@@ -87,10 +87,15 @@ test('a connection that cannot be made is closed, and its reason is told once', 
   t.like(await next(), { type: 'running' })
   const working = node.onPort
   node.onPort = () => {
-    throw new NodeError(NodeErrorCode.noPort, 'nothing listens on port 8888')
+    throw new NodeError(NodeErrorCode.noPort, 'nothing is listening on port 8888')
   }
   for (const _ of [1, 2]) await t.throwsAsync(fetchText(local, '/'))
-  t.deepEqual(await next(), { type: 'refused', port: 8888, rank: undefined, reason: 'nothing listens on port 8888' })
+  t.deepEqual(await next(), {
+    type: 'refused',
+    port: 8888,
+    rank: undefined,
+    reason: 'nothing is listening on port 8888'
+  })
   node.onPort = working
   t.is(await fetchText(local, '/again'), 'you asked for /again')
   node.change({ phase: 'ended' })

@@ -44,7 +44,7 @@ test('a build that fails says why, and one without a builder or a Dockerfile say
   await t.throwsAsync(async () => await images.resolve(dir), { message: /has no Dockerfile: / })
   const bare = new Images({ dir: join(dir, 'bare'), env: { PATH: join(dir, 'app') } })
   t.teardown(() => bare.close())
-  await t.throwsAsync(async () => await bare.resolve(folder), { message: /install one of docker, podman and buildah/ })
+  await t.throwsAsync(async () => await bare.resolve(folder), { message: /install docker, podman or buildah/ })
 })
 
 test('a build ends when nobody waits for it any more', async (t) => {

@@ -101,7 +101,7 @@ test('a file that grows while it is read is refused with what to do', async (t) 
   const signal = Object.assign(new AbortController().signal, { throwIfAborted })
   await t.throwsAsync(async () => await images.resolve(file, signal), {
     code: 'ERR_IMAGE_FILE',
-    message: /changed while it was read: wait until it is complete/
+    message: /changed while it was read: wait until it is fully written/
   })
 })
 
@@ -145,10 +145,10 @@ test('a file that is no image, or broken, is refused with what to do', async (t)
   }
   t.regex(await said(tar.subarray(0, 2 * 2 ** 20)), /it ends in the middle of [0-9a-f]{64}\.tar/)
   t.regex(await said(gzipSync(tar).subarray(0, 5000)), /unexpected end of file/)
-  t.regex(await said(Buffer.from('<html>not found</html>'.repeat(100))), /it is no tar archive/)
+  t.regex(await said(Buffer.from('<html>not found</html>'.repeat(100))), /it is not a tar archive/)
   t.regex(await said(Buffer.alloc(0)), /it is empty/)
   t.regex(await said(LOWER), /`docker export`/)
-  t.regex(await said(Buffer.from('fd377a585a00', 'hex')), /unpack it first with `xz -dk /)
+  t.regex(await said(Buffer.from('fd377a585a00', 'hex')), /decompress it first with `xz -dk /)
   t.regex(
     await said(rawTar([{ path: 'manifest.json', content: '[{"Config":"../../x","Layers":[]}]' }])),
     /x is missing/

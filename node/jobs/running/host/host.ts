@@ -44,7 +44,9 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
   else if (process.getuid?.() !== 0)
-    host.missing.push('running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester')
+    host.missing.push(
+      'running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester'
+    )
   if (host.missing.length > 0) return host
   try {
     if (before?.isSwept === true) host.privileged = before.privileged
@@ -120,7 +122,8 @@ export function hostWarnings(
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
   warnings.push(...(resources?.problems ?? []))
   if (noBuilds !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${noBuilds}`)
-  if (gateMissing !== undefined) warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)
+  if (gateMissing !== undefined)
+    warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)
   if (imagesMissing !== undefined && !config.images.includes(NO_IMAGE))
     warnings.push(`jobs with a container image are rejected on this node: ${imagesMissing}`)
   if (egressMissing !== undefined) warnings.push(`jobs cannot reach the internet from here: ${egressMissing}`)

@@ -160,7 +160,9 @@ export class Hosting {
     if (this.#host.missing.length > 0) return
     this.#cards?.start()
     void this.#host.privileged?.keepReady?.(1).catch((error: Error) => {
-      this.#warnings = [`jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`]
+      this.#warnings = [
+        `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
+      ]
     })
   }
 

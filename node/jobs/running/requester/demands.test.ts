@@ -80,7 +80,7 @@ test('an image of NVIDIA names the CUDA version that the driver has to support, 
   const image = imageWith({ Env: ['PATH=/bin', 'NVIDIA_REQUIRE_CUDA=cuda>=12.8 brand=tesla,driver>=535,driver<536'] })
   const minCuda = async (given: Partial<GpuRequest>, of = image) =>
     (await demands(t, { needs: { ...needs, gpus: { ...gpus, ...given } } }, of)).all[0]
-  t.like(await minCuda({}), { needs: { gpus: { minCuda: '12.8' } }, driverReason: 'the image is made for CUDA 12.8' })
+  t.like(await minCuda({}), { needs: { gpus: { minCuda: '12.8' } }, driverReason: 'the image is built for CUDA 12.8' })
   t.like(await minCuda({ minCuda: '0' }), { needs: { gpus: { minCuda: '0' } }, driverReason: undefined })
   t.is((await minCuda({}, imageWith({})))?.needs.gpus?.minCuda, undefined)
   t.is((await demands(t, { needs }, image)).all[0]?.needs.gpus, undefined)

@@ -51,6 +51,6 @@ test('a provider that lets nobody in is reported at once, and so are jobs that a
   await t.throwsAsync(openNotebook(view, { open }, files), { message: /does not let/ })
   t.is(tries, 1)
   const noEnv = { env: async () => ({}) }
-  await t.throwsAsync(openNotebook(view, { open }, noEnv), { message: /is no notebook/ })
+  await t.throwsAsync(openNotebook(view, { open }, noEnv), { message: /is not a notebook/ })
   await t.throwsAsync(openNotebook({ ...view, phase: 'ended' }, { open }, files), { code: 'ERR_JOB_NOT_RUNNING' })
 })

@@ -15,7 +15,7 @@ test('a provider is found by its name or peer id, if somebody else fits', async 
   t.is(await memberToReplace(running(1), 'p2', finds('p1', 'p2', 'p3')), 'p2')
   await t.throwsAsync(memberToReplace(running(1), 'p2', finds('p1', 'p2')), { message: /^no other provider fits/ })
   await t.throwsAsync(memberToReplace(running(1), 'p7', finds('p3')), {
-    message: 'p7 is no provider of this job; it has p1, p2'
+    message: 'p7 is not a provider of this job; its providers are p1, p2'
   })
 })
 

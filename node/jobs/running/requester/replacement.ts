@@ -15,7 +15,9 @@ export async function memberToReplace(
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
   const member = members.find(({ name, peer }) => name === provider || peer === provider)
   if (member === undefined)
-    throw refused(`${provider} is not a provider of this job; its providers are ${members.map(({ name }) => name).join(', ')}`)
+    throw refused(
+      `${provider} is not a provider of this job; its providers are ${members.map(({ name }) => name).join(', ')}`
+    )
   if (spec.needs.minNodes < 1 || spec.maxRestarts === 0)
     throw refused(
       `job ${job} cannot restart, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job resume from its checkpoints, unless --restarts or the restarts setting is 0`

@@ -38,8 +38,8 @@ test('a provider that could not keep its files is not said to have ended', async
   t.deepEqual(
     providers.map(({ reason }) => reason),
     [
-      'its node could not keep the files that the program wrote: ENOSPC: no space left on device, write',
-      'its node ended before it had packed the files that the program wrote there'
+      'its node could not store the files that the program wrote: ENOSPC: no space left on device, write',
+      'its node stopped before packing the files that the program wrote there'
     ]
   )
 })

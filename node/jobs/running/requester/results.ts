@@ -70,7 +70,11 @@ async function unpackElsewhere(
         }
         return await fillFresh(...place, fetch).then(
           ({ folder }) => ({ ...row, folder }),
-          (error: Error) => ({ ...row, missing: true, reason: `the download from its provider failed: ${error.message}` })
+          (error: Error) => ({
+            ...row,
+            missing: true,
+            reason: `the download from its provider failed: ${error.message}`
+          })
         )
       }
       if (blobs.sizeOf(sha256, resultOwner(job)) === undefined) {

@@ -180,7 +180,7 @@ export class PackageLocks {
           await resolve(host, requirements, installed, { ...run, signal: heard })
         return await unlessSilent(env, signal, ask)
       })
-    const reason = 'queued behind other jobs\' requirements'
+    const reason = "queued behind other jobs' requirements"
     const lock = await this.#queue.run(digest, work, signal, () => emit('environment:waiting', { reason }))
     const text = formatLock(lock)
     await this.remember(digest, text, true, others, changes)

@@ -23,7 +23,9 @@ export function explainPip(
       return missing(problem, requirements, all, isForeign)
     case 'clash': {
       const text = causes(problem, requirements)
-      return new LayerError(LayerErrorCode.clash, `conflicting requirements: ${text}`, { isFinal: !text.includes(OF_HOST) })
+      return new LayerError(LayerErrorCode.clash, `conflicting requirements: ${text}`, {
+        isFinal: !text.includes(OF_HOST)
+      })
     }
     case 'hash':
       return new LayerError(

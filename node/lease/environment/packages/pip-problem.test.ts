@@ -23,7 +23,7 @@ ERROR: ResolutionImpossible: for help visit https://pip.pypa.io`)
   t.is(error.code, LayerErrorCode.clash)
   t.is(
     error.message,
-    "requirements clash: requirements, line 2: 'click<7' is asked for; Ray's own environment has click==8.5.1"
+    "conflicting requirements: requirements, line 2: 'click<7' is required; Ray's own environment has click==8.5.1"
   )
   t.true(error.isFinal)
   const deep =
@@ -49,10 +49,10 @@ The conflict is caused by:
       own
     ).message
   const line = `older.txt, line 2 allows only 'NumPy==1.26 ; python_version > "3"'`
-  t.is(clashWith('numpy==1.26'), `requirements clash: seaborn 1 depends on numpy>=2; ${line}`)
+  t.is(clashWith('numpy==1.26'), `conflicting requirements: seaborn 1 depends on numpy>=2; ${line}`)
   t.is(
     clashWith('numpy==1.26,==2.4.6'),
-    `requirements clash: seaborn 1 depends on numpy>=2; ${line}; Ray's own environment has numpy==2.4.6`
+    `conflicting requirements: seaborn 1 depends on numpy>=2; ${line}; Ray's own environment has numpy==2.4.6`
   )
   t.regex(clashWith('click==8.5.1'), /; Ray's own environment has click==8\.5\.1$/)
 })
@@ -75,16 +75,16 @@ The conflict is caused by:
 test('a missing package, a missing version and a package without wheels have different errors', (t) => {
   const none = explain(missing('pandas (from -r /build/requirements.txt (line 1))', 'none'))
   t.is(none.code, LayerErrorCode.missing)
-  t.is(none.message, "requirements, line 1: 'pandas': there is no such package at this provider’s index")
+  t.is(none.message, "requirements, line 1: 'pandas': there is no such package in this provider’s index")
   const other = explain(missing('click<7', '8.0, 8.1'), { all: ['8.1', '8.0'] })
-  t.is(other.message, "requirements, line 2: 'click<7': no such version; newest there: 8.1, 8.0")
+  t.is(other.message, "requirements, line 2: 'click<7': no such version; newest available: 8.1, 8.0")
   for (const [requirement, wheels, all] of [
     ['docopt==0.6.2', '0.7', ['0.7', '0.6.2']],
     ['pandas', 'none', ['1.0']]
   ] as const) {
     const source = explain(missing(requirement, wheels), { all })
     t.is(source.code, LayerErrorCode.sourceOnly)
-    t.regex(source.message, /line \d: '\S+': there is only a source package/)
+    t.regex(source.message, /line \d: '\S+': only a source distribution exists/)
   }
   const byOther = explain(missing('numpy<2 (from seaborn)', '2.4.6'))
   t.regex(byOther.message, /^requirements: 'numpy<2', needed by seaborn \(line 4\): no such version/)

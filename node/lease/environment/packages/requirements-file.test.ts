@@ -75,7 +75,7 @@ for (const [what, files, message] of [
   [
     'an address',
     { 'a.txt': 'a\n-c https://x/c.txt' },
-    /requirements, line 2: '-c https:\/\/x\/c\.txt': an address; download/
+    /requirements, line 2: '-c https:\/\/x\/c\.txt': URLs are not supported; download/
   ],
   [
     'Windows-1252',
@@ -83,11 +83,11 @@ for (const [what, files, message] of [
     /b\.txt, line 1: this is not UTF-8: save/
   ],
   ['a mistake in a file that is named', { 'a.txt': 'a\n-r b.txt', 'b.txt': 'b\n-e .' }, /^b\.txt, line 2: '-e \.': /],
-  ['a project file', { 'pyproject.toml': '[project]' }, /is no requirements file; make one with `uv export/],
+  ['a project file', { 'pyproject.toml': '[project]' }, /is not a requirements file; create one with `uv export/],
   [
     'a project file that is named',
     { 'a.txt': '-r uv.lock', 'uv.lock': '' },
-    /uv\.lock is no requirements file; make one with `uv export/
+    /uv\.lock is not a requirements file; create one with `uv export/
   ],
   [
     'a file that is too large',

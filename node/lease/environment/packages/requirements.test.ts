@@ -38,18 +38,21 @@ test('options, addresses and invalid requirements are refused with their line', 
     ['--index-url http://192.168.1.1/', /line 2: '--index-url http:\/\/192\.168\.1\.1\/': it names a package index/],
     ['--extra-index-url=https://download.pytorch.org/whl/cu126', /it names a package index, .* delete the line/],
     ['-ihttp://x/', /it names a package index/],
-    ['-f ./wheels', /it names a place with packages/],
-    ['-e .', /it installs a folder of yours: delete the line/],
-    ['--editable=git+https://github.com/a/b', /it installs a folder of yours/],
+    ['-f ./wheels', /it names a package location/],
+    ['-e .', /it installs a local directory: delete the line/],
+    ['--editable=git+https://github.com/a/b', /it installs a local directory/],
     ['--prefer-binary', /install wheels only/],
-    ['--pre', /write the version that you want/],
-    ['--use-feature=x', /options of pip are not accepted/],
-    ['numpy @ file:///croot/numpy_1/work/dist/numpy-1.26.4-cp312-cp312-linux_x86_64.whl', /a path of the machine/],
-    ['-c x[y]==1', /a constraint has no extras/],
-    ['evil @ https://example.org/evil-1.whl', /an address or path/],
-    ['git+https://example.org/x.git', /an address or path/],
-    ['./wheels/x.whl', /an address or path/],
-    ['.[dev]', /an address or path/],
+    ['--pre', /pin the version you want/],
+    ['--use-feature=x', /pip options are not accepted/],
+    [
+      'numpy @ file:///croot/numpy_1/work/dist/numpy-1.26.4-cp312-cp312-linux_x86_64.whl',
+      /a local path on the machine/
+    ],
+    ['-c x[y]==1', /a constraint cannot have extras/],
+    ['evil @ https://example.org/evil-1.whl', /a URL or path/],
+    ['git+https://example.org/x.git', /a URL or path/],
+    ['./wheels/x.whl', /a URL or path/],
+    ['.[dev]', /a URL or path/],
     ['-r', /it names no file/],
     ['torch[x', /not a requirement/],
     ['torch >= ', /not a requirement/],
@@ -146,11 +149,11 @@ test('a lock must not have another version of Ray, and what the base has already
   t.deepEqual(await beyond([numpy, entry('torch', '2')]), [entry('torch', '2')])
   const rebuilt = [entry('numpy', '2.4.6')]
   t.deepEqual(await entriesBeyondBase(rebuilt, base, { python: '/nowhere' }, { withoutRay: true }), rebuilt)
-  await t.throwsAsync(beyond([entry('ray', '2.60.0')]), { message: /ray==2\.60\.0 is another build/ })
+  await t.throwsAsync(beyond([entry('ray', '2.60.0')]), { message: /ray==2\.60\.0 is a different build/ })
   const clash = await t.throwsAsync(beyond([entry('ray', '2.50.0')]), { instanceOf: LayerError })
   t.is(clash?.code, LayerErrorCode.clash)
   t.true(clash?.isFinal)
-  t.regex(clash?.message ?? '', /ray==2\.50\.0 clashes with ray==2\.60\.0/)
+  t.regex(clash?.message ?? '', /ray==2\.50\.0 conflicts with ray==2\.60\.0/)
   const theirs = await t.throwsAsync(beyond([entry('ray', '2.50.0')], true), { instanceOf: LayerError })
   t.false(theirs?.isFinal, 'the provider that made the lock has another base')
 })

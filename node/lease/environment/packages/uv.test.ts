@@ -43,7 +43,7 @@ test('pip does what uv cannot do, and the reason is reported without addresses',
     return await withUv(host, (line) => lines.push(line), work, pip)
   }
   t.is(await use(undefined), 'by pip')
-  t.regex(lines.pop() ?? '', /^pip does it.*made without uv/)
+  t.regex(lines.pop() ?? '', /^using pip.*created without uv/)
 
   await mkdir(join(path, 'bin'))
   await writeFile(join(path, 'bin', 'uv'), '')
@@ -51,7 +51,7 @@ test('pip does what uv cannot do, and the reason is reported without addresses',
   t.is(await use(undefined, { PIP_NO_INDEX: '1' }), 'done --no-index')
   t.deepEqual(lines, [])
   t.is(await use('error: No solution\n  cause: Because x is not at https://u:p@index.corp/simple\n'), 'by pip')
-  t.is(lines.pop(), 'uv cannot do it, so pip tries: Because x is not at (an address)')
+  t.is(lines.pop(), 'uv failed, falling back to pip: Because x is not at (an address)')
 
   // pip would wait for the same index again. With another index it may still find everything.
   const refused = 'error: Request failed\n  cause: Connection refused (os error 111)\n'

@@ -113,7 +113,8 @@ class WishSearch {
     const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
     if (line === undefined) return false
     if (mayLoosen(line)) this.#loosen(line)
-    else if (barred !== undefined) this.giveUp(line, `it depends on ${barred}, which is not available from its declared source`)
+    else if (barred !== undefined)
+      this.giveUp(line, `it depends on ${barred}, which is not available from its declared source`)
     else this.giveUp(line, reasonOf(output).replace(/\.$/, ''))
     return true
   }

@@ -11,7 +11,7 @@ import { BASE_MODULES, provides } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
-const OWN_RAY = 'it is a custom build, and jobs use their provider\'s Ray'
+const OWN_RAY = "it is a custom build, and jobs use their provider's Ray"
 const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
 /** The packages of a job. */

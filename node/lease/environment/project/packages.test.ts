@@ -90,7 +90,7 @@ test('a program that installs packages by itself gets none twice', async (t) => 
   const dir = projectFolder(t, { 'requirements.txt': 'torch', 'train.py': 'import torch' })
   const { packages, unused } = await findProject(dir, ['sh', '-c', 'pip install -r requirements.txt; python train.py'])
   t.is(packages, undefined)
-  t.regex(unused?.why ?? '', /installs packages by itself/)
+  t.regex(unused?.why ?? '', /installs its own packages/)
 })
 
 test('packages below src are found, also by a script of the project', async (t) => {

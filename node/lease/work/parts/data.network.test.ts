@@ -222,7 +222,7 @@ test('a requester that is away is waited for, even before it has sent the list o
   t.deepEqual(failures, [])
 })
 
-test('a member that sent wrong bytes is not asked again, and the requester is still waited for', async (t) => {
+test('a member that sent corrupt data is not asked again, and the requester is still waited for', async (t) => {
   const set = await hashed(t, { 'a.bin': noise(100, 1) })
   const { data, begin, events, failures, emitted } = await lease(t, await cacheOf(t))
   let asks = 0
@@ -283,7 +283,7 @@ test('a changed file or wrong bytes fail the lease with a message that names dat
   const changed = await lease(t, await cacheOf(t))
   changed.begin([datasetOf(set)], new GatedSource('requester', set))
   await changed.emitted('data:failed')
-  t.regex(changed.failures[0]?.message ?? '', /^data set corpus: .*deep\/er\/b\.bin changed while it was read/)
+  t.regex(changed.failures[0]?.message ?? '', /^dataset corpus: .*deep\/er\/b\.bin changed while it was read/)
   t.like(changed.data.progress()[0], { state: 'failed' })
   await t.throwsAsync(access(join(changed.data.folder, 'corpus', '.complete')))
 
@@ -296,7 +296,7 @@ test('a changed file or wrong bytes fail the lease with a message that names dat
   const deceived = await lease(t, await cacheOf(t))
   deceived.begin([datasetOf(honest)], new GatedSource('mallory', lie))
   await deceived.emitted('data:failed')
-  t.regex(deceived.failures[0]?.message ?? '', /^data set corpus: .*mallory sent wrong bytes/)
+  t.regex(deceived.failures[0]?.message ?? '', /^dataset corpus: .*mallory sent corrupt data/)
   const evidence = deceived.events.find(({ event }) => event === 'transfer:liar')
   t.like(evidence, { peer: 'mallory', sha256: honest.sealed.digest })
 })
@@ -307,18 +307,18 @@ test('a full cache and a list of files with another size than agreed fail the le
   full.begin([datasetOf(set)], new GatedSource('requester', set))
   await full.emitted('data:failed')
   t.like(full.failures[0], { code: 'ERR_DATA_FULL' })
-  t.regex(full.failures[0]?.message ?? '', /data set corpus: cache full: 3 MiB more do not fit into 1 MiB/)
+  t.regex(full.failures[0]?.message ?? '', /dataset corpus: cache full: 3 MiB more would exceed the limit of 1 MiB/)
   const wrong = await lease(t, await cacheOf(t))
   wrong.begin([{ ...datasetOf(set), sizeBytes: 5 }], new GatedSource('requester', set))
   await wrong.emitted('data:failed')
-  t.regex(wrong.failures[0]?.message ?? '', /data set corpus: it has \d+ bytes, but 5 were agreed/)
+  t.regex(wrong.failures[0]?.message ?? '', /dataset corpus: it has \d+ bytes, but 5 were agreed/)
 })
 
 test('a full disk is a problem of the provider, so another one is tried', async (t) => {
   const [cache, set] = [await cacheOf(t), await hashed(t)]
   const full = await lease(t, cache)
   const blob = await cache.hold(set.sealed, 'other')
-  blob.write = async () => await Promise.reject(new BlobError(BlobErrorCode.diskFull, 'no room on the disk'))
+  blob.write = async () => await Promise.reject(new BlobError(BlobErrorCode.diskFull, 'not enough disk space'))
   full.begin([datasetOf(set)], new GatedSource('requester', set))
   await full.emitted('data:failed')
   t.is(dataCause(full.failures[0]!), EndCause.preparing)

@@ -3,7 +3,7 @@ import type { GpuFault } from '../../gpus/faults.ts'
 import { LeaseGpus } from './gpus.ts'
 
 const unit = { unit: 'GPU-a', model: 'rtx4090', vramMib: 1, memoryGb: 24, claimed: false, cpus: 1, memoryMib: 1 }
-const TEXT = 'a GPU of this provider (rtx4090) broke, which is no fault of the program: the GPU has fallen off the bus'
+const TEXT = "a GPU of this provider (rtx4090) failed, which is not the program's fault: the GPU has fallen off the bus"
 
 /** A lease on GPU-a. What is in `unread` comes with the next look at the log. */
 function lease() {

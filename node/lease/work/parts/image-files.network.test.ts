@@ -53,5 +53,5 @@ test('a provider takes layers of its requester, unless its owner named the regis
   t.is(await fetched(t, 'REGISTRY'), 'complete')
   t.is(await fetched(t, 'on,REGISTRY', false), 'complete')
   t.not(await fetched(t, 'REGISTRY', false), 'complete')
-  t.regex(await fetched(t, 'ghcr.io'), /owner of this provider allows no files from there/)
+  t.regex(await fetched(t, 'ghcr.io'), /owner of this provider does not allow downloads from that source/)
 })

@@ -165,7 +165,8 @@ export class LeaseImage {
 
   #fetch(wanted: Dataset): ArrivingSet {
     const set = this.#options.fetch(wanted)
-    if (set === undefined) throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not download images or system packages')
+    if (set === undefined)
+      throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not download images or system packages')
     return set
   }
 

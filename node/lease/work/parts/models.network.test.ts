@@ -92,7 +92,10 @@ test("what a provider's own hub does not have comes through the requester, if th
   t.is(data.progress()[0]?.fromMembersBytes, 0)
   const alone = await lease(t, hub, await cacheOf(t))
   alone.begin()
-  t.regex((await alone.failed).message, /127\.0\.0\.1:\d+ answers 401 for config\.json: this provider cannot have it/)
+  t.regex(
+    (await alone.failed).message,
+    /127\.0\.0\.1:\d+ answers 401 for config\.json: this provider cannot download it/
+  )
 })
 
 test("a gated model comes through the requester, whose token reaches neither a provider nor the hub's store of files", async (t) => {
@@ -106,7 +109,7 @@ test("a gated model comes through the requester, whose token reaches neither a p
     message: /is gated: accept its terms at .*\/a\/b; .*HF_TOKEN/
   })
   own.useToken('hf_other')
-  await t.throwsAsync(async () => await own.list('hf:a/b'), { message: /is gated: .*does not show it with your token/ })
+  await t.throwsAsync(async () => await own.list('hf:a/b'), { message: /is gated: .*your token has no access to it/ })
   own.useToken('hf_mine')
   const { manifest } = await own.list('hf:a/b')
   const gated = Object.assign(hub, { manifest, own: provider })
@@ -119,7 +122,7 @@ test("a gated model comes through the requester, whose token reaches neither a p
   t.deepEqual(hub.leaked, [])
   const alone = await lease(t, gated, await cacheOf(t))
   alone.begin()
-  t.regex((await alone.failed).message, /answers 401 for config\.json: this provider cannot have it/)
+  t.regex((await alone.failed).message, /answers 401 for config\.json: this provider cannot download it/)
 })
 
 test('while a busy hub is waited for, the requester is told why', async (t) => {
@@ -190,7 +193,7 @@ test('a hub that sends wrong bytes is a problem of this provider, so another one
   const { begin, failed } = await lease(t, await hubOf(t, { ...MODEL, wrong: { 'm.gguf': wrong } }), await cacheOf(t))
   begin()
   const error = await failed
-  t.regex(error.message, /^data set model: m\.gguf arrived with other bytes/)
+  t.regex(error.message, /^dataset model: m\.gguf does not match its digest/)
   t.is(dataCause(error), EndCause.preparing)
 })
 

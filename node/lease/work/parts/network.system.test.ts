@@ -106,7 +106,7 @@ real(`${NEEDS} a member that cannot reach another one says what is wrong at its 
   await t.throwsAsync(open.up(blocked), { message: /no path/ })
   t.like(await blocked.pair(open), {
     state: 'failed',
-    why: 'UDP is blocked here: let it out in the router or firewall'
+    why: 'UDP is blocked here: allow outbound UDP in the router or firewall'
   })
 })
 
@@ -125,7 +125,7 @@ real(`${NEEDS} members of an older version are joined as before`, async (t) => {
   const { members } = await gang(t, ['none', 'easy', 'none'], { old: [0, 1] })
   const [old, oldHome, recent] = members as [HomeMember, HomeMember, HomeMember]
   await Promise.all([old.up(recent), recent.up(old), oldHome.up(recent), recent.up(oldHome), old.up(oldHome)])
-  t.like(await recent.pair(old), { state: 'up', why: 'an older version, which answers no pings' })
+  t.like(await recent.pair(old), { state: 'up', why: 'an older version, which does not answer pings' })
 })
 
 for (const [who, router] of [

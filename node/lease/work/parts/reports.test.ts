@@ -60,7 +60,7 @@ test('a failure of watched work is reported, and Ray’s own error decides the c
 
 test('if Ray dies while it starts, the cause allows the provider to try again', async (t) => {
   const { reports, sent } = testReports()
-  const work = Promise.reject(new RayError(RayErrorCode.died, "Ray's node ended: raylet ended"))
+  const work = Promise.reject(new RayError(RayErrorCode.died, 'the Ray node exited: raylet ended'))
   reports.watch(work, EndCause.runtimeFailed)
   await t.throwsAsync(work)
   t.like(sent, [{ type: 'workFailed', cause: EndCause.notStarted }])

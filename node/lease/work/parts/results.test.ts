@@ -49,11 +49,11 @@ test('an output comes back without the working directory if that cannot be packe
   const asked: string[] = []
   const pack = async (withoutWork: string): Promise<void> => {
     asked.push(withoutWork)
-    if (withoutWork === '') throw new RayError(RayErrorCode.packFailed, 'the packer ended with 1')
+    if (withoutWork === '') throw new RayError(RayErrorCode.packFailed, 'the packer exited with 1')
   }
   const { results, notes } = resultsWith(pack)
   t.is(await results.keepOutput(), OUTPUT)
-  t.deepEqual([asked, notes], [['', 'the packer ended with 1'], []])
+  t.deepEqual([asked, notes], [['', 'the packer exited with 1'], []])
 })
 
 test('an output waits no longer than its node does', async (t) => {

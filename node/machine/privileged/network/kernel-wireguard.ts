@@ -37,7 +37,7 @@ export async function kernelSet(names: Names, lines: UapiLines, link = TUNNEL_LI
     if (String(cause).includes('in use')) {
       throw new PrivilegedError(
         'port-in-use',
-        'the tunnel\'s UDP port is in use: choose another range with --mesh-ports',
+        "the tunnel's UDP port is in use: choose another range with --mesh-ports",
         cause
       )
     }

@@ -23,10 +23,7 @@ export async function uapiSet(path: string, lines: UapiLines): Promise<void> {
   const errno = Number(/^errno=(-?[0-9]+)$/m.exec(answer)?.[1] ?? Number.NaN)
   if (errno === 0) return
   if (Math.abs(errno) === EADDRINUSE) {
-    throw new PrivilegedError(
-      'port-in-use',
-      'the tunnel\'s UDP port is in use: choose another range with --mesh-ports'
-    )
+    throw new PrivilegedError('port-in-use', "the tunnel's UDP port is in use: choose another range with --mesh-ports")
   }
   throw new PrivilegedError('device-failed', `the WireGuard device refused its settings (errno ${errno})`)
 }

@@ -110,7 +110,7 @@ test('of several lines the one that is up is taken, in whichever device and at w
 
 test('a router whose description lies on another host is not asked', async (t) => {
   const { port, asked } = await upnpRouter(t, 'localhost')
-  await t.throwsAsync(findUpnp(GATEWAY, AbortSignal.timeout(700), port), { message: /no router answers/ })
+  await t.throwsAsync(findUpnp(GATEWAY, AbortSignal.timeout(700), port), { message: /no router responded/ })
   t.is(asked(), 0)
 })
 

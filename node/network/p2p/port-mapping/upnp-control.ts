@@ -65,7 +65,7 @@ export async function http(
   let text = ''
   for await (const chunk of answer.setEncoding('utf8')) {
     text += chunk
-    if (text.length > MAX_ANSWER_BYTES) throw new Error('the router\'s response is too long')
+    if (text.length > MAX_ANSWER_BYTES) throw new Error("the router's response is too long")
   }
   return { status: answer.statusCode ?? 0, text }
 }

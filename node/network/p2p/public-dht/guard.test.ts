@@ -70,7 +70,7 @@ test('if no name resolves, no socket is opened, and people are told', async (t) 
   const dht = createPublicDht({ key: new Uint8Array(20), outside, host: offline })
   await dht.source.find(() => {}, new AbortController().signal)
   t.deepEqual(asked, [])
-  t.regex(dht.view().problem ?? '', /nobody answers/)
+  t.regex(dht.view().problem ?? '', /no response/)
 })
 
 test('nodes of the DHT cannot lead a search to the networks and services of this machine', (t) => {

@@ -114,5 +114,5 @@ test('nodes that do not answer end a search, and it is known that none did', asy
   const client = join()
   await dht.stop()
   t.deepEqual(await client.find(), [])
-  t.regex(client.view().problem ?? '', /nobody answers over UDP/)
+  t.regex(client.view().problem ?? '', /no response over UDP/)
 })

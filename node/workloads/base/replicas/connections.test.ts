@@ -83,7 +83,7 @@ test('a provider that opens no connection is given up soon for another one, and 
   const slow = connections.ask(asked)
   const res = await held.promise
   isSilent = true
-  await t.throwsAsync(connections.ask(asked), { message: /too long to connect/ })
+  await t.throwsAsync(connections.ask(asked), { message: /connection timed out/ })
   res.end('here')
   t.is((await slow).statusCode, 200)
 })
@@ -111,7 +111,7 @@ test.serial('in a burst, requests wait in line as long as connections are opened
   t.deepEqual(await burst(100), Array(60).fill(200))
   t.deepEqual(await burst(2_000), [
     ...Array(12).fill(200),
-    ...Array(48).fill('it takes too long to accept connections')
+    ...Array(48).fill('it did not accept the connection in time')
   ])
 })
 

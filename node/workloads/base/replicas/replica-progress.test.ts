@@ -16,7 +16,7 @@ test('a replica says what it does until it answers, and since when', (t) => {
   t.true(progress.note('placing', job({ phase: 'forming', preparing })))
   t.false(progress.note('placing', job({ phase: 'forming', preparing })))
   const { doing, sinceAt = 0 } = progress.view
-  t.is(doing, 'making the environment: unpacked 3 packages')
+  t.is(doing, 'building the environment: unpacked 3 packages')
   t.true(sinceAt > 100)
   progress.note('placing', job({ phase: 'forming', preparing: 'fetching model: 26 % of 8.0 GB' }))
   t.deepEqual(progress.view, { doing: 'fetching model: 26 % of 8.0 GB', sinceAt })

@@ -16,7 +16,7 @@ test('a pattern matches no credential file unless it names it, and that is repor
   )
   t.deepEqual(await found('../in/credentials.json'), ['in/credentials.json'])
   t.deepEqual(await found(`${dir}/.aws/*`), ['.aws/credentials'])
-  await t.throwsAsync(found('../in/c*'), { message: /is left out/ })
+  await t.throwsAsync(found('../in/c*'), { message: /is excluded/ })
   await writeSet(from, {
     '.swarmignore': /!\S+/.exec((await leftOutOfInputs(['../in/*'], { from })).join())?.[0] ?? ''
   })

@@ -35,7 +35,8 @@ export async function matches(
     else if (!(await filter.leavesOut(name, await realpath(path).catch(() => undefined)))) names.push(name)
   }
   const notes = [...skipped].map(
-    (place) => `${place} of the inputs '${pattern}': results are written there; to include it, name it explicitly in an input`
+    (place) =>
+      `${place} of the inputs '${pattern}': results are written there; to include it, name it explicitly in an input`
   )
   return { names, leftOut: [...filter.notes(), ...notes] }
 }

@@ -44,7 +44,7 @@ test('numbers work in arithmetic, and a word can be a whole shell line', (t) => 
 test('the placeholders of GNU parallel give parts of the name, and others get a warning', (t) => {
   const filled = fillCommand(['x', '{.}', '{/}', '{//}', '{/.}'], 'in.d/a b.tar.gz', true)
   t.deepEqual(filled, ['x', 'in.d/a b.tar', 'a b.tar.gz', 'in.d', 'a b.tar'])
-  t.regex(commandWarnings(['x', '{#}']).join(), /\{#\} stays as it is/)
+  t.regex(commandWarnings(['x', '{#}']).join(), /\{#\} is not replaced/)
   t.deepEqual(commandWarnings(['sh', '-c', 'echo ${#} {}; grep -E "a{2}"']), [])
 })
 

@@ -21,7 +21,7 @@ test('./ keeps a name from being a flag, and folders among the matches get a war
   const { write, begin, ended, output } = setUp(t)
   write({ '-n': 'a\n', 'sample/deep/b': 'b\n' })
   await begin(['./*', './-n'], ['cat', '{}'])
-  t.regex(String((await ended()).warnings), /'\.\/\*' matches the folder sample, and only files are pieces/)
+  t.regex(String((await ended()).warnings), /'\.\/\*' matches the directory sample, but only files can be pieces/)
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a\na\n')
   await t.throwsAsync(begin(['sample/*'], ['ls', '{}']), { message: /matches the folder sample\/deep/ })
 })

@@ -138,12 +138,13 @@ async function sourceOf(word: string, place: SourceOptions): Promise<Source> {
       else if (info.isDirectory()) folders.push(name)
     }
     if (folders.length > 0 && !word.includes('**')) {
-      const which = folders.length === 1 ? 'the folder' : `${folders.length} folders, such as`
+      const which = folders.length === 1 ? 'the directory' : `${folders.length} directories, such as`
       const problem = `'${word}' matches ${which} ${shownName(folders[0] ?? '')}, but only files can be pieces: to include files in subdirectories, add '${word.replace(/\/+$/, '')}/**/*'`
       if (files.length === 0 && leftOut.length === 0) throw wrong(problem)
       place.warn?.(problem)
     }
-    if (files.length === 0 && leftOut.length > 0) throw wrong(`everything that '${word}' matches is excluded: ${leftOut[0]}`)
+    if (files.length === 0 && leftOut.length > 0)
+      throw wrong(`everything that '${word}' matches is excluded: ${leftOut[0]}`)
     if (files.length === 0) throw wrong(`no file matches '${word}' in ${from}: check the pattern and the directory`)
     return { type: 'files', files }
   }
@@ -163,7 +164,8 @@ export async function leftOutOfInputs(words: readonly string[], place: PatternPl
 function numbersIn(word: string, from: string, to: string): Source {
   const [first, last] = [Number(from), Number(to)]
   if (first > last) throw wrong(`${word} is a descending range: write ${to}..${from}`)
-  if (last - first >= MAX_PIECES) throw wrong(`${word} has more than ${MAX_PIECES} pieces: process several inputs per piece`)
+  if (last - first >= MAX_PIECES)
+    throw wrong(`${word} has more than ${MAX_PIECES} pieces: process several inputs per piece`)
   return { type: 'numbers', first, last, width: /^0\d/.test(from) ? from.length : 0 }
 }
 

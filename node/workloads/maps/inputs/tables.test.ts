@@ -58,5 +58,5 @@ test('a pipe is refused as an input, and a dash gets a warning', async (t) => {
   const from = import.meta.dirname
   for (const word of ['/dev/stdin', '/dev/fd/63', '/proc/self/fd/11'])
     await t.throwsAsync(findSources([word], { from }), { message: /from a pipe/ })
-  t.regex(String(await inputWarnings(await findSources(['-'], { from }), from)), /gets it as a word/)
+  t.regex(String(await inputWarnings(await findSources(['-'], { from }), from)), /receives it as a plain string/)
 })

@@ -58,7 +58,7 @@ test('files of the user stay: a results.txt refuses the map, and the file of a p
   t.deepEqual([read(output, 'results.txt'), await maps.list()], ['mine', []])
   rmSync(join(output, 'results.txt'))
   await begin(['a'], COPY)
-  t.regex((await ended()).warnings?.join() ?? '', /a\.out was not written by this map and stays/)
+  t.regex((await ended()).warnings?.join() ?? '', /a\.out was not written by this map and was left in place/)
   t.deepEqual([read(output, 'files/a.out'), read(output, 'files/piece-1/a.out')], ['mine too', 'a\n'])
 })
 
@@ -72,7 +72,7 @@ test('a map starts no worker with a data set that has changed since it began, an
     data: [{ name: 'model' }]
   }
   await begin(['a'], [], { job: job as unknown as MapSubmission['job'] })
-  const message = /the data set model has changed since the map began: enter the same command again/
+  const message = /the dataset model has changed since the map started: run the same command again/
   t.regex((await ended()).reason, message)
   await t.throwsAsync(maps.resume('test'), { message })
   t.deepEqual(node.submitted, [])

@@ -189,7 +189,7 @@ test('after three workers in a row whose results cannot be collected, the map en
   await begin(['1..6'], ['echo', '{}'])
   const view = await ended()
   t.like(view, { state: 'failed', done: 0 })
-  t.regex(view.reason, /^3 workers in a row were given up, .* cannot be collected: the worker sends more/)
+  t.regex(view.reason, /^3 workers in a row were dropped, .* cannot be collected: the worker sent more/)
 })
 
 test('a worker whose results cannot be collected is given up with the reason, and another does its pieces', async (t) => {
@@ -198,7 +198,7 @@ test('a worker whose results cannot be collected is given up with the reason, an
   await begin(['7..7'], ['echo', '{}'])
   const view = await ended()
   t.like(view, { state: 'completed', done: 1 })
-  t.regex(String(view.warnings), /given up, because its results cannot be collected: the worker sends more/)
+  t.regex(String(view.warnings), /dropped, because its results cannot be collected: the worker sent more/)
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '7\n')
 })
 

@@ -65,7 +65,7 @@ test('the official client throws the error of a stream that broke', async (t) =>
     },
     { instanceOf: APIError }
   )
-  t.regex(error.message, /lost in the middle of its answer/)
+  t.regex(error.message, /lost in the middle of its response/)
 })
 
 test('an answer that ends with its connection is whole if the program is still there', async (t) => {

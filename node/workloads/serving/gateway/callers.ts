@@ -33,7 +33,7 @@ export async function findCaller(
 const NO_KEY = wrongKey('wrong API key: `swarm serve list` shows the right one, for OPENAI_API_KEY')
 const NO_GUEST_KEY = wrongKey('wrong API key: ask the owner of this service for one of your own')
 const WRONG_DOOR = wrongKey(
-  'this key only works on the node\'s own machine: create another one with `swarm serve key add`'
+  "this key only works on the node's own machine: create another one with `swarm serve key add`"
 )
 const EXPIRED: Refusal = {
   status: 401,

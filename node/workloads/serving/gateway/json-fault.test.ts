@@ -4,15 +4,15 @@ import { jsonFault } from './json-fault.ts'
 
 test('a fault is named with its place, in the words of somebody who writes by hand', (t) => {
   const faults: Record<string, string> = {
-    '{\n "model": "chat",\n "n": 1,\n}': 'a comma too many at line 3, column 8',
-    '{"stop": ["a",, "b"]}': 'a comma too many at line 1, column 14',
+    '{\n "model": "chat",\n "n": 1,\n}': 'an extra comma at line 3, column 8',
+    '{"stop": ["a",, "b"]}': 'an extra comma at line 1, column 14',
     '{"a": 1 "b": 2}': 'no comma at line 1, column 9',
     "{'a': 1}": '\' instead of " at line 1, column 2',
-    '{model: 1}': 'a name without quotes (model) at line 1, column 2',
-    '{"a": "one\ntwo"}': 'a text with a line break, a wrong backslash or no end at line 1, column 7',
-    '{"a": 1, // why\n "b": 2}': 'a comment, which JSON does not have, at line 1, column 10',
+    '{model: 1}': 'an unquoted key (model) at line 1, column 2',
+    '{"a": "one\ntwo"}': 'a string with a line break, an invalid escape or no closing quote at line 1, column 7',
+    '{"a": 1, // why\n "b": 2}': 'a comment, which JSON does not allow, at line 1, column 10',
     '{"a": [1, 2]': 'no } at its end',
-    '{"a": 1}}': 'something after its end, at line 1, column 9'
+    '{"a": 1}}': 'unexpected data after its end, at line 1, column 9'
   }
   for (const [text, fault] of Object.entries(faults)) t.is(jsonFault(text), fault)
 })

@@ -31,7 +31,7 @@ test('a model that two programs name is asked for by the name of its service', (
 
 test('a service that is called like its model is named once', (t) => {
   const refusal = findTarget('/v1/embeddings', { model: 'other' }, [service('tiny', ['tiny', 'tiny-v2'])])
-  t.is('message' in refusal ? refusal.message : '', 'no service has the model other: there are tiny, tiny-v2')
+  t.is('message' in refusal ? refusal.message : '', 'no service serves the model other: the services are tiny, tiny-v2')
 })
 
 test('a slash too many, from a base URL that ends in one, makes no other path', (t) => {

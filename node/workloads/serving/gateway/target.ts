@@ -94,7 +94,8 @@ export function namesOf(services: ReadonlyArray<Pick<Served, 'name' | 'models'>>
 
 export function unknownService(asked: string, services: readonly Served[]): Refusal {
   const names = namesOf(services)
-  const known = names.length === 0 ? 'no service is running; start one with swarm serve' : `the services are ${names.join(', ')}`
+  const known =
+    names.length === 0 ? 'no service is running; start one with swarm serve' : `the services are ${names.join(', ')}`
   const message = asked === '' ? `specify a model: ${known}` : `no service serves the model ${asked}: ${known}`
   return { status: asked === '' ? 400 : 404, code: asked === '' ? 'model_missing' : 'model_not_found', message }
 }

@@ -28,7 +28,7 @@ test('replicas start in the second second with too many requests for each, and n
   const wanted = (requests: number[]): number[] => follow(requests).map((decision) => decision.wanted)
   t.deepEqual(wanted([10, 10, 38, 38]), [1, 1, 1, 4])
   t.deepEqual(wanted([10, 10, 38, 10, 10]), [1, 1, 1, 1, 1])
-  t.is(follow([10, 38, 38]).at(-1)?.reason, '38 requests at a time')
+  t.is(follow([10, 38, 38]).at(-1)?.reason, '38 requests in flight')
 })
 
 test('each replica ends when it has not been needed for the idle time, and the reason says when that is', (t) => {
@@ -36,7 +36,7 @@ test('each replica ends when it has not been needed for the idle time, and the r
   const endedAfter = (replicas: number): number => decisions.findIndex(({ wanted }) => wanted < replicas) + 1
   t.is(endedAfter(8), 600)
   t.is(decisions[599]?.wanted, 3)
-  t.is(decisions[640]?.reason, '2 requests at a time; 1 would do, and the next one ends in 20 s')
+  t.is(decisions[640]?.reason, '2 requests in flight; 1 would be enough; the next replica stops in 20 s')
   t.is(endedAfter(3), 661)
   t.is(decisions.at(-1)?.wanted, 1)
 })
@@ -47,10 +47,10 @@ test('of replicas that take long to start there is one more than needed, unless 
   t.is(follow(constant(7, 20), slow).at(-1)?.wanted, 1)
   t.like(follow(constant(9, 20), slow).at(-1), {
     wanted: 2,
-    reason: '9 requests at a time; one replica is started before it is needed'
+    reason: '9 requests in flight; one replica is started ahead of demand'
   })
   t.is(follow(constant(19, 20), slow).at(-1)?.wanted, 3)
-  t.like(follow(constant(80, 20), slow).at(-1), { wanted: 8, reason: '80 requests at a time' }, 'all are in use')
+  t.like(follow(constant(80, 20), slow).at(-1), { wanted: 8, reason: '80 requests in flight' }, 'all are in use')
 })
 
 test('the last replica ends only if none has to be kept, and a request that waits starts one at once', (t) => {
@@ -68,10 +68,10 @@ test('a replica stays as long as there is a request now and then, however short'
 })
 
 test('neither the highest number nor the budget is exceeded, and the reason says which it is', (t) => {
-  t.like(follow(constant(500, 10)).at(-1), { wanted: 8, reason: '500 requests at a time; 8 is the most' })
+  t.like(follow(constant(500, 10)).at(-1), { wanted: 8, reason: '500 requests in flight; 8 is the maximum' })
   t.like(follow(constant(500, 10), { affordable: 3 }).at(-1), {
     wanted: 3,
-    reason: '500 requests at a time; the budget allows 3'
+    reason: '500 requests in flight; the budget allows 3'
   })
   t.is(follow([0], { affordable: 2, range: { min: 4, max: 8 } }, 4)[0]?.wanted, 2, 'not even for the least')
 })

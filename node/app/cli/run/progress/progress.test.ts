@@ -67,7 +67,9 @@ test('a job that waits says why, who calls and for how long, once however often 
     say('job:offered')
     say('job:refused', { of: 'jobOffer' })
   }
-  t.deepEqual(printed, ['all 7 providers are busy; you are called when one is free (waiting up to 10 min)'])
+  t.deepEqual(printed, [
+    'all 7 providers are busy; the job is queued and starts when one is free (waiting up to 10 min)'
+  ])
   say('job:awarded')
   say('job:offered')
   t.is(printed.length, 2)

@@ -47,8 +47,8 @@ test('a mistake in a file is refused with its line, and its text is never shown'
     ['A=1\ncanary\n', /a\.env, line 2: expected K=V or the name of an environment variable that is set$/],
     ['A="two\nlines"\nB: canary\n', /a\.env, line 3: expected K=V or /],
     ['KEY=-----BEGIN\nMII/canary==\n', /a\.env, line 2: invalid variable name before =/],
-    ['A=1\nB="canary" canary\n', /a\.env, line 2: there is more text after the closing quote$/],
-    ['A="canary\nB="canary"\n', /a\.env, line 1: there is more text after the closing quote$/]
+    ['A=1\nB="canary" canary\n', /a\.env, line 2: unexpected text after the closing quote$/],
+    ['A="canary\nB="canary"\n', /a\.env, line 1: unexpected text after the closing quote$/]
   ]
   for (const [text, message] of mistakes) {
     const error = t.throws(() => read(t, text), { instanceOf: SwarmError, message })

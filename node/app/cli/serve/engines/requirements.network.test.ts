@@ -108,7 +108,7 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
       readOnly: [],
       settings: async () => ({ env, readOnly: [] })
     }
-    const onProgress = (line: string): void => void (problem = line.replace(/^.*pip tries: /, ''))
+    const onProgress = (line: string): void => void (problem = line.replace(/^.*falling back to pip: /, ''))
     const run = { folder: dir, signal: AbortSignal.timeout(RESOLVE_MS), onProgress, withoutRay: true }
     const lock = await resolve(host, parseRequirements(takeIndexes(text).text), await readBase(environment!), run)
     return { versions: new Map(lock.map(({ name, version }) => [name, version])), report }
