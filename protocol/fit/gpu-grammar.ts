@@ -86,7 +86,7 @@ function parseCount(text: string, max: number): number {
   const count = Number(text)
   if (!/^\d+$/.test(text) || count < 1 || count > max) {
     const hint = /^\d{4}$/.test(text)
-      ? ` (a model is written with its line: RTX${text})`
+      ? ` (include the product line: RTX${text})`
       : /^\d{2,3}$/.test(text)
         ? ` (memory is written ${text}GB)`
         : ''
@@ -155,7 +155,7 @@ export function formatGpuRequest(request: GpuRequest): string {
 /** Parses one claim such as `A100:80GB:2`. The memory is optional if the model is sold with one size only. */
 function parseClaim(text: string): { model: string; memoryGb: number; count: number } {
   const { names, memory, count } = splitParts(text)
-  const accepted = 'MODEL:MEMORY:COUNT, like A100:80GB:2, several with commas'
+  const accepted = 'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas'
   if (names === '') throw new GpuGrammarError('gpus', text, accepted)
   const model = parseName(names)
   const sizes = marketedSizes(model)

@@ -82,5 +82,5 @@ export function hubMismatch(
   { hub = false }: Pick<Versions, 'hub'>
 ): Mismatch | undefined {
   if (!asked || hub) return undefined
-  return { code: RefusalCode.hub, field: 'hub', asked: 'data sets from a model hub', have: 'none' }
+  return { code: RefusalCode.hub, field: 'hub', asked: 'datasets from a model hub', have: 'none' }
 }

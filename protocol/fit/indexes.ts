@@ -50,7 +50,7 @@ export function indexesOf({ index = '', extraIndexes = [] }: IndexNeeds): string
 export function forbiddenIndex(needs: IndexNeeds, entries: readonly string[]): Mismatch | undefined {
   const url = indexesOf(needs).find((each) => allowedIndex(entries, each) === undefined)
   if (url === undefined) return undefined
-  return { code: RefusalCode.environment, field: 'index', asked: url, have: entries.join(',') || 'its own index alone' }
+  return { code: RefusalCode.environment, field: 'index', asked: url, have: entries.join(',') || 'only its own index' }
 }
 
 /** Why a bid does not fit: its provider is of an older version, which does not look at the job's indexes. */

@@ -7,7 +7,7 @@ export const RELAYS_NOTE = 'relays'
 
 /** What helps providers that cannot be joined, for people. */
 export const UDP_ADVICE =
-  'it helps if one of them lets UDP in (UPnP, or a forwarded port), or if a node with a public address joins the network and relays'
+  'allow inbound UDP on one of them (UPnP, or a forwarded port), or add a node with a public address to the network as a relay'
 
 /** What a provider says about UDP. An older version says nothing. */
 export type UdpWord = Pick<Bid, 'udp' | 'relays'>

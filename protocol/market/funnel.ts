@@ -55,7 +55,8 @@ export function describeFunnel(funnel: Funnel): string {
   if (funnel.excludedByVersions > 0)
     parts.push(`${funnel.excludedByVersions} excluded by Ray or Python version, or by architecture`)
   const { excludedByUdp = 0 } = funnel
-  if (excludedByUdp > 0) parts.push(`${excludedByUdp} excluded because UDP cannot join them (${UDP_ADVICE})`)
+  if (excludedByUdp > 0)
+    parts.push(`${excludedByUdp} excluded because they cannot reach each other over UDP (${UDP_ADVICE})`)
   if (funnel.excludedByFailure > 0) parts.push(`${funnel.excludedByFailure} excluded because they failed this job`)
   return parts.join(', ')
 }

@@ -60,10 +60,10 @@ export function exclusionsProblem(
   if (list.length > MAX_EXCLUSIONS)
     return { field: 'exclusions', reason: `are ${list.length}, at most ${MAX_EXCLUSIONS}` }
   if (new Set(list.map(({ peer }) => peer)).size < list.length)
-    return { field: 'exclusions', reason: 'name somebody twice' }
+    return { field: 'exclusions', reason: 'list a peer twice' }
   for (const { peer, why, untilMs, proof } of list) {
     if (keyOfPeer(peer) === undefined)
-      return { field: 'exclusions', reason: `name ${JSON.stringify(peer)}, which is no peer id` }
+      return { field: 'exclusions', reason: `name ${JSON.stringify(peer)}, which is not a peer id` }
     if (why.trim() === '' || why.length > MAX_WHY_CHARS)
       return {
         field: 'exclusions',

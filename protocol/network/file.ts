@@ -78,11 +78,11 @@ export function fileProblem(file: NetworkFile): Malformed | undefined {
       field: 'keepers',
       reason: `are ${keepers.length}, and a network needs ${MAINTAINERS.least} to ${MAINTAINERS.most}`
     }
-  if (new Set(keepers).size < keepers.length) return { field: 'keepers', reason: 'have one key twice' }
+  if (new Set(keepers).size < keepers.length) return { field: 'keepers', reason: 'contain a duplicate key' }
   if (threshold * 2 <= keepers.length || threshold >= keepers.length)
     return {
       field: 'threshold',
-      reason: `is ${threshold} of ${keepers.length}: more than half have to sign, and it must also work without one of them`
+      reason: `is ${threshold} of ${keepers.length}: more than half have to sign, and the threshold must be reachable with one maintainer missing`
     }
   if (seeds.length > MAX_SEEDS) return { field: 'seeds', reason: `are ${seeds.length}, at most ${MAX_SEEDS}` }
   const wrong = seeds.find(({ address }) => Number(SEED_PATTERN.exec(address)?.[1] ?? Infinity) > 65_535)
@@ -140,7 +140,7 @@ export function signersProblem(signed: SignedFile, by: NetworkFile, verify: Veri
   const whose = by.version === signed.file.version ? '' : ` of version ${by.version}`
   return {
     field: 'signatures',
-    reason: `do not suffice: ${count} so far, and ${by.threshold} of the ${by.keepers.length} keepers${whose} have to sign`
+    reason: `are not enough: ${count} so far, and ${by.threshold} of the ${by.maintainers.length} keepers${whose} have to sign`
   }
 }
 

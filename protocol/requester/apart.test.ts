@@ -108,5 +108,8 @@ test('bidders that cannot be joined do not end the search while others may still
     .receive('p2', bidOf({ udp: 'hard' }))
     .pass(1_200)
   t.like(alone.job(), { state: 'ended', outcome: { cause: 'no-provider' } })
-  t.regex(alone.job().outcome?.detail ?? '', /2 bids, 1 excluded because UDP cannot join them \(it helps if/)
+  t.regex(
+    alone.job().outcome?.detail ?? '',
+    /2 bids, 1 excluded because they cannot reach each other over UDP \(allow inbound UDP/
+  )
 })

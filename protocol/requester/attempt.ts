@@ -113,11 +113,11 @@ function failuresText(job: Job, failures: number): string {
   const { loss } = job
   return loss === undefined
     ? `${failures} attempts failed`
-    : `${loss.detail}; ${job.attempt - lastStarted(job)} attempts to start again failed`
+    : `${loss.detail}; ${job.attempt - lastStarted(job)} restart attempts failed`
 }
 
 function stoppedDetail(job: Job): string {
-  return job.loss === undefined && job.again !== true ? 'stopped before it started' : 'stopped before it started again'
+  return job.loss === undefined && job.again !== true ? 'stopped before it started' : 'stopped before it restarted'
 }
 
 /**

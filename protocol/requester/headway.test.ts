@@ -64,14 +64,14 @@ test('a job ends once ten restarts in a row got no further than an attempt befor
   t.is(script.job().state, 'finishing')
   t.is(
     end(script),
-    'given up after 11 restarts, because the last 10 got no further than an attempt before; --restarts N allows more'
+    'gave up after 11 restarts, because the last 10 made no progress over an earlier attempt; --restarts N allows more'
   )
 })
 
 test('a job may set how many such restarts are allowed', (t) => {
   const never = loseAndBeginAgain(running(0))
   t.is(never.job().state, 'finishing')
-  t.is(end(never), 'not started again, because --restarts is 0')
+  t.is(end(never), 'not restarted, because --restarts is 0')
   const once = loseAndBeginAgain(running(1))
   t.is(once.job().state, 'running')
   t.is(loseAndBeginAgain(once).job().state, 'finishing')

@@ -75,8 +75,8 @@ export function withGivenUp(turn: Turn, job: Job, outcome: Outcome): Outcome {
   if (!isGivenUp || job.fruitless === undefined || job.fruitless < most) return outcome
   const why =
     most === 0
-      ? 'not started again, because --restarts is 0'
-      : `given up after ${restartsOf(job)} restarts, because the last ${job.fruitless} got no further than an attempt before; --restarts N allows more`
+      ? 'not restarted, because --restarts is 0'
+      : `gave up after ${restartsOf(job)} restarts, because the last ${job.fruitless} made no progress over an earlier attempt; --restarts N allows more`
   return { ...outcome, detail: [outcome.detail, why].filter((part) => part !== '').join('; ') }
 }
 

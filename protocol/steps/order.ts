@@ -61,7 +61,7 @@ export function inOrder<S extends Pick<Step, 'name' | 'after'>>(steps: readonly 
     const next = steps.filter(
       ({ name, after }) => !placed.has(name) && after.every((before) => placed.has(before) || !known.has(before))
     )
-    if (next.length === 0) throw new Error('these steps wait for each other in a circle')
+    if (next.length === 0) throw new Error('these steps form a dependency cycle')
     for (const step of next) placed.add(step.name)
     ordered.push(...next)
   }

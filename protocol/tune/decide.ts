@@ -144,7 +144,7 @@ function halt({ number }: Trial, ends: 'stopped' | 'completed' | 'failed', reaso
 /** A trial that has reached `max` has reported everything and is only late to end, so it is complete. */
 function onSilence(plan: StudyPlan, trial: Trial, input: { forMs: number }): StudyRecord {
   const isAtMax = plan.asha !== undefined && (trial.reports.at(-1)?.step ?? -1) >= plan.asha.max
-  if (isAtMax) return halt(trial, 'completed', 'did not end by itself after its last step')
+  if (isAtMax) return halt(trial, 'completed', 'did not exit after its last step')
   return halt(trial, 'failed', silenceReason(plan, trial, input))
 }
 
@@ -202,7 +202,7 @@ function ended(
   const row = [...before.slice(-(plan.maxFailures - 1)), { phase: TrialPhase.failed }].slice(-plan.maxFailures)
   const hopeless = row.length >= plan.maxFailures && row.every(({ phase }) => phase === TrialPhase.failed)
   if (!hopeless) return records
-  const why = `${plan.maxFailures === 1 ? 'a trial' : `${plan.maxFailures} trials in a row`} failed, the last one: ${reason}; fix the cause, then run \`swarm tune\` with the same study file again to continue and repeat them`
+  const why = `${plan.maxFailures === 1 ? 'a trial' : `${plan.maxFailures} trials in a row`} failed, the last one: ${reason}; fix the cause, then run \`swarm tune\` with the same study file again to resume and retry them`
   return [...records, ...finished({ ...study, trials: study.trials.filter((one) => one !== trial) }, 'failed', why)]
 }
 

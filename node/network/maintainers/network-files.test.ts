@@ -18,7 +18,10 @@ test('what is refused is neither kept nor told, and the reason is for people', (
   const folder = scratch(t)
   const files = filesIn(folder)
   files.onChange(() => t.fail('nothing has changed'))
-  t.regex(files.take([version(2, {}, FIVE.slice(0, 2))]) ?? '', /2 so far, and 3 of the 5 keepers of version 1 have/)
+  t.regex(
+    files.take([version(2, {}, FIVE.slice(0, 2))]) ?? '',
+    /2 so far, and 3 of the 5 maintainers of version 1 have/
+  )
   t.regex(files.take([version(3)]) ?? '', /version 2 has to come first/)
   t.is(files.newest.version, 1)
   t.deepEqual(readdirSync(folder), [])

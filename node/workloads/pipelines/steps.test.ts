@@ -152,7 +152,7 @@ test('a circle, an unknown name and a name that is there twice are named before 
   const { node, begin } = setUp(t)
   const refuses = async (message: RegExp, ...steps: string[]): Promise<void> =>
     void (await t.throwsAsync(begin(...steps), { code: 'ERR_STEPS_ORDER', message }))
-  await refuses(/in a circle: a → b → a/, 'a < b', 'b, a')
+  await refuses(/dependency cycle: a → b → a/, 'a < b', 'b, a')
   await refuses(/a depends on itself/, 'a, a')
   await refuses(/b needs prepar, .* the steps are a, b/, 'a', 'b < prepar')
   await refuses(/two steps are named a/, 'a', 'a')

@@ -270,7 +270,7 @@ test('if no provider is left, the job ends with the cause of its loss and says w
     .receive('p1', leaseEnd(script, 'p1', { cause: EndCause.restarted }))
   for (let minute = 0; minute < 40 && script.job().state !== 'ended'; minute++) script.pass(60_000)
   t.like(script.job().outcome, { cause: 'driver-lost', peer: 'p1' })
-  t.regex(script.job().outcome?.detail ?? '', /\d+ attempts to start again failed, the last: 1 needed: /)
+  t.regex(script.job().outcome?.detail ?? '', /\d+ restart attempts failed, the last: 1 needed: /)
 })
 
 test('the copy of the result is asked for at the next delegate that is not lost', (t) => {

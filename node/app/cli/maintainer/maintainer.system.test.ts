@@ -66,7 +66,7 @@ test('keepers in three places begin a network, replace a lost key and exclude a 
   await json('anna', 'draft', 'ours-1.network', ...change)
   await run('anna', 'sign', 'ours-2.network')
   const first = readNetworkFile(fileOf('anna', 'ours-2.network'))
-  t.regex(node.take([first]) ?? '', /1 so far, and 2 of the 3 keepers of version 1/)
+  t.regex(node.take([first]) ?? '', /1 so far, and 2 of the 3 maintainers of version 1/)
   send('ours-2.network', 'anna', 'ben')
   t.like(await json('ben', 'sign', 'ours-2.network'), { signed: [anna, ben], isFinished: true })
   t.is(node.take([readNetworkFile(fileOf('ben', 'ours-2.network'))]), undefined)
