@@ -7,7 +7,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No other node answers on {{ $labels.instance }}
+          summary: No peer is responding on {{ $labels.instance }}
       - alert: SwarmNoRelay
         expr: swarm_alert{rule="no-relay"} == 1
         labels:
@@ -25,7 +25,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A GPU is not offered, because it fails its test or cannot be limited on {{ $labels.instance }}
+          summary: A GPU is not offered, because it failed its self-test or its power limit cannot be set on {{ $labels.instance }}
       - alert: SwarmDiskLow
         expr: swarm_alert{rule="disk-low"} == 1
         labels:
@@ -43,40 +43,40 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Most of the traffic of this month is used up on {{ $labels.instance }}
+          summary: The monthly traffic limit is nearly used up on {{ $labels.instance }}
       - alert: SwarmProviderFails
         expr: swarm_alert{rule="provider-fails"} == 1
         labels:
           severity: warning
         annotations:
-          summary: Several own jobs failed on one provider on {{ $labels.instance }}
+          summary: Several of your jobs failed on one provider on {{ $labels.instance }}
       - alert: SwarmFailsHere
         expr: swarm_alert{rule="fails-here"} == 1
         labels:
           severity: warning
         annotations:
-          summary: Several jobs of others failed on this machine on {{ $labels.instance }}
+          summary: Several jobs from other nodes failed on this machine on {{ $labels.instance }}
       - alert: SwarmJobWaits
         expr: swarm_alert{rule="job-waits"} == 1
         labels:
           severity: warning
         annotations:
-          summary: An own job waits for a provider on {{ $labels.instance }}
+          summary: One of your jobs is waiting for a provider on {{ $labels.instance }}
       - alert: SwarmGpusIdle
         expr: swarm_alert{rule="gpus-idle"} == 1
         labels:
           severity: warning
         annotations:
-          summary: The GPUs of an own job do nothing on {{ $labels.instance }}
+          summary: The GPUs of one of your jobs are idle on {{ $labels.instance }}
       - alert: SwarmNobodyComes
         expr: swarm_alert{rule="nobody-comes"} == 1
         labels:
           severity: info
         annotations:
-          summary: Nobody uses the machine, although it is offered on {{ $labels.instance }}
+          summary: The machine is offered but unused on {{ $labels.instance }}
       - alert: SwarmNewerVersion
         expr: swarm_alert{rule="newer-version"} == 1
         labels:
           severity: info
         annotations:
-          summary: A newer version is installed and does not run yet on {{ $labels.instance }}
+          summary: A newer version is installed but not running yet on {{ $labels.instance }}
