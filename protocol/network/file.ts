@@ -140,7 +140,7 @@ export function signersProblem(signed: SignedFile, by: NetworkFile, verify: Veri
   const whose = by.version === signed.file.version ? '' : ` of version ${by.version}`
   return {
     field: 'signatures',
-    reason: `are not enough: ${count} so far, and ${by.threshold} of the ${by.maintainers.length} keepers${whose} have to sign`
+    reason: `are not enough: ${count} so far, and ${by.threshold} of the ${by.keepers.length} maintainers${whose} have to sign`
   }
 }
 

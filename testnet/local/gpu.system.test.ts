@@ -80,7 +80,7 @@ onStage(
     machine.report(79, 'GPU has fallen off the bus.')
     const { code, stderr } = await training.ended
     t.not(code, 0)
-    t.regex(stderr, /a GPU of this provider \(rtx4090\) broke, .*fallen off the bus \(Xid 79\)/)
+    t.regex(stderr, /a GPU of this provider \(rtx4090\) failed, .*fallen off the bus \(Xid 79\)/)
     const tested = 'CUDA_ERROR_UNKNOWN (999)'
     await stage.event(
       provider,

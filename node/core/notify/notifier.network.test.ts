@@ -105,7 +105,7 @@ test('a success without all of its files is not told as a whole one', async (t) 
   await notifier.close()
   t.is(
     got[0]?.body['text'],
-    'train (j-1) has succeeded, but part of its result is missing: swarm job result j-1 names it'
+    'train (j-1) has succeeded, but part of its result is missing: swarm job result j-1 shows what is missing'
   )
 })
 
@@ -118,7 +118,7 @@ test('a redirect is not followed, and a refusal is not repeated', async (t) => {
   const { events, notifier } = follow({ targets: [`${url}/moved`, `${url}/gone`] })
   const reasons = failures(events, 2)
   events.emit({ event: 'provider:withdrawn', reason: 'its node is stopping' })
-  t.regex((await reasons).toSorted().join('\n'), /answers with 404\n.*redirect \(307\)/)
+  t.regex((await reasons).toSorted().join('\n'), /returned HTTP 404\n.*redirect \(307\)/)
   await notifier.close()
   t.deepEqual(elsewhere.got, [])
   t.deepEqual(got.map(({ path }) => path).toSorted(), ['/gone', '/moved'])
@@ -143,7 +143,7 @@ test('an address that does not answer has a deadline, and is not shown, since it
   const { events, notifier, end } = follow({ targets: [`${url}/silent?token=secret`], timeoutMs: 50 })
   const reasons = failures(events, 1)
   end()
-  t.regex((await reasons).join(''), /^127\.0\.0\.1:\d+: no answer within 0\.05 s$/)
+  t.regex((await reasons).join(''), /^127\.0\.0\.1:\d+: no response within 0\.05 s$/)
   await notifier.close()
 })
 

@@ -186,7 +186,7 @@ test('a source that only comes back to break off does not keep a fetch going', a
   const sources = [memorySource('dead', blob, { diesAfter: 0 }), memorySource('half', blob, { has: [0] })]
   // The clock runs three times as fast as the retries, of which there is one every 5 s in the end.
   const { fetch } = start(blob, sources, { monoMs: () => performance.now() * 3 })
-  await t.throwsAsync(fetch.done, { message: /1 of 2 chunks of a cannot be had: dead: connection lost/ })
+  await t.throwsAsync(fetch.done, { message: /1 of 2 chunks of a are unavailable: dead: connection lost/ })
 })
 
 test('a fetch ends if its signal aborts, its target fails or its listener throws', async (t) => {

@@ -86,7 +86,7 @@ test('a manifest with unsafe paths or chunk sizes is refused', (t) => {
   ])
     t.throws(() => seal(paths), { code: 'manifest' }, JSON.stringify(paths))
   const deep = Array.from({ length: 250 }, (_, path) => `${path}/${'a/'.repeat(500)}file`)
-  t.throws(() => seal(deep), { code: 'manifest', message: /more than 100000 folders/ })
+  t.throws(() => seal(deep), { code: 'manifest', message: /more than 100000 directories/ })
   t.throws(() => seal(['a'], [{ ...chunk, length: 17 * MIB }]), { code: 'manifest' })
   t.throws(() => seal(['a'], [{ ...chunk, length: 0 }]), { code: 'manifest' })
   t.throws(() => seal(['a'], [{ ...chunk, sha256: new Uint8Array(31) }]), { code: 'manifest' })

@@ -71,7 +71,7 @@ test('the route lists sets and files, serves files and ranges, and names what is
   const beyond = await fetch(`${url}/corpus/y.txt`, { headers: { range: 'bytes=10-' } })
   t.deepEqual([beyond.status, beyond.headers.get('content-range')], [416, 'bytes */10'])
   for (const [path, status, message] of [
-    ['other/', 404, /no data set other; this job has corpus/],
+    ['other/', 404, /no dataset other; this job has corpus/],
     ['corpus/z', 404, /no file z in the dataset corpus/],
     ['corpus/../y.txt', 404, /y\.txt/]
   ] as const) {

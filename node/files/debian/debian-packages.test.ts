@@ -51,7 +51,7 @@ test('a mirror that lacks the release or sends another list is named', async (t)
   t.teardown(() => (packages.close(), lost.close(), mirror.close()))
   const refused = async (from: DebianPackages, message: RegExp) =>
     await t.throwsAsync(from.resolve('git'), { code: 'ERR_APT_MIRROR', message })
-  await refused(lost, /answers 404 for dists\/bookworm\/Release.*SWARM_APT_MIRROR/)
+  await refused(lost, /returned HTTP 404 for dists\/bookworm\/Release.*SWARM_APT_MIRROR/)
   await packages.resolve('git')
   mirror.wrong.set(mirror.asked.at(-1)!, Buffer.from('another'))
   const other = open(mirror.url)

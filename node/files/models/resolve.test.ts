@@ -79,7 +79,7 @@ test('a busy hub is waited for as long as it says, unless that is too long', asy
   hub.busy = { 'retry-after': '7200' }
   await t.throwsAsync(async () => await models.list('hf:a/b'), {
     code: ModelErrorCode.hub,
-    message: /answers 429 for hf:a\/b: 127\.0\.0\.1:\d+ is busy for 720[01] s/
+    message: /returned HTTP 429 for hf:a\/b: 127\.0\.0\.1:\d+ is busy for 720[01] s/
   })
 })
 

@@ -92,7 +92,7 @@ test('a body that ends early, is too large or has another digest leaves no file'
     })()
   )
   await t.throwsAsync(store.receive(broken, 100), { message: /body is incomplete/ })
-  await t.throwsAsync(store.receive(Readable.from([randomBytes(101)]), 100), { message: /no room: 100 bytes/ })
+  await t.throwsAsync(store.receive(Readable.from([randomBytes(101)]), 100), { message: /is full: 100 bytes/ })
   await t.throwsAsync(store.receive(Readable.from([randomBytes(10)]), 100, { sha256: 'a'.repeat(64) }), {
     message: /are not/
   })
@@ -150,7 +150,7 @@ test('bodies that arrive at the same time share the free space', async (t) => {
   const first = slowBody('a'.repeat(300), 'b'.repeat(100))
   const coming = store.receive(first.body, 1000, { sizeBytes: 400 })
   const announced = Readable.from([Buffer.alloc(300)])
-  await refused(t, store.receive(announced, 1000, { sizeBytes: 300 }), 507, /no room: 200 bytes are left/)
+  await refused(t, store.receive(announced, 1000, { sizeBytes: 300 }), 507, /is full: 200 bytes are left/)
   t.false(announced.readableDidRead, 'refused before any of it was read')
   await first.begun
   await refused(t, store.receive(Readable.from([Buffer.alloc(100), Buffer.alloc(101)]), 1000), 507)

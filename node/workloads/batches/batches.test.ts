@@ -157,7 +157,7 @@ test('a cancelled batch keeps the answers that it has, and says which lines were
     ['a', 'b', 'c'].map((one) => line(one))
   )
   await reached(client, id, ({ request_counts: counts }) => counts?.completed === 1)
-  await t.throwsAsync(client.files.delete(file), { message: /reads file-.*cancel it first/ })
+  await t.throwsAsync(client.files.delete(file), { message: /is using file-.*cancel it first/ })
   t.is((await client.batches.cancel(id)).status, 'cancelling')
   const done = await ended(client, id)
   t.like(done, { status: 'cancelled', request_counts: { total: 3, completed: 1, failed: 0 } })

@@ -36,7 +36,7 @@ test('replicas follow the requests up and, once these are answered, down, and sa
   const answers = Array.from({ length: 9 }, async () => (await ask({ model: 'chat' })).status)
   const busy = await until(services, (view) => ready(view) === 3)
   t.like(busy, { wanted: 3, range: { min: 1, max: 3 } })
-  t.regex(busy.reason ?? '', /requests at a time/)
+  t.regex(busy.reason ?? '', /requests in flight/)
   answerAll()
   t.deepEqual(new Set(await Promise.all(answers)), new Set([200]))
   await until(services, ({ replicas }) => replicas.length === 1)

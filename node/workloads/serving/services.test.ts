@@ -339,7 +339,7 @@ test('a program that opens no port, or whose health path fails, ends with what w
   t.regex(await lastWords(), /port 8000 did not respond for \d+ s/)
   await services.stop('chat')
   await begin({ loadMs: 1, health: '/ready' })
-  t.regex(await lastWords(), /\/ready answered 404 at port 8000 for \d+ s/)
+  t.regex(await lastWords(), /\/ready returned HTTP 404 on port 8000 for \d+ s/)
 })
 
 test('the address closes with the last service, and opens again with the next one', async (t) => {

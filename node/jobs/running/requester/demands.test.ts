@@ -94,7 +94,7 @@ test('an image of Alpine gets no GPUs, because there is no CUDA for it', (t) => 
     'python:3.12-alpine3.20@sha256:ab',
     'redis:alpine'
   ])
-    t.throws(() => refuseWithGpus({ name: `docker.io/library/${name}` }), { message: /no CUDA/ }, name)
+    t.throws(() => refuseWithGpus({ name: `docker.io/library/${name}` }), { message: /CUDA does not support/ }, name)
   for (const name of ['library/python:3.12-slim', 'frolvlad/alpine-glibc:latest', 'me/alpineski:1'])
     t.notThrows(() => refuseWithGpus({ name: `docker.io/${name}` }), name)
 })

@@ -23,7 +23,7 @@ test('./ keeps a name from being a flag, and folders among the matches get a war
   await begin(['./*', './-n'], ['cat', '{}'])
   t.regex(String((await ended()).warnings), /'\.\/\*' matches the directory sample, but only files can be pieces/)
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a\na\n')
-  await t.throwsAsync(begin(['sample/*'], ['ls', '{}']), { message: /matches the folder sample\/deep/ })
+  await t.throwsAsync(begin(['sample/*'], ['ls', '{}']), { message: /matches the directory sample\/deep/ })
 })
 
 test('--chunk refuses a compressed file', async (t) => {

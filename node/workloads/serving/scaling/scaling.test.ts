@@ -64,7 +64,7 @@ test('a replica stays as long as there is a request now and then, however short'
   const seldom = Array.from({ length: 1200 }, (_, at) => (at % 60 === 0 ? 0.2 : 0))
   const decisions = follow(seldom, { range: { min: 0, max: 4 } })
   t.true(decisions.every(({ wanted }) => wanted === 1))
-  t.is(decisions[60]?.reason, 'less than one request at a time')
+  t.is(decisions[60]?.reason, 'less than one request in flight')
 })
 
 test('neither the highest number nor the budget is exceeded, and the reason says which it is', (t) => {
