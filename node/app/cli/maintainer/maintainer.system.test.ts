@@ -161,7 +161,7 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
   send('ours-1.network', 'anna', 'stranger')
   t.is((await run('anna', 'sign', 'ours-1.network')).code, 0)
   const wrong: Array<readonly [who: string, args: string[], said: RegExp]> = [
-    ['anna', ['new', 'ours', ...all], /already exists/],
+    ['anna', ['new', 'ours', ...all], /exists already/],
     ['anna', ['new', 'ours', ...all, '--strangers', '50'], /--strangers.*from 1 to 20/],
     ['anna', ['new', 'ours', ...all, '--threshold', '1'], /more than half have to sign/],
     ['anna', ['new', 'ours', ...all, '--seed', '203.0.113.7:4101'], /is not the address of a node/],
