@@ -209,7 +209,7 @@ test('a map does not go on in another folder, where its earlier results would be
   await begin(['1..2'], ['echo', '{}'])
   await ended()
   const again = async (): Promise<unknown> => await begin(['1..3'], ['echo', '{}'], { output: `${output}-2` })
-  await t.throwsAsync(again, { code: 'ERR_MAP_DIFFERS', message: /its results in .+results: name that folder/ })
+  await t.throwsAsync(again, { code: 'ERR_MAP_DIFFERS', message: /its results in .+results: pass that directory/ })
 })
 
 test('a map whose input has changed while the node was down says so, and the same command goes on with it', async (t) => {
