@@ -174,7 +174,10 @@ test('a name is added once, listed and removed, and the files stay', async (t) =
   const root = await writeSet(join(dir, 'set'), { 'a.bin': noise(100, 1) })
   await made.add('corpus', root, 5)
   await t.throwsAsync(made.add('corpus', root, 6), { code: 'ERR_DATA_NAME', message: /corpus is taken by .*set/ })
-  await t.throwsAsync(made.add('../x', root, 6), { code: 'ERR_DATA_NAME', message: /'\.\.\/x' is not a valid dataset name/ })
+  await t.throwsAsync(made.add('../x', root, 6), {
+    code: 'ERR_DATA_NAME',
+    message: /'\.\.\/x' is not a valid dataset name/
+  })
   t.deepEqual(made.names(), [{ name: 'corpus', path: root, addedAt: 5 }])
   t.is(made.path('corpus'), root)
   t.deepEqual(await made.inspect(root), { sizeBytes: 100, files: 1, unread: 0 })

@@ -21,15 +21,15 @@ export async function receive(files: ClientFiles, request: Request, owner: strin
   const file = { filename: '', purpose: '', owner, keptS: undefined as number | undefined }
   return await files.store(file, async (path) => {
     const { fields, upload } = await readForm(request, async (content) => await write(path, content))
-    if (upload === undefined) throw new RefusedError(400, 'invalid_request', 'the field file has no file', 'file')
+    if (upload === undefined) throw new RefusedError(400, 'invalid_request', 'the file field contains no file', 'file')
     const { filename, bytes } = upload
     file.filename = filename
     file.purpose = fields.get('purpose') ?? ''
     if (file.purpose === '')
-      throw new RefusedError(400, 'invalid_request', 'the field purpose is missing; use batch or fine-tune', 'purpose')
+      throw new RefusedError(400, 'invalid_request', 'the purpose field is missing; use batch or fine-tune', 'purpose')
     const isBatch = file.purpose === 'batch'
     if (owner !== '' && !isBatch)
-      throw new RefusedError(403, 'not_allowed', 'this API key takes only files with the purpose batch', 'purpose')
+      throw new RefusedError(403, 'not_allowed', 'this API key can only upload files with the purpose batch', 'purpose')
     const most = isBatch ? MAX_BATCH_BYTES : MAX_FILE_BYTES
     if (bytes > most) throw tooLarge(most)
     file.keptS = keptS(fields.get('expires_after[seconds]')) ?? (isBatch ? BATCH_FILE_S : undefined)
@@ -78,6 +78,6 @@ function keptS(written: string | undefined): number | undefined {
 }
 
 function tooLarge(maxBytes: number): RefusedError {
-  const message = `this can have ${maxBytes / MIB} MiB at most; split it into several files`
+  const message = `the upload is limited to ${maxBytes / MIB} MiB; split it into several files`
   return new RefusedError(413, 'file_too_large', message, 'file')
 }

@@ -60,7 +60,10 @@ test('a key reaches answers and models, and nothing with which an engine is mana
   const { address } = await services.list()
   const client = new OpenAI({ baseURL: address, apiKey: key, maxRetries: 0 })
   t.is((await client.models.retrieve('tiny-llm')).id, 'tiny-llm')
-  await t.throwsAsync(client.models.retrieve('a/b'), { instanceOf: OpenAI.NotFoundError, message: /the services are chat/ })
+  await t.throwsAsync(client.models.retrieve('a/b'), {
+    instanceOf: OpenAI.NotFoundError,
+    message: /the services are chat/
+  })
 })
 
 test('paths with another spelling are no way around that', (t) => {

@@ -99,7 +99,7 @@ test('one keeper alone can do nothing, and an expired file still leads on', asyn
   for (const key of ['x', 'y']) await run('mallory', 'sign', 'ours-2.network', '--key', key)
   const published = await run('mallory', 'publish', 'ours-2.network')
   t.is(published.code, 2)
-  t.regex(published.stderr, /incomplete.* 1 so far, and 2 of the 3 keepers of version 1/)
+  t.regex(published.stderr, /incomplete.* 1 so far, and 2 of the 3 maintainers of version 1/)
   t.not(node.take([readNetworkFile(fileOf('mallory', 'ours-2.network'))]), undefined)
 
   await json('anna', 'draft', fileOf('ben', 'ours-1.network'), '--without-keeper', mallory, ...added.slice(0, 2))
@@ -172,7 +172,7 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
     ['anna', ['check', 'nothing'], /cannot be read/],
     ['anna', ['sign', 'ours-1.network', '--key', 'nothing'], /there is no key/],
     ['anna', ['sign', 'other'], /you have already signed a different version 1/],
-    ['stranger', ['sign', 'ours-1.network'], /is not a keeper of the network ours/]
+    ['stranger', ['sign', 'ours-1.network'], /is not a maintainer of the network ours/]
   ]
   for (const [who, args, said] of wrong) {
     const { code, stderr } = await run(who, ...args)

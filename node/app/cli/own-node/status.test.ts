@@ -36,7 +36,7 @@ test('a GPU that its owner uses is named with the program, and hours with their 
     withheld: [{ unit: 'GPU-a', model: 'rtx4090', reason: 'its owner is using it', ownUse: 'blender, pid 7' }]
   }
   const fields = offer(out, status)
-  t.is(fields['not offered'], 'rtx4090: its owner uses it (blender, pid 7)')
+  t.is(fields['not offered'], 'rtx4090: its owner is using it (blender, pid 7)')
   t.is(fields['until'], '23:59; jobs must finish by then')
 })
 

@@ -63,7 +63,7 @@ export async function connect(
     bootstrap: config.bootstrap,
     datastore: peersFolder(config.dataDir, config.network),
     onUnwritten: (reason) =>
-      foundation.onUnwritten(`the peers that this node remembers cannot be written: ${reason.replace(/^Error: /, '')}`),
+      foundation.onUnwritten(`the peer store cannot be written: ${reason.replace(/^Error: /, '')}`),
     onStoreError: (reason) => events.emit({ event: 'peer-store:error', reason }),
     mdns: config.mdns,
     maxConnections: config.maxConnections,

@@ -33,7 +33,10 @@ The conflict is caused by:
     seaborn 1 depends on numpy<2
     The user requested (constraint) numpy==2.4.6
 `)
-  t.regex(deep.message, /conflicting requirements: seaborn 1 depends on numpy<2; Ray's own environment has numpy==2\.4\.6/)
+  t.regex(
+    deep.message,
+    /conflicting requirements: seaborn 1 depends on numpy<2; Ray's own environment has numpy==2\.4\.6/
+  )
 })
 
 test('the error for a clash with a constraint names the constraint’s file and line', (t) => {
