@@ -11,7 +11,7 @@ test('people read how two members reach each other, or why they do not', (t) => 
   t.is(words({ candidates: [{ kind: 'lan', ...at }] }), 'direct, found in the same network in 21 ms')
   t.is(words({ candidates: [{ kind: 'relay', relay: 'r', ...at }] }), 'relayed by kelp-puffin')
   t.is(words({ candidates: [{ kind: 'relay', relay: 'r', relayName: 'mint-ibex', ...at }] }), 'relayed by mint-ibex')
-  t.is(words({ state: 'failed', why: 'UDP is blocked here', candidates: [] }), 'no way: UDP is blocked here')
+  t.is(words({ state: 'failed', why: 'UDP is blocked here', candidates: [] }), 'no path: UDP is blocked here')
   t.is(words({ state: 'searching', used: undefined, candidates: [] }), 'searching')
 })
 
