@@ -41,7 +41,7 @@ test('keys and invitations are only for services that there are, and leaving onl
   await services.open()
   await begin()
   const { sharing } = services
-  const wrong = { message: 'this node has no service chta: there are chat', code: 'ERR_SERVICE_UNKNOWN' }
+  const wrong = { message: 'this node has no service chta: the services are chat', code: 'ERR_SERVICE_UNKNOWN' }
   await t.throwsAsync(sharing.addKey({ name: 'anna', services: ['chta'] }), wrong)
   await t.throwsAsync(sharing.invite('chta', { name: 'anna' }), wrong)
   await t.throwsAsync(sharing.leave('chat'), { code: 'ERR_SERVICE_UNKNOWN' })

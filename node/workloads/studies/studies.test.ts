@@ -262,7 +262,7 @@ test('a stopped study can continue with more trials, but not with another search
   t.deepEqual(node.running, [])
   await t.throwsAsync(studies.begin(submission({ mode: 'max' })), {
     code: 'ERR_STUDY_DIFFERS',
-    message: /has another mode/
+    message: /with a different mode/
   })
   await studies.begin({ ...submission({ trials: 15 }), env: { SECRET: 'renewed' } })
   const view = await until(studies, isOver)
