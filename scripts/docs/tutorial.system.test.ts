@@ -31,12 +31,7 @@ function missingLines(shown: string, output: string): string[] {
   return linesOf(shown)
     .filter((line) => line !== '' && line !== '…')
     .filter((line) => {
-      const pattern = new RegExp(
-        `^${line
-          .split('…')
-          .map((part) => RegExp.escape(part))
-          .join('.*')}$`
-      )
+      const pattern = new RegExp(`^${line.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&').replaceAll('…', '.*')}$`)
       const at = lines.findIndex((printed) => pattern.test(printed))
       lines.splice(0, at + 1)
       return at === -1
