@@ -20,7 +20,7 @@ const DEADLINE = ['--deadline <TIME>', 'stop jobs that are still running after t
 
 const FIRST_STEPS = `
 First steps:
-  swarm start                              join the network, offer this machine
+  swarm start                              start a node and offer this machine
   swarm run --nodes 2 -- python train.py   run a program on two providers
   swarm providers --gpus A100:40GB         list providers with this GPU
   swarm doctor                             check this machine for problems`
@@ -55,7 +55,7 @@ function addJobGroup(program: Command): void {
     .runs(() => import('./providers.ts'), 'showProviders')
     .optionsGroup('Output:')
     .option('--limit <N>', 'maximum number of providers to list (default: 32)')
-    .option('-w, --wide', 'show full peer ids, disk, driver, compute capability and utilization')
+    .option('-w, --wide', 'show full peer IDs, disk, driver, compute capability and utilization')
     .option('--measure', 'benchmark providers whose speed this node does not know yet (takes a few seconds)')
   addDataCommands(program)
   add('ssh-config', 'print ~/.ssh/config entries for scp, rsync and editors')
@@ -148,7 +148,7 @@ function addNotebookCommand(program: Command): void {
   const notebook = below(program)('notebook', 'start JupyterLab on a provider, or reconnect to it')
     .runs(() => import('./notebook/notebook.ts'), 'openNotebook')
     .usage('[flags]\n       swarm notebook JOB')
-    .argument('[job]', 'id, id prefix or name of a running notebook')
+    .argument('[job]', 'id, ID prefix or name of a running notebook')
     .optionsGroup(COMMON_GROUP)
     .option('--idle <TIME>', 'stop after this long with no busy kernel and no open browser tab (default: 30m)')
     .option('--no-browser', 'print the URL without opening a browser')
@@ -199,8 +199,12 @@ function addProviderCommands(program: Command): void {
   add('set', 'change what this machine offers')
     .runs(load, 'setProvider')
     .optionsGroup('Access:')
-    .option('--allow <PEERS>', 'also accept jobs from: me (nobody else), friends, everyone, or peer ids', several)
-    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer ids', several)
+    .option(
+      '--allow <PEERS>',
+      'accept jobs from: me (nobody else), friends, everyone, or peer IDs, which are added to the current list',
+      several
+    )
+    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer IDs', several)
     .option('--offer', 'offer this machine to the network')
     .option('--no-offer', 'stop offering this machine; running jobs continue')
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
@@ -208,11 +212,14 @@ function addProviderCommands(program: Command): void {
     .optionsGroup('Listing:')
     .option('--price <CREDITS>', 'price per GPU hour')
     .option('--region <REGION>', 'region of this machine')
-    .option('--name <NAME>', 'display name, shown next to the peer id')
+    .option('--name <NAME>', 'display name, shown next to the peer ID')
     .optionsGroup('Limits:')
     .option('--max-term <TIME>', 'maximum lease duration, like 24h')
-    .option('--hours <HOURS>', 'when to accept jobs, like 22-8 or mon-fri 18-8, sat-sun; `always` removes the schedule')
-    .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` keeps the limit that the GPU has')
+    .option(
+      '--hours <HOURS>',
+      'when to accept jobs, like 22-8 or "mon-fri 18-8, sat-sun"; `always` removes the schedule'
+    )
+    .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` leaves it unchanged')
     .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
     .option('--max-archive <MIB>', 'maximum size of a packed working directory, in MiB')
   add('pause', "stop accepting other people's jobs; the pause persists across restarts")
@@ -230,7 +237,7 @@ function addProviderCommands(program: Command): void {
   )
   add('end', "stop someone else's job on this machine, after a grace period")
     .runs(pause, 'endJob')
-    .argument('<job>', 'job id or id prefix')
+    .argument('<job>', 'job ID or ID prefix')
 }
 
 function addDataCommands(program: Command): void {

@@ -12,7 +12,7 @@ export interface JobFields {
   minNodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
-  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
@@ -38,9 +38,9 @@ export interface JobFields {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
-  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
@@ -62,13 +62,13 @@ export interface JobFields {
   prefer?: 'fast' | 'cheap' | undefined
   /** deadline, like 18:00 or 3h; selects the cheapest provider that can meet it */
   by?: string | undefined
-  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
+  /** label that groups similar jobs for run time estimates (default: derived from the program and requirements) */
   family?: string | undefined
   /** start only after this job has succeeded */
   after?: string | Array<string> | undefined
   /** if all matching providers are busy, stay queued for up to this long */
   wait?: string | undefined
-  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
+  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
   timeouts?:
     | {
         /** timeout for collecting bids (default: 3s) */
@@ -77,7 +77,7 @@ export interface JobFields {
         prepare?: string | undefined
         /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
+        /** how long providers keep the job running while your node is offline (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
@@ -97,7 +97,7 @@ export interface JobFields {
   output?: string | undefined
   /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
   note?: string | undefined
-  /** where to send a notification when the job finishes: desktop, a web address like https://ntfy.sh/my-topic, a program with its arguments, or none (default: the notify setting) */
+  /** where to send a notification when the job finishes: desktop, a webhook URL like https://ntfy.sh/my-topic, a program with its arguments, or none (default: the notify setting) */
   notify?: string | Array<string> | undefined
 }
 
@@ -105,7 +105,7 @@ export interface JobFields {
 export interface TrialJob {
   /** program and arguments; a string is split on spaces, except inside quotes */
   command?: string | Array<string | number | boolean> | undefined
-  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
@@ -131,9 +131,9 @@ export interface TrialJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
-  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
@@ -155,9 +155,9 @@ export interface TrialJob {
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
+  /** label that groups similar jobs for run time estimates (default: derived from the program and requirements) */
   family?: string | undefined
-  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
+  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
   timeouts?:
     | {
         /** timeout for collecting bids (default: 3s) */
@@ -166,7 +166,7 @@ export interface TrialJob {
         prepare?: string | undefined
         /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
+        /** how long providers keep the job running while your node is offline (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
@@ -188,7 +188,7 @@ export interface ReplicaJob {
   nodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
-  /** GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only) */
+  /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
   cpus?: number | undefined
@@ -214,9 +214,9 @@ export interface ReplicaJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from) */
+  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
-  /** project dependency group to install, like dev (default: the smallest one that the program imports from) */
+  /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
@@ -238,9 +238,9 @@ export interface ReplicaJob {
   prefer?: 'fast' | 'cheap' | undefined
   /** has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap */
   by?: string | undefined
-  /** label for runs whose speeds are comparable (default: derived from the program and requirements) */
+  /** label that groups similar jobs for run time estimates (default: derived from the program and requirements) */
   family?: string | undefined
-  /** timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m) */
+  /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults */
   timeouts?:
     | {
         /** timeout for collecting bids (default: 3s) */
@@ -249,7 +249,7 @@ export interface ReplicaJob {
         prepare?: string | undefined
         /** timeout from lease to program start, in addition to the preparation time (default: 60s) */
         start?: string | undefined
-        /** how long providers keep the job running while nobody can sign for its usage (default: 10m) */
+        /** how long providers keep the job running while your node is offline (default: 10m) */
         orphan?: string | undefined
       }
     | undefined
@@ -1383,7 +1383,7 @@ export interface Operations {
       idle?: string | undefined
       /** maximum hourly cost of all replicas combined (default: no limit) */
       budget?: number | undefined
-      /** stop the service at this time, like 18:00 or 3h (default: run until stopped) */
+      /** scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never) */
       until?: string | undefined
       /** maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120) */
       maxRequests?: number | undefined
@@ -2777,7 +2777,7 @@ export interface Operations {
       untold: Array<string>
     }
   }
-  /** Ban a person or a peer id, overriding any allow rule; `endJobs` also stops their running jobs */
+  /** Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs */
   'POST /v1/people/bans': {
     body: {
       who: string

@@ -249,7 +249,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   ],
   'DELETE /v1/people/projects/:who': ["Revoke a project's key", people.ProjectRemovedSchema],
   'POST /v1/people/bans': [
-    'Ban a person or a peer id, overriding any allow rule; `endJobs` also stops their running jobs',
+    'Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs',
     people.BannedSchema,
     201
   ],

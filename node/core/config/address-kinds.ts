@@ -48,7 +48,7 @@ export const addresses: Kind<string[]> = list(
 /** Addresses of peers to join through. The peer id says which node is expected to answer. */
 export const peerAddresses: Kind<string[]> = list(
   z.string().refine((value) => isAddress(value, true) || isRelayedAddress(value) || isAddressList(value)),
-  "addresses with a peer id, like /ip4/192.0.2.7/tcp/4101/p2p/12D3KooW…, or a DNS name that resolves to a list of them, like /dnsaddr/example.org, separated by commas (the other node's `swarm start` prints its own)",
+  "addresses with a peer ID, like /ip4/192.0.2.7/tcp/4101/p2p/12D3KooW…, or a DNS name that resolves to a list of them, like /dnsaddr/example.org, separated by commas (the other node's `swarm start` prints its own)",
   'ADDR,…'
 )
 

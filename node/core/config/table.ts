@@ -91,7 +91,7 @@ const node = {
     default: '',
     defaultText: "two words derived from the node's key",
     topic: 'common',
-    description: 'Display name, shown next to the peer id; it does not have to be unique'
+    description: 'Display name, shown next to the peer ID; it does not have to be unique'
   }),
   notify: setting<string[]>({
     kind: kinds.notifyTargets,
@@ -161,7 +161,7 @@ const network = {
     kind: kinds.boolean,
     default: true,
     description:
-      "Use BitTorrent's public DHT for peer discovery in the open network and in private networks; when enabled, a reachable node's address is listed there"
+      "Use BitTorrent's public DHT, which publishes the addresses of reachable nodes, for peer discovery in the open network and in private networks"
   }),
   dhtNodes: setting<string[]>({
     kind: addressKinds.endpoints,
@@ -178,7 +178,7 @@ const network = {
     kind: kinds.integer(0, 100_000, 'MBPS'),
     default: 20,
     description:
-      'Bandwidth limit in Mbit/s for relaying between nodes behind NAT; job tunnels get the same amount again. 0 disables both'
+      'Bandwidth limit in Mbit/s for relaying between nodes behind NAT; relayed job traffic has a separate limit of the same size, and 0 disables relaying'
   }),
   mapPorts: setting<boolean>({
     kind: kinds.boolean,
@@ -198,7 +198,7 @@ const provider = {
     kind: kinds.boolean,
     default: true,
     topic: 'common',
-    description: 'Offer this machine to the requesters that `--allow` lists'
+    description: 'Offer this machine as a provider; the node can submit jobs either way'
   }),
   allow: setting<string[]>({
     kind: kinds.allowed,
@@ -206,7 +206,7 @@ const provider = {
     defaultText: 'friends',
     topic: 'common',
     description:
-      "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer ids, which can be combined with me or friends"
+      "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer IDs, which can be combined with me or friends"
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,
@@ -243,7 +243,7 @@ const provider = {
     defaultText: 'always',
     topic: 'common',
     description:
-      'When this machine accepts jobs, in local time, like 22-8 or mon-fri 18-8, sat-sun; jobs whose --max-time does not fit are rejected'
+      'When this machine accepts jobs, in local time, like 22-8 or "mon-fri 18-8, sat-sun"; jobs whose --max-time does not fit are rejected'
   }),
   overtime: setting<number>({
     kind: kinds.duration(0),
@@ -311,14 +311,14 @@ const provider = {
     default: 20 * 1024,
     topic: 'disk',
     description:
-      'Disk limit for the storage of one run (`$SWARM_STORAGE`, such as checkpoints), and for the storage of all finished runs combined, in MiB'
+      'Disk limit for the storage of one job (`$SWARM_STORAGE`, such as checkpoints), and for the storage of all finished jobs combined, in MiB'
   }),
   savedMib: setting<number>({
     kind: kinds.integer(1, 64 * 1024 * 1024, 'MIB'),
     default: 50 * 1024,
     topic: 'disk',
     description:
-      'Disk limit for the files of one run that are saved in case a provider is lost (`--min-nodes`), and for those of all finished runs combined, in MiB'
+      'Disk limit for the files of one job that are saved in case a provider is lost (`--min-nodes`), and for those of all finished jobs combined, in MiB'
   }),
   blobCacheMib: setting<number>({
     kind: kinds.integer(16, 64 * 1024 * 1024, 'MIB'),
@@ -382,7 +382,7 @@ const provider = {
     kind: kinds.boolean,
     default: true,
     topic: 'environment',
-    description: "Install the packages in a job's requirements file; when disabled, jobs that have one are rejected"
+    description: 'Accept jobs that install packages from a requirements file'
   }),
   packageIndexes: setting<string[]>({
     kind: kinds.packageIndexes,
@@ -416,7 +416,7 @@ const jobs = {
     kind: kinds.duration(10_000),
     default: DEFAULT_TERMS.orphanMs,
     description:
-      'How long a job may run without its requester signing for usage before a provider may stop it; providers allow at most one hour'
+      'How long a job can run while its requester is offline before a provider may stop it; providers allow at most one hour'
   }),
   measureGpus: setting<boolean>({
     kind: kinds.boolean,
@@ -433,7 +433,7 @@ const jobs = {
     kind: kinds.duration(MINUTE_MS),
     default: MAX_RETENTION_MS,
     description:
-      'How long a result is kept for its requester (providers allow at most 7 days), and the maximum time that the storage of a finished run is kept'
+      'How long a result is kept for its requester (providers allow at most 7 days), and the maximum time that the storage of a finished job is kept'
   }),
   historyDays: setting<number>({
     kind: kinds.integer(1, 36_500, 'DAYS'),

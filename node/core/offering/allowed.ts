@@ -12,7 +12,7 @@ export const FRIENDS = 'friends'
 /** Everybody in the same network. */
 export const EVERYBODY = '*'
 
-export const ALLOWED = "me, friends, everyone or '*', or peer ids like 12D3KooW…, separated by commas"
+export const ALLOWED = "me, friends, everyone or '*', or peer IDs like 12D3KooW…, separated by commas"
 
 /** Typed by owners who serve only themselves so far. */
 export const LET_FRIENDS_IN = 'swarm provider set --allow friends'

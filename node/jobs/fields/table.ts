@@ -67,7 +67,7 @@ export const PHASES = {
   ),
   orphan: field(
     time('1s', formatDuration(TERMS_BOUNDS.orphanMs[1])),
-    'how long providers keep the job running while nobody can sign for its usage (default: 10m)'
+    'how long providers keep the job running while your node is offline (default: 10m)'
   )
 }
 
@@ -75,7 +75,7 @@ export const PHASES = {
 export const MACHINE_FIELDS = {
   gpus: field(
     kinds.gpus,
-    'GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only)',
+    'GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only)',
     { topic: 'common', page: 'gpus.md' }
   ),
   cpus: field(kinds.amount(4096), 'CPU cores per node (default: 1)', { topic: 'common', to: 'needs.cpus', unset: 1 }),
@@ -140,12 +140,12 @@ export const PROGRAM_FIELDS = {
   ),
   extra: field(
     kinds.packageSets,
-    'project extra to install, as in `uv sync --extra` (default: the smallest one that the program imports from)',
+    'project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports)',
     { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
   group: field(
     kinds.packageSets,
-    'project dependency group to install, like dev (default: the smallest one that the program imports from)',
+    'project dependency group to install, like dev (default: the smallest one that covers the imports)',
     { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
   data: field(
@@ -226,7 +226,7 @@ export const JOB_FIELDS = {
   }),
   family: field(
     text(FAMILY_PATTERN, '1 to 64 characters without spaces', 'NAME'),
-    'label for runs whose speeds are comparable (default: derived from the program and requirements)',
+    'label that groups similar jobs for run time estimates (default: derived from the program and requirements)',
     { topic: 'selection', to: 'job.family' }
   ),
   after: field(kinds.jobs, 'start only after this job has succeeded', {
@@ -242,7 +242,7 @@ export const JOB_FIELDS = {
   }),
   timeout: field(
     kinds.times(PHASES),
-    "timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m)",
+    'timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values shown are the defaults',
     { topic: 'time', inFiles: 'timeouts', page: '#timeouts' }
   ),
   grace: field(
@@ -328,10 +328,14 @@ export const SERVICE_FIELDS = {
     topic: 'scaling',
     to: 'service.budgetMicroPerHour'
   }),
-  until: field(kinds.moment(), 'stop the service at this time, like 18:00 or 3h (default: run until stopped)', {
-    topic: 'scaling',
-    to: 'service.endsAt'
-  }),
+  until: field(
+    kinds.moment(),
+    'scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never)',
+    {
+      topic: 'scaling',
+      to: 'service.endsAt'
+    }
+  ),
   maxRequests: field(
     whole(1, 100_000),
     'maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120)',

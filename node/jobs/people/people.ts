@@ -190,7 +190,7 @@ export class People {
   ban(who: string, self: PeerId): Ban {
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invited(who)
     if (friend === undefined && !PEER_ID.test(who)) throw this.#unknown(who)
-    if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer id")
+    if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     const name = friend?.name ?? who
     const peers = friend?.machines.map(({ peer }) => peer) ?? [who]
     const before = this.#stored.bans.find((each) => each.name === name)

@@ -65,7 +65,7 @@ export interface DriverExit {
   logLimitHit: boolean
   /** What explains its end: the last lines of its log, and an error further up if they only point to it. At most 20. */
   lastLines: string[]
-  /** How it ended in a few words, such as `exit code 3` or `out of memory: cap 800 MiB`. */
+  /** How it ended in a few words, such as `exit code 3` or `out of memory: limit 800 MiB`. */
   summary: string
 }
 

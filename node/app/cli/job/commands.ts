@@ -3,7 +3,7 @@ import { Argument, type Command, Option } from 'commander'
 import { below, HELP_COMMAND } from '../command/command.ts'
 import { addRunFlags } from '../run/submission/flags.ts'
 
-const JOB = new Argument('<job>', 'job id, id prefix, or name')
+const JOB = new Argument('<job>', 'job ID, ID prefix, or name')
 const RANK = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
 
 export const LIST = 'list recent jobs'
@@ -72,8 +72,8 @@ export function addJobCommands(program: Command): void {
   add('replace', 'replace a slow provider in a running job')
     .runs(manage, 'replaceProvider')
     .addArgument(JOB)
-    .argument('<provider>', 'name or peer id of the provider to replace')
-    .option('--now', 'do not wait for the program to store a checkpoint')
+    .argument('<provider>', 'name or peer ID of the provider to replace')
+    .option('--now', "do not wait for the program's next write to the job storage")
   job.commandsGroup('Connect to a running job:')
   asShell(add('exec', EXEC).runs(exec, 'execInJob'))
   add('forward', 'forward local ports to a running job')

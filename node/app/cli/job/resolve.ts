@@ -21,7 +21,7 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
   if (matching.length === 1 && matching[0] !== undefined) return matching[0].job
   if (matching.length > 1)
     throw new UsageError(
-      `${matching.length} job ids start with '${word}': ${matching.map(({ job }) => job).join(', ')}`
+      `${matching.length} job IDs start with '${word}': ${matching.map(({ job }) => job).join(', ')}`
     )
   // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
   const { jobs } = await answer(client.jobs.$get({ query: { name: word.slice(0, 64), limit: '1' } }))
@@ -29,7 +29,7 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
   if (named !== undefined) return named.job
   throw new UsageError(
     `no job '${word}'`,
-    "`swarm job list` shows this node's jobs; use an id, an id prefix, or a name"
+    "`swarm job list` shows this node's jobs; use an ID, an ID prefix, or a name"
   )
 }
 

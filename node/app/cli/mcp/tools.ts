@@ -23,7 +23,7 @@ const TELL_MS = 3000
 const MAX_LISTED = 40
 const MAX_FILE_BYTES = 16 * 1024
 
-const Id = z.string().min(1).describe('id of a job (j-…), or name of a service')
+const Id = z.string().min(1).describe('ID of a job (j-…), or name of a service')
 
 /** How a tool tells the client what it waits for. */
 type Tell = (text: string) => void
@@ -42,7 +42,7 @@ function tool<Shape extends z.ZodObject>(made: Tool<Shape>): Tool<Shape> {
 const TOOLS = {
   status: tool({
     description:
-      'Lists what is running, with ids, and the remaining budget for agents. Call it first, and after a restart.',
+      'Lists running jobs and services with their IDs, and the remaining budget for agents. Call it first, and after a restart.',
     shape: z.object({}),
     isReadOnly: true,
     async call({ client: connect, spending }) {
@@ -94,7 +94,7 @@ const TOOLS = {
   }),
   run: tool({
     description:
-      "Runs a program on other people's machines. Returns a job id within seconds, and the job continues in the background; use wait to wait for it. Everything that the program writes to its working directory is downloaded.",
+      "Runs a program on other people's machines. Returns a job ID within seconds, and the job continues in the background; use wait to wait for it. Everything that the program writes to its working directory is downloaded.",
     shape: RunShape,
     isReadOnly: false,
     call: run
@@ -146,7 +146,7 @@ const TOOLS = {
   files: tool({
     description: 'Lists the downloaded files of a finished job, or shows the beginning of one of them.',
     shape: z.object({
-      id: z.string().min(1).describe('id of a job (j-…)'),
+      id: z.string().min(1).describe('ID of a job (j-…)'),
       file: z.string().optional().describe('a file from the list to read')
     }),
     isReadOnly: true,

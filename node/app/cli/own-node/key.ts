@@ -44,5 +44,5 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   output.out.line(`this node is now ${peer}`)
   if (kept === undefined) return
   output.out.line(`the key of ${before} is kept in ${kept}; jobs, datasets and settings are unchanged`)
-  output.out.line('providers with an allowlist must add the new peer id')
+  output.out.line('providers with an allowlist must add the new peer ID')
 }

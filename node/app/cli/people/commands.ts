@@ -23,10 +23,10 @@ export function addPeopleCommands(program: Command): void {
     .argument('<name>', 'name of the friend')
   add('ban', 'refuse all jobs from a friend or peer until you unban them')
     .runs(load, 'ban')
-    .argument('<who>', "a friend's name, or a peer id")
+    .argument('<who>', "a friend's name, or a peer ID")
     .option('--end-jobs', 'also stop their running jobs, after a grace period')
     .option('--no-end-jobs', 'leave their running jobs alone, without asking')
-  add('unban', 'lift a ban').runs(load, 'unban').argument('<who>', "a friend's name, or a peer id")
+  add('unban', 'lift a ban').runs(load, 'unban').argument('<who>', "a friend's name, or a peer ID")
   addProjectCommands(program)
 }
 

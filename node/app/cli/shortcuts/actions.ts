@@ -27,7 +27,7 @@ export async function logs(invocation: Invocation<LogsFlags>): Promise<void> {
   const show = `swarm ${COMMANDS[kind]} show ${shellWord(name)}${placeFlags(flags)}`
   throw new UsageError(
     `'${name}' is a ${kind}, not a job`,
-    `\`${show}\` shows its state; for a log, give the id of one of its jobs, which \`swarm ps\` lists`
+    `\`${show}\` shows its state; for a log, give the ID of one of its jobs, which \`swarm ps\` lists`
   )
 }
 
@@ -41,7 +41,7 @@ export async function cancel(invocation: Invocation<{ wait: boolean }>): Promise
     const { kind, name } = workload
     throw new UsageError(
       `'${name}' is a ${kind}, not a job`,
-      `stop it with \`swarm ${COMMANDS[kind]} stop ${shellWord(name)}${placeFlags(flags)}\`; to cancel a single job, give its id`
+      `stop it with \`swarm ${COMMANDS[kind]} stop ${shellWord(name)}${placeFlags(flags)}\`; to cancel a single job, give its ID`
     )
   }
   return await stopJobs(invocation)

@@ -27,7 +27,7 @@ export function addTuneCommands(program: Command): void {
     .option('-o, --output <DIR>', 'directory for the trial table, plot and results (default: swarm-results/NAME-TIME)')
     .addHelpText(
       'after',
-      '\nRay Tune can also run as one multi-node job:\n  swarm run --nodes 3 --requirements needs.txt -- python tune.py'
+      '\nRay Tune can also run as one multi-node job:\n  swarm run --nodes 3 --requirements requirements.txt -- python tune.py'
     )
   const add = below(tune)
   add('list', 'list studies, newest first').runs(manage, 'listStudies').alias('ls')

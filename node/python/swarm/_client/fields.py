@@ -20,7 +20,8 @@ class Fields(TypedDict, total=False):
     min_nodes: int
     # run the program on every provider, as torchrun and similar launchers require (default: run it once)
     per_node: bool
-    # GPUs per node, like A100, A100,H100, A100:40GB, 24GB.. or A100:40GB..80GB:2 (default: none, CPU only)
+    # GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model)
+    # (default: none, CPU only)
     gpus: Union[str, int]
     # CPU cores per node (default: 1)
     cpus: float
@@ -48,9 +49,9 @@ class Fields(TypedDict, total=False):
     # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
     # file, requirements.txt, … in the working directory)
     requirements: Text
-    # project extra to install, as in `uv sync extra` (default: the smallest one that the program imports from)
+    # project extra to install, as in `uv sync extra` (default: the smallest one that covers the imports)
     extra: Union[Text, Sequence[Text]]
-    # project dependency group to install, like dev (default: the smallest one that the program imports from)
+    # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
     # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
     # earlier job (job:NAME); NAME alone selects one from `swarm data list`
@@ -74,13 +75,15 @@ class Fields(TypedDict, total=False):
     prefer: Literal["fast", "cheap"]
     # deadline, like 18:00 or 3h; selects the cheapest provider that can meet it
     by: Time
-    # label for runs whose speeds are comparable (default: derived from the program and requirements)
+    # label that groups similar jobs for run time estimates (default: derived from the program and requirements)
     family: str
     # start only after this job has succeeded
     after: Union[Text, Sequence[Text]]
     # if all matching providers are busy, stay queued for up to this long
     wait: Time
-    # timeout for one phase: bids (3s), prepare (the providers' estimate), start (60s) or orphan (10m)
+    # timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the
+    # providers), starting the program (start=60s), or running while your node is offline (orphan=10m); the values
+    # shown are the defaults
     timeouts: Mapping[str, Time]
     # grace period for the program to save its work when it is stopped (default: 30s)
     grace: Time
@@ -99,6 +102,6 @@ class Fields(TypedDict, total=False):
     output: Text
     # free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE
     note: str
-    # where to send a notification when the job finishes: desktop, a web address like https://ntfy.sh/my-topic, a
+    # where to send a notification when the job finishes: desktop, a webhook URL like https://ntfy.sh/my-topic, a
     # program with its arguments, or none (default: the notify setting)
     notify: Union[Text, Sequence[Text]]

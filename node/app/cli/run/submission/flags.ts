@@ -32,7 +32,7 @@ export function addRunFlags<C extends Command>(run: C): C {
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
     .optionsGroup(FIELD_HEADINGS.common)
     .option('--dry-run', 'show the plan without running anything')
-    .option('-d, --detach', 'print the job id and return without waiting')
+    .option('-d, --detach', 'print the job ID and return without waiting')
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
     .option('-y, --yes', 'run without asking to confirm the plan')
 }
