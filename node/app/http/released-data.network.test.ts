@@ -93,6 +93,6 @@ test('a project key of 0.3.0 lets a fresh node into the closed network and onto 
   const { node } = await startOld(t, '0.3.0', join(dir, 'ci'), olga.address, {
     projectKey: printed(dir, 'project.txt')
   })
-  await eventually(async () => !/no machine accepts jobs/.test((await node.status()).warnings.join()) || undefined)
+  await eventually(async () => !/no machine takes jobs/.test((await node.status()).warnings.join()) || undefined)
   t.true(readFileSync(join(dir, 'olga', 'guests.json'), 'utf8').includes(node.peer))
 })

@@ -10,7 +10,7 @@ const BEGINNING = 'swarm-project-'
 const PATTERN = /^swarm-project-[\w-]{1,40000}$/
 
 /** How the warning of a node begins whose key nobody accepts. */
-export const UNWELCOME = 'no machine accepts jobs of the project'
+export const UNWELCOME = 'no machine takes jobs of the project'
 
 const ProjectKeySchema = z.object({
   /** The seed of the key that signs for fresh nodes. */

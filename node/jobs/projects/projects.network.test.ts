@@ -48,7 +48,7 @@ test('fresh machines with the key of a project run jobs at the friends of its ow
   t.is(await run(late), 'not-allowed')
   t.regex(
     (await late.status()).warnings.join(),
-    /no machine accepts jobs of the project ci: .*has revoked the project key/
+    /no machine takes jobs of the project ci: .*has revoked the project key/
   )
 })
 

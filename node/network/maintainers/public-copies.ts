@@ -74,7 +74,8 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   files.onChange((isNewer) => isNewer && timer !== undefined && repeat())
   /** Finds seeds of versions that this node does not have yet. */
   const source: PeerSource = {
-    name: 'newer bootstrap nodes in the public DHT',
+    // The status reports this name as `joining.through.source`.
+    name: 'newer seeds in the public DHT',
     delayMs: DELAY_MS,
     find: async (found) => {
       const { version } = files.newest

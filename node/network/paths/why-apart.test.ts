@@ -8,7 +8,7 @@ test('a person reads what to change here if two members cannot reach each other'
   t.is(why({ view: { udp: 'none' } }), 'UDP is blocked here: allow outbound UDP in the router or firewall')
   const problem = 'the NAT changes the port for each datagram'
   t.is(why({ view: { udp: 'none', problem } }), problem)
-  t.regex(why({ relays: 0, view: { udp: 'hard' } }), /no relay is known: forward a UDP port/)
+  t.regex(why({ relays: 0, view: { udp: 'hard' } }), / here .*no relay is known: forward a UDP port/)
   t.is(why({ relays: 0 }), 'no direct path, and no relay is known')
   t.is(why({ refusals: ['it relays for 64 pairs already'] }), 'a relay refused: it relays for 64 pairs already')
   t.regex(why({ isFound: true }), /WireGuard/)

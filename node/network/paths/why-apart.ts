@@ -13,7 +13,10 @@ export interface ApartFacts {
   refusals: string[]
 }
 
-/** The reason in a few words. Empty if nothing here is unusual: then the cause is at the other member. */
+/**
+ * The reason in a few words. Empty if nothing here is unusual: then the cause is at the other member. The requester reads it,
+ * and replaces "here" with this provider's name.
+ */
 export function whyApart({ view, isFound, relays, refusals }: ApartFacts): string {
   if (isFound) return 'pings succeed but WireGuard gets no response: a firewall may block it'
   if (view?.problem !== undefined) return view.problem
@@ -21,6 +24,6 @@ export function whyApart({ view, isFound, relays, refusals }: ApartFacts): strin
   const [refusal] = refusals
   if (refusal !== undefined) return `a relay refused: ${refusal}`
   if (relays === 0 && view?.udp === UdpReach.hard)
-    return 'this node is behind a symmetric NAT, and no relay is known: forward a UDP port and set --mesh-ports'
+    return 'the router here is a symmetric NAT, and no relay is known: forward a UDP port and set --mesh-ports'
   return relays === 0 ? 'no direct path, and no relay is known' : ''
 }

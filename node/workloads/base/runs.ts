@@ -21,9 +21,9 @@ export interface Run<View> extends Workload {
 
 /** What people call them, and the command for them. */
 const WORDS = {
-  study: { are: 'is', a: 'a study', they: 'it', them: 'it', their: 'its', all: 'studies', command: 'tune' },
-  map: { are: 'is', a: 'a map', they: 'it', them: 'it', their: 'its', all: 'maps', command: 'map' },
-  steps: { are: 'are', a: 'steps', they: 'they', them: 'them', their: 'their', all: 'steps', command: 'steps' }
+  study: { one: 'study', all: 'studies', command: 'tune' },
+  map: { one: 'map', all: 'maps', command: 'map' },
+  steps: { one: 'pipeline', all: 'pipelines', command: 'pipeline' }
 }
 
 export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Workloads<R, State> {
@@ -56,9 +56,9 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     return await this.take(name, async () => {
       const run = this.get(name)
       const { state } = await this.view(name)
-      const { are, they } = WORDS[this.kind]
+      const { one } = WORDS[this.kind]
       if (run === undefined || state !== 'running')
-        throw this.error('OVER', `the ${this.kind} ${name} ${are} not running: ${they} ${are} ${state}`)
+        throw this.error('OVER', `the ${one} ${name} is not running: it is ${state}`)
       await run.stop()
       return run.view
     })
@@ -67,10 +67,10 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   /** Forgets one that does not run. Its results stay. @throws EntryError UNKNOWN, RUNNING */
   async remove(name: string): Promise<void> {
     await this.take(name, async () => {
-      const { are, them, command } = WORDS[this.kind]
+      const { one, command } = WORDS[this.kind]
       if ((await this.view(name)).state === 'running') {
-        const next = `stop ${them} first with \`swarm ${command} stop ${name}\``
-        throw this.error('RUNNING', `the ${this.kind} ${name} ${are} running: ${next}`)
+        const next = `stop it first with \`swarm ${command} stop ${name}\``
+        throw this.error('RUNNING', `the ${one} ${name} is running: ${next}`)
       }
       await this.get(name)?.left
       this.drop(name)
@@ -95,16 +95,16 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   protected async read(name: string): Promise<State> {
     const state = await this.folder(name).read()
     if (state !== undefined) return state
-    const { all, command } = WORDS[this.kind]
-    throw this.error('UNKNOWN', `this node has no ${this.kind} ${name}; \`swarm ${command} list\` shows its ${all}`)
+    const { one, all, command } = WORDS[this.kind]
+    throw this.error('UNKNOWN', `this node has no ${one} ${name}; \`swarm ${command} list\` shows its ${all}`)
   }
 
   /** Refuses to write results elsewhere than before. @throws EntryError DIFFERS */
   protected checkOutput(name: string, output: string, before = output): void {
     if (output === before) return
-    const { are, a, them, their, command } = WORDS[this.kind]
-    const next = `pass that directory with --output to resume ${them}, choose another --name, or remove ${them} with \`swarm ${command} remove ${name}\` (${their} results are kept)`
-    throw this.error('DIFFERS', `there ${are} already ${a} ${name}, with ${their} results in ${before}: ${next}`)
+    const { one, command } = WORDS[this.kind]
+    const next = `pass that directory with --output to resume it, choose another --name, or remove it with \`swarm ${command} remove ${name}\` (its results are kept)`
+    throw this.error('DIFFERS', `there is already a ${one} ${name}, with its results in ${before}: ${next}`)
   }
 
   protected error(fault: WorkloadFault, message: string): WorkloadError {

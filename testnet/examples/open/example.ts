@@ -93,7 +93,7 @@ export const example: Example = {
       }
     },
     {
-      name: 'all bootstrap nodes of the first network file are killed',
+      name: 'all seeds of the first file die',
       before: async (network) => {
         for (const node of network.testnet.nodes.filter(isPublic).slice(0, -1)) await network.testnet.kill(node)
         await becomeNewcomer(network)

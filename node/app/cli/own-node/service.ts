@@ -83,7 +83,7 @@ export async function showService({ flags, env, output }: Invocation<unknown>): 
     return output.out.line(`no service is installed for ${dataDir}; install one: ${TYPED.swarm} service install`)
   printFields(output.out, {
     service: `${state.name}  ${state.file}`,
-    'at boot': state.enabled ? 'starts' : `fails to start; repair it with: ${TYPED.swarm} service install`,
+    'at boot': state.enabled ? 'starts' : `disabled; enable it with: ${TYPED.swarm} service install`,
     now: state.running ? 'runs' : `not running; start it with: ${service.typed.start}`,
     log: service.typed.log
   })
