@@ -67,7 +67,7 @@ test(`${NEEDS} ${NEEDS_BROWSER} the page follows a job, says that a provider was
 
   await page.getByRole('button', { name: 'Stop' }).click()
   await page.getByRole('button', { name: 'Stop job' }).click()
-  await page.getByRole('button', { name: 'Run again' }).click()
+  await page.getByRole('button', { name: 'Run again', exact: true }).click()
   await page.waitForFunction((before) => /j-\w+$/.test(location.hash) && !location.hash.endsWith(before), job)
   const again = new URL(page.url()).hash.replace('#/jobs/', '')
   t.is((await stage.view(requester, again)).name, 'look')

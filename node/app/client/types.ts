@@ -38,7 +38,7 @@ export interface JobFields {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
+  /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
@@ -131,7 +131,7 @@ export interface TrialJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
+  /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
@@ -214,7 +214,7 @@ export interface ReplicaJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
-  /** project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports) */
+  /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
@@ -1701,7 +1701,7 @@ export interface Operations {
     }
     answer: JobState
   }
-  /** Replace a provider, now or after the program's next checkpoint */
+  /** Replace a provider, now or after the next write to the job storage */
   'POST /v1/jobs/:job/replace': {
     params: { job: string }
     body: {

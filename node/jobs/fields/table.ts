@@ -140,7 +140,7 @@ export const PROGRAM_FIELDS = {
   ),
   extra: field(
     kinds.packageSets,
-    'project extra to install, as in `uv sync --extra` (default: the smallest one that covers the imports)',
+    'extra of pyproject.toml to install (default: the smallest one that covers the imports)',
     { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
   group: field(

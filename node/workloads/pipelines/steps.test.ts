@@ -169,7 +169,7 @@ test('a changed Python file repeats only steps whose program starts or imports i
     const before = submitted().length
     await begin('a', 'b')
     await until(['a', 'b'].map((name) => (expected.includes(name) ? 'running' : 'done')).join(' '))
-    t.is(submitted().slice(before).trim(), expected)
+    t.is(submitted().slice(before).trim().split(' ').sort().join(' '), expected)
     for (const name of expected.split(' ')) end(name)
     await until('done done')
   }

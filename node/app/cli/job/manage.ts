@@ -69,7 +69,7 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   output.err.line(
     now
       ? `the program saves a checkpoint and stops, then restarts without ${provider}`
-      : `the program restarts without ${provider} after its next checkpoint; use --now to skip the wait`
+      : `the program restarts without ${provider} after its next write to the job storage; use --now to skip the wait`
   )
 }
 

@@ -99,7 +99,7 @@ test('one keeper alone can do nothing, and an expired file still leads on', asyn
   for (const key of ['x', 'y']) await run('mallory', 'sign', 'ours-2.network', '--key', key)
   const published = await run('mallory', 'publish', 'ours-2.network')
   t.is(published.code, 2)
-  t.regex(published.stderr, /incomplete.* 1 so far, and 2 of the 3 maintainers of version 1/)
+  t.regex(published.stderr, /not finished.* 1 so far, and 2 of the 3 maintainers of version 1/)
   t.not(node.take([readNetworkFile(fileOf('mallory', 'ours-2.network'))]), undefined)
 
   await json('anna', 'draft', fileOf('ben', 'ours-1.network'), '--without-keeper', mallory, ...added.slice(0, 2))
@@ -161,14 +161,14 @@ test('wrong use is explained, and no file with signatures is lost by it', async 
   send('ours-1.network', 'anna', 'stranger')
   t.is((await run('anna', 'sign', 'ours-1.network')).code, 0)
   const wrong: Array<readonly [who: string, args: string[], said: RegExp]> = [
-    ['anna', ['new', 'ours', ...all], /exists already/],
+    ['anna', ['new', 'ours', ...all], /already exists/],
     ['anna', ['new', 'ours', ...all, '--strangers', '50'], /--strangers.*from 1 to 20/],
     ['anna', ['new', 'ours', ...all, '--threshold', '1'], /more than half have to sign/],
     ['anna', ['new', 'ours', ...all, '--seed', '203.0.113.7:4101'], /is not the address of a node/],
     ['anna', ['new', 'ours', '--keeper', 'anna'], /'anna' is not a key/],
     ['anna', ['draft', 'ours-1.network'], /version 1 is not finished/],
     ['anna', ['combine', 'ours-1.network', 'other'], /different files/],
-    ['anna', ['check', 'swarm-keeper.key'], /is not a network file/],
+    ['anna', ['check', 'swarm-keeper.key'], /is not a valid network file/],
     ['anna', ['check', 'nothing'], /cannot be read/],
     ['anna', ['sign', 'ours-1.network', '--key', 'nothing'], /there is no key/],
     ['anna', ['sign', 'other'], /you have already signed a different version 1/],

@@ -49,7 +49,7 @@ class Fields(TypedDict, total=False):
     # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
     # file, requirements.txt, … in the working directory)
     requirements: Text
-    # project extra to install, as in `uv sync extra` (default: the smallest one that covers the imports)
+    # extra of pyproject.toml to install (default: the smallest one that covers the imports)
     extra: Union[Text, Sequence[Text]]
     # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
