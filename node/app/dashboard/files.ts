@@ -17,7 +17,7 @@ export interface DashboardFile {
 }
 
 const READY = join(CODE_FOLDER, 'bundle', 'page')
-const BUNDLER = join(INSTALLED_IN, 'scripts', 'page.ts')
+const BUNDLER = join(INSTALLED_IN, 'scripts', 'bundle-dashboard.ts')
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
