@@ -40,7 +40,7 @@ it(`${NEEDS} a job's programs find its packages beside the provider's own files,
   t.is(first.code, 0, first.stderr)
   t.regex(first.stdout, /program: good morning, world\n[^]*worker: good morning, world\n[^]*env: own\n/)
   t.regex(first.stderr, /greet 2\.1-3: 2 packages including dependencies/)
-  t.regex(first.stderr, /packages: [\w-]+ fetches/)
+  t.regex(first.stderr, /packages: [\w-]+ downloads/)
 
   for (const mirror of mirrors.splice(0)) mirror.kill()
   const again = await run('--apt', 'greet')
