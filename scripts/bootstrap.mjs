@@ -31,6 +31,7 @@ const COMMANDS = {
   soak: { needs: 'provider', run: ['testnet/soak/main.ts'], root: true },
   test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'] },
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
+  'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },
   check: { needs: 'packages', run: ['scripts/check.ts'] },
   bench: { needs: 'what there is', run: ['scripts/bench/main.ts'] },

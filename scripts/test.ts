@@ -1,12 +1,13 @@
 /** Runs the tests of a tier or a suite, for `npm test` and the like. The last line of the output is `N passed, N failed`. */
 import { addTotals, closingLine } from './tap.ts'
 import { type Failure, findTests, runSuite, type SuiteName, type SuiteResult } from './suite.ts'
-import { tierOf } from './tiers.ts'
+import { tierOf, TIERS } from './tiers.ts'
 
 const ALL: SuiteName[] = ['unit', 'python', 'network', 'system']
 const SUITES: Record<string, SuiteName[]> = {
   quick: ALL,
   slow: ALL,
+  release: ALL,
   all: ALL,
   unit: ['unit'],
   python: ['python'],
@@ -19,7 +20,7 @@ async function main(which: string, paths: string[]): Promise<void> {
   if (suites === undefined)
     throw new Error(`unknown suite '${which}'; accepted: ${Object.keys(SUITES).join(', ')}, then files or folders`)
   // Files and folders that are named run whole, whatever their tier.
-  const isTier = (which === 'quick' || which === 'slow') && paths.length === 0
+  const isTier = TIERS.some((tier) => tier === which) && paths.length === 0
   const results: SuiteResult[] = []
   for (const suite of suites) {
     const files = findTests(suite, paths).filter((file) => !isTier || tierOf(file) === which)

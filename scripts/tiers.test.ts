@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { ROOT } from './suite.ts'
-import { QUICK, tierOf } from './tiers.ts'
+import { QUICK, RELEASE, tierOf } from './tiers.ts'
 
 test('every file that a tier names exists', (t) => {
   t.deepEqual(
-    QUICK.filter((file) => !existsSync(join(ROOT, file))),
+    [...QUICK, ...RELEASE].filter((file) => !existsSync(join(ROOT, file))),
     []
   )
 })

@@ -2,34 +2,45 @@
 
 /**
  * - `quick` (`npm test`): all unit tests, and each capability end to end once. At most 10 minutes on two cores.
+ * - `release` (`npm run test:release`): the longest tests. They run by hand, so that CI stays within an hour.
  * - `slow` (`npm run test:slow`): all other tests.
  */
-export type Tier = 'quick' | 'slow'
+export const TIERS = ['quick', 'slow', 'release'] as const
+export type Tier = (typeof TIERS)[number]
 
-/** The files of the quick tier, besides the unit tests. */
+/** The files of the quick tier, besides the unit tests. Those in `testnet/local` run one after the other, beside the rest. */
 export const QUICK: readonly string[] = [
-  // Jobs with WireGuard and Ray: from the CLI, behind NAT, with torchrun's variables, and after a lost provider.
+  // Jobs and maps with WireGuard and Ray, behind NAT, with one process per node, and with checkpoints.
   'scripts/docs/tutorial.system.test.ts',
-  'testnet/local/homes-jobs.system.test.ts',
+  'scripts/docs/readme.system.test.ts',
   'testnet/local/ranks.system.test.ts',
   'testnet/local/saving.system.test.ts',
-  // What a job brings along.
-  'testnet/local/data-files.system.test.ts',
-  'testnet/local/environment.system.test.ts',
-  'testnet/local/images.system.test.ts',
-  // Workloads.
-  'testnet/local/map.system.test.ts',
+  // Datasets, models and pipelines; packages; images.
+  'testnet/local/data.system.test.ts',
+  'testnet/local/indexes.system.test.ts',
+  'testnet/local/images-ray.system.test.ts',
+  // Services, the OpenAI API and studies.
   'testnet/local/serve.system.test.ts',
+  'node/workloads/openai/python-client.system.test.ts',
   'testnet/local/tune.system.test.ts',
-  // The Python client, a shell in a job, the dashboard, the sandbox and the simulator.
-  'testnet/local/python.system.test.ts',
-  'testnet/local/attach.system.test.ts',
-  'testnet/local/dashboard.system.test.ts',
+  // The Python client, shells, the dashboard, the sandbox and the simulator.
+  'testnet/differential/call.system.test.ts',
+  'node/app/cli/job/exec.system.test.ts',
+  'node/app/dashboard/looks.system.test.ts',
   'node/machine/privileged/isolation.system.test.ts',
   'scripts/docs/readme.network.test.ts'
 ]
 
+export const RELEASE: readonly string[] = [
+  'testnet/examples/examples.system.test.ts',
+  'testnet/local/churn.system.test.ts',
+  'testnet/local/faults.system.test.ts',
+  'testnet/local/homes-lab.system.test.ts',
+  'testnet/soak/soak.system.test.ts'
+]
+
 export function tierOf(file: string): Tier {
   const isUnit = !/\.(python|network|system)\.test\.ts$/.test(file)
-  return isUnit || QUICK.includes(file) ? 'quick' : 'slow'
+  if (isUnit || QUICK.includes(file)) return 'quick'
+  return RELEASE.includes(file) ? 'release' : 'slow'
 }
