@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { TIMEOUT_MS } from './_running.ts'
 import type { NodePlan } from './plan.ts'
 import { inNamespace } from './process.ts'
 
@@ -16,7 +17,7 @@ export async function startServers(
     nodes.map(async ({ namespace }) => {
       const [file = '', ...args] = inNamespace(namespace, command)
       const server = spawn(file, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-      await once(server.stdout, 'data')
+      await once(server.stdout, 'data', { signal: AbortSignal.timeout(TIMEOUT_MS) })
       return server
     })
   )
