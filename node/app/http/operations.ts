@@ -106,7 +106,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /v1/jobs/:job/wait': ['Wait until a job reaches a phase', jobs.JobSchema],
   'POST /v1/jobs/:job/stop': ['Stop a job', jobs.JobSchema],
   'POST /v1/jobs/:job/confirm': ['Accept or decline a plan', jobs.JobSchema],
-  'POST /v1/jobs/:job/replace': ["Replace a provider, now or after the next write to the job storage", jobs.JobSchema],
+  'POST /v1/jobs/:job/replace': ['Replace a provider, now or after the next write to the job storage', jobs.JobSchema],
   'POST /v1/jobs/:job/result': ['Result of a finished job', jobs.ResultSchema],
   'GET /v1/jobs/:job/attach': [
     'Connect to a shell or the SSH server in a running job, with the header `Upgrade: swarm-attach`',
