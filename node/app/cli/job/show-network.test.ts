@@ -49,7 +49,7 @@ test('a pair that had no way in an earlier attempt is shown with the cause, unle
     .split('\n')
     .filter((line) => line.includes('→'))
   t.deepEqual(headings, [
-    'attempt 2: amber-newt → navy-finch  no way: UDP is blocked at amber-newt',
+    'attempt 2: amber-newt → navy-finch  no path: UDP is blocked at amber-newt',
     'navy-finch → amber-newt  direct, punched in 21 ms  the shortest round trip  tunnel MTU 1420'
   ])
 })
