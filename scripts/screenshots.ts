@@ -65,6 +65,6 @@ async function takePictures(pictures: readonly Picture[]): Promise<void> {
 const [folder] = process.argv.slice(2)
 const ofReadme = Object.entries(README_VIEWS).map(([name, view]) => ({
   view,
-  file: join(ROOT, 'docs', `page-${name}.png`)
+  file: join(ROOT, 'docs', `dashboard-${name}.png`)
 }))
 await takePictures(folder === undefined ? ofReadme : everything(folder))
