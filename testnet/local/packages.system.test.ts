@@ -43,7 +43,8 @@ it(`${NEEDS} a job's programs find its packages beside the provider's own files,
   t.regex(first.stderr, /packages: [\w-]+ downloads/)
 
   for (const mirror of mirrors.splice(0)) mirror.kill()
-  const again = await run('--apt', 'greet')
+  // So short a job is placed by its download, and not by how fast the first run happened to be.
+  const again = await run('--apt', 'greet', '--duration', '1s')
   t.is(again.code, 0, again.stderr)
   t.regex(again.stderr, /packages: ready/, 'the provider that has them comes first')
 
