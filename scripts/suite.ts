@@ -47,13 +47,17 @@ const FAILURE_LINES = 200
 
 const FOLDERS = '{proto,protocol,node,testnet,scripts}'
 
+export function suiteOf(file: string): SuiteName {
+  return (/\.(python|network|system)\.test\.ts$/.exec(file)?.[1] ?? 'unit') as SuiteName
+}
+
 /**
  * Finds the test files of a suite, relative to the root. With `paths` (files or folders, relative to the root) only
  * those.
  */
 export function findTests(suite: SuiteName, paths: string[]): string[] {
   const all = globSync(`${FOLDERS}/**/*.test.ts`, { cwd: ROOT, exclude: ['**/node_modules/**'] })
-  const mine = all.filter((file) => (/\.(python|network|system)\.test\.ts$/.exec(file)?.[1] ?? 'unit') === suite)
+  const mine = all.filter((file) => suiteOf(file) === suite)
   const wanted = paths.map((path) => path.replace(/^\.\//, '').replace(/\/$/, ''))
   return mine
     .filter((file) => wanted.length === 0 || wanted.some((path) => file === path || file.startsWith(`${path}/`)))

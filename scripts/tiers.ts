@@ -1,4 +1,5 @@
 /** Decides which command runs a test file. */
+import { suiteOf } from './suite.ts'
 
 /**
  * - `quick` (`npm test`): all unit tests, and each capability end to end once. At most 10 minutes on two cores.
@@ -40,7 +41,6 @@ export const RELEASE: readonly string[] = [
 ]
 
 export function tierOf(file: string): Tier {
-  const isUnit = !/\.(python|network|system)\.test\.ts$/.test(file)
-  if (isUnit || QUICK.includes(file)) return 'quick'
+  if (suiteOf(file) === 'unit' || QUICK.includes(file)) return 'quick'
   return RELEASE.includes(file) ? 'release' : 'slow'
 }

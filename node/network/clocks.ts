@@ -2,6 +2,7 @@
  * Compares this machine's clock with those of its peers, by the times that they sign. Messages that are off by more than
  * 30 s are dropped, so a wrong clock makes a node invisible; this file finds out whose clock it is.
  */
+import { someNames } from '../core/text/some-names.ts'
 import type { PeerId } from '../../protocol/messages/messages.ts'
 import type { Clock } from '../core/clock.ts'
 import { RecentMap } from '../core/recent-map.ts'
@@ -120,8 +121,8 @@ function differing(peers: ReadonlyArray<{ peer: PeerId; aheadMs: number }>, time
 
 /** One sentence for each clock that is off, with what to do. Empty if all is well or nothing is known. */
 export function clockWarnings({ verdict, aheadMs, compared, peers }: ClockView): string[] {
-  const ids = peers.slice(0, 3).map(({ peer, aheadMs: by }) => `${peer} (${offText(by)})`)
-  const others = peers.length > 3 ? `${ids.join(', ')} and ${peers.length - 3} more` : ids.join(', ')
+  const ids = peers.map(({ peer, aheadMs: by }) => `${peer} (${offText(by)})`)
+  const others = someNames(ids, 3)
   const dropped = 'nodes drop messages that are off by more than 30 s'
   if (verdict === 'own')
     return [

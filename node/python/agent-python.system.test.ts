@@ -1,9 +1,8 @@
 import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { freePort } from '../core/_free-port.ts'
 import { findEnvironment } from '../lease/environment/environment.ts'
 
 const AGENT = new URL('./swarm/_agent.py', import.meta.url).pathname
@@ -21,16 +20,8 @@ const python = join(environment?.path ?? '', 'bin', 'python')
 const real = environment === undefined ? test.skip : test
 const NEEDS = environment === undefined ? ' [needs the managed Python environment: npm run setup]' : ''
 
-async function freePort(): Promise<string> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  await new Promise((resolve) => server.close(resolve))
-  return String(port)
-}
-
 real(`the stand-in answers Ray's processes until the dashboard agent starts${NEEDS}`, async (t) => {
-  const port = await freePort()
+  const port = String(await freePort())
   const standIn = spawn(python, ['-I', AGENT, '600', 'never', `--grpc-port=${port}`], { stdio: 'inherit' })
   t.teardown(() => standIn.kill('SIGKILL'))
   const { stdout } = await promisify(execFile)(python, ['-I', '-c', CALL_AGENT, port])

@@ -4,6 +4,7 @@
  */
 import { stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
 import { ENVIRONMENT_FILE, type IgnoreRules } from './ignore-rules.ts'
@@ -40,14 +41,10 @@ export class GitIgnored {
   /** One sentence, or none. The paths nearest to the top come first. */
   notes(): string[] {
     const depth = (path: string): number => path.slice(0, -1).split('/').length
-    const names = this.#paths
-      .toSorted((a, b) => depth(a) - depth(b))
-      .slice(0, MAX_NAMES)
-      .map((path) => shownName(path))
+    const names = this.#paths.toSorted((a, b) => depth(a) - depth(b)).map((path) => shownName(path))
     if (names.length === 0) return []
-    const more = this.#paths.length > MAX_NAMES ? ` and ${this.#paths.length - MAX_NAMES} more` : ''
     return [
-      `${names.join(', ')}${more}: listed in .gitignore; if the program needs one, add !NAME to .swarmignore, or use --data`
+      `${someNames(names, MAX_NAMES)}: listed in .gitignore; if the program needs one, add !NAME to .swarmignore, or use --data`
     ]
   }
 

@@ -1,4 +1,5 @@
 /** Chooses files of a repository, since many hold the same weights in several formats. */
+import { someNames } from '../../core/text/some-names.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ModelError, ModelErrorCode } from './errors.ts'
 
@@ -131,6 +132,5 @@ function quantOf(paths: readonly string[]): string {
 }
 
 function named(paths: readonly string[]): string {
-  const more = paths.length - MAX_NAMES
-  return `${paths.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  return someNames(paths, MAX_NAMES)
 }

@@ -1,6 +1,7 @@
 /** Keeps the files of an image within reach of its programs, although Swarm mounts folders into it and starts them in `/work`. */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
+import { someNames } from '../../core/text/some-names.ts'
 import type { ImageSpec } from '../../machine/privileged/verbs.ts'
 import { Inside } from '../sandbox/spec.ts'
 import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
@@ -87,8 +88,7 @@ export async function hiddenByUpload(
   }
   for (const below of belowWork) await walk(below, '')
   if (hidden.length === 0) return []
-  const more = hidden.length > MAX_NAMED ? ` and ${hidden.length - MAX_NAMED} more` : ''
-  return [`in /work, uploaded files hide the image's own ${hidden.toSorted().slice(0, MAX_NAMED).join(', ')}${more}`]
+  return [`in /work, uploaded files hide the image's own ${someNames(hidden.toSorted(), MAX_NAMED)}`]
 }
 
 /** Many images are built from the uploaded folder. Files that are too large for `readFromLayers` count as different. */

@@ -12,7 +12,7 @@ import { printHowToReturn } from '../../connection/background-work.ts'
 import { fieldList } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration } from '../../format/units.ts'
-import type { Sink } from '../../terminal/output.ts'
+import { type Sink, warn } from '../../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
@@ -45,11 +45,10 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
 
 /** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
 export function printDifferences(err: Sink, { job, logParts }: JobView, result: JobResult | undefined): void {
-  const warn = (text: string): void => err.line(`${err.colors.yellow('warning:')} ${text}`)
   const changes = result?.packageChanges ?? []
-  if (changes.length > 0) warn(`packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+  if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
   if (logParts?.some(({ offset }) => offset > 0) === true)
-    warn(`the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
+    warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)
 }
 
