@@ -18,8 +18,10 @@ import type { Wanted } from './extras.ts'
 import { holds, MACHINES } from './machines.ts'
 import { hasSources, Sources } from './sources.ts'
 
-/** An option that says where packages come from. In a constraints file it stands behind `-c`. */
-const PLACE = /^(?:-c )?(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/
+/** A line of options. In a constraints file it stands behind `-c`. */
+const OPTIONS = /^-c -|^-(?!c )/
+/** An option that says where packages come from. A line can have several, as in `--no-index --find-links wheels`. */
+const PLACE = /(?<!\S)(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/g
 const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /** The file of a release begins with its package's name. The archive of a repository does not. */
@@ -54,7 +56,7 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
   const file: ProjectFile = { packages: [], options }
   for (const line of lines) {
     const isConstraint = line.startsWith('-c ')
-    if (line.startsWith('-', isConstraint ? 3 : 0)) continue
+    if (OPTIONS.test(line)) continue
     const own = OWN_FOLDER.exec(line)
     if (own !== null && existsSync(join(dir, 'pyproject.toml'))) {
       const { readPyproject } = await import('./pyproject.ts')
@@ -102,10 +104,9 @@ function placesIn(
   lines: readonly string[],
   dir: string
 ): { main: string[]; extra: string[]; options: string[]; linked: Declared[] } {
-  const places = lines.flatMap((line) => {
-    const [, option, place = ''] = PLACE.exec(line) ?? []
-    return option === undefined ? [] : [{ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }]
-  })
+  const places = lines
+    .flatMap((line) => (OPTIONS.test(line) ? [...line.matchAll(PLACE)] : []))
+    .map(([, option = '', place = '']) => ({ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }))
   // As for pip, the last one counts.
   const last = places.findLast(({ isMain }) => isMain)
   const [main, extra, options, linked]: [string[], string[], string[], Declared[]] = [[], [], [], []]

@@ -35,7 +35,9 @@ const IndexSettings = z.looseObject({
   'extra-index-url': z.array(z.string()).default([]),
   'find-links': z.array(z.string()).default([])
 })
-const Uv = IndexSettings.extend({
+/** `uv.toml`. Its table `pip` holds the settings of `uv pip install`. */
+const UvFile = IndexSettings.extend({ pip: IndexSettings.prefault({}) })
+const Uv = UvFile.extend({
   sources: z
     .record(
       z.string(),
@@ -81,8 +83,9 @@ export class Sources {
         this.#members.set(normalName(settingsOf(member).project?.name ?? ''), relative(dir, member) || '.')
       }
       this.#addIndexes({ ...uv, index: [...uv.index, ...poetry.source, ...pdm.source] })
-      const own = join(folder, 'uv.toml')
-      if (existsSync(own)) this.#addIndexes(IndexSettings.parse(parseToml(readTextFile(own))))
+      const path = join(folder, 'uv.toml')
+      const own = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
+      for (const settings of [uv.pip, own, own.pip]) this.#addIndexes(settings)
     }
   }
 
