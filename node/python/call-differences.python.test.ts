@@ -48,6 +48,37 @@ except RuntimeError as error:
   t.notRegex(stderr, /RATE|secret/)
 })
 
+test('a seed that the job does not get is named, however the script sets it', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    '../target/learn.py': 'import random\ndef split(): return random.random()\n',
+    '../target/learn-1.dist-info/RECORD': 'learn.py,,\n',
+    'utils.py': 'import random\ndef set_seed(n): random.seed(n)\ndef draw(): return random.random()\n'
+  })
+  const said = async (code: string): Promise<string> => {
+    node.write({ 'main.py': `import swarm, utils\n${code}\n` })
+    const { stderr, exitCode } = await node.python(['main.py'])
+    t.is(exitCode, 0, stderr)
+    return stderr
+  }
+  const call = 'swarm.job(lambda: utils.draw())()'
+  t.regex(await said(`utils.set_seed(1)\n${call}`), /`utils\.set_seed\(…\)` does not seed the job/)
+  const inLibrary = `def main():
+    import random
+    random.seed(1)
+    swarm.job(split)()
+def split():
+    import sys
+    sys.path.append("../target")
+    import learn
+    return learn.split()
+main()`
+  t.regex(await said(inLibrary), /`random\.seed\(…\)` does not seed the job/)
+  const inside = 'def draw():\n    utils.set_seed(1)\n    return utils.draw()\nutils.set_seed(1)\nswarm.job(draw)()'
+  t.notRegex(await said(inside), /seed/)
+  t.notRegex(await said('import random\nown = random.Random()\nown.seed(1)\nswarm.job(lambda: own.random())()'), /seed/)
+})
+
 test('changes that stay in the job, values that cannot be sent and edited modules are named', async (t) => {
   const node = await callNode(t)
   node.write({

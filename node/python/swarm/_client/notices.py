@@ -18,7 +18,6 @@ from swarm._client import project
 _READS_ENVIRONMENT = {"environ", "getenv"}
 _READS_ARGUMENTS = {"argv", "parse_args", "parse_known_args"}
 _SEEDS = {"seed", "manual_seed", "set_seed", "seed_everything"}
-_DRAWS = {"random", "rand", "randn", "randint", "randperm", "shuffle", "choice", "sample", "uniform", "normal", "nn"}
 _SETTER = re.compile(
     r"\.(set(_\w+|err|context|locale|recursionlimit)|(basic|dict|file)Config|(config|rcParams)\.update|style\.use)$"
 )
@@ -46,14 +45,18 @@ def before(names: set[str], sent: set[str], env: Mapping[str, Any]) -> Iterator[
     used = {_library_of(script.get(name)) for name in names} - {"", "logging"}
     if names & _LOGS:
         used.add("logging")
-    for node in _nodes_of(script, sent):
+    nodes = list(_nodes_of(script, sent))
+    imported = {(node.asname or node.name).partition(".")[0] for node in nodes if isinstance(node, ast.alias)}
+    for node in nodes:
         if isinstance(node, (ast.Attribute, ast.Subscript)) and isinstance(node.ctx, ast.Store):
             if _library_of(script.get(_root(node))) in used and not ast.unparse(node).startswith("os.environ["):
                 yield f"`{ast.unparse(node)}` belongs to a library and is not sent to the job: set it inside the function"
         elif isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in _SEEDS:
-            is_global = isinstance(node.func, ast.Name) or _library_of(script.get(_root(node.func)))
-            if is_global and names & _DRAWS and not names & _SEEDS:
-                yield f"`{ast.unparse(node.func)}(…)` does not seed the job: call it inside the function"
+            # Any library may draw random numbers, so it does not matter whether the function itself does.
+            text, root = ast.unparse(node.func), _root(node.func)
+            is_global = isinstance(node.func, ast.Name) or root in imported or _library_of(script.get(root))
+            if is_global and text.rpartition(".")[2] not in names:
+                yield f"`{text}(…)` does not seed the job: call it inside the function"
         # A call whose value is used, such as `pd.read_csv(…).set_index(…)`, is no setting.
         elif isinstance(node, ast.Expr) and isinstance(node.value, ast.Call):
             text, library = ast.unparse(node.value.func), _library_of(script.get(_root(node.value)))
