@@ -1,5 +1,5 @@
 /** Defines `swarm maintainer`: for the people who maintain an open network. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { below } from '../command/command.ts'
 import { formerly } from '../command/help.ts'
 import { several } from '../run/submission/flags.ts'
@@ -17,7 +17,12 @@ export function addMaintainerCommands(program: Command): void {
   withDecisions(add('draft', 'draft the next version of the network file'))
     .runs(() => import('./draft.ts'), 'draftFile')
     .argument('[file]', 'latest network file (default: the one that the running node uses)')
-    .option('--without-keeper <KEY>', 'remove a maintainer who has left or lost their key; can be repeated', several)
+    .option(
+      '--without-maintainer <KEY>',
+      'remove a maintainer who has left or lost their key; can be repeated',
+      several
+    )
+    .addOption(new Option('--without-keeper <KEY>').argParser(several).hideHelp())
     .option('--without-seed <PEER>', 'remove a bootstrap node; can be repeated', several)
     .option('--exclude <PEER>', 'temporarily ban the jobs of this peer from the whole network')
     .option('--why <TEXT>', 'with --exclude: the reason, which is public')
@@ -48,10 +53,11 @@ export function addMaintainerCommands(program: Command): void {
 function withDecisions<C extends Command>(draft: C): C {
   return draft
     .option(
-      '--keeper <KEY>',
+      '--maintainer <KEY>',
       'add a maintainer, by the key that `swarm maintainer key` prints; can be repeated',
       several
     )
+    .addOption(new Option('--keeper <KEY>').argParser(several).hideHelp())
     .option('--threshold <N>', 'number of maintainer signatures required (default: a majority)')
     .option(
       '--seed <ADDRESS>',

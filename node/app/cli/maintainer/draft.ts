@@ -1,4 +1,4 @@
-/** `swarm keeper new` and `swarm keeper draft`: write a network file that the keepers then sign. */
+/** `swarm maintainer new` and `draft`: write a network file that the maintainers then sign. */
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { RULE_BOUNDS, type Seed, unfinished } from '../../../../protocol/network/file.ts'
 import type { Exclusion } from '../../../../protocol/network/file-exclusions.ts'
@@ -17,6 +17,8 @@ import { givenFile, writeNew } from './files.ts'
 import { fileJson, showFile } from './show.ts'
 
 interface DecisionFlags {
+  maintainer?: string[]
+  /** The former name of `maintainer`. */
   keeper?: string[]
   threshold?: string
   seed?: string[]
@@ -26,6 +28,8 @@ interface DecisionFlags {
 }
 
 interface ChangeFlags extends DecisionFlags {
+  withoutMaintainer?: string[]
+  /** The former name of `withoutMaintainer`. */
   withoutKeeper?: string[]
   withoutSeed?: string[]
   exclude?: string
@@ -38,10 +42,10 @@ interface ChangeFlags extends DecisionFlags {
 export async function newFile(invocation: Invocation<DecisionFlags>): Promise<void> {
   const { flags, args } = invocation
   const network = args[0] ?? ''
-  if ((flags.keeper ?? []).length === 0)
+  if (addedMaintainers(flags).length === 0)
     throw new UsageError(
       'a network needs maintainers',
-      'each of them runs `swarm maintainer key`; add the printed keys with --keeper'
+      'each of them runs `swarm maintainer key`; add the printed keys with --maintainer'
     )
   finish(invocation, makeFile(decided(EMPTY_DRAFT, flags), dates(flags), { network }))
 }
@@ -53,9 +57,10 @@ export async function draftFile(invocation: Invocation<ChangeFlags>): Promise<vo
   if (problem !== undefined) throw notFinished(`version ${before.file.version}`, problem)
   const when = dates(flags)
   const draft = draftOf(before, when.madeAt)
+  const staying = without('--without-maintainer', draft.keepers, flags.withoutMaintainer)
   const left = {
     ...draft,
-    keepers: without('--without-keeper', draft.keepers, flags.withoutKeeper),
+    keepers: without('--without-keeper', staying, flags.withoutKeeper),
     seeds: without('--without-seed', draft.seeds, flags.withoutSeed),
     exclusions: [
       ...without('--readmit', draft.exclusions, flags.readmit),
@@ -81,12 +86,16 @@ function without<T extends PeerId | { peer: PeerId }>(
   return all.filter((one) => !names.includes(idOf(one)))
 }
 
+function addedMaintainers({ maintainer = [], keeper = [] }: DecisionFlags): PeerId[] {
+  return [...maintainer.map((key) => peerId('--maintainer', key)), ...keeper.map((key) => peerId('--keeper', key))]
+}
+
 function decided(draft: Draft, flags: DecisionFlags): Draft {
-  const keepers = [...new Set([...draft.keepers, ...(flags.keeper ?? []).map((key) => peerId('--keeper', key))])]
+  const keepers = [...new Set([...draft.keepers, ...addedMaintainers(flags)])]
   const added = (flags.seed ?? []).map(seedOf)
   const seeds = [...draft.seeds.filter(({ peer }) => !added.some((seed) => seed.peer === peer)), ...added]
   const { least, most } = RULE_BOUNDS.strangersPercent
-  // A threshold that was decided stays, unless the keepers have become too many or too few for it.
+  // A threshold that was decided stays, unless the maintainers have become too many or too few for it.
   const half = Math.floor(keepers.length / 2) + 1
   const kept = draft.threshold >= half && draft.threshold < keepers.length ? draft.threshold : half
   return {

@@ -51,7 +51,7 @@ test('keepers in three places begin a network, replace a lost key and exclude a 
   const { dir, run, json, send, keys, fileOf } = await keepers(t, 'anna', 'ben', 'clara', 'dora')
   const [anna = '', ben = '', clara = '', dora = ''] = keys
   const seed = `/ip4/203.0.113.7/tcp/4101/p2p/${PEER}`
-  const all = ['--keeper', anna, '--keeper', ben, '--keeper', clara]
+  const all = ['--maintainer', anna, '--maintainer', ben, '--keeper', clara]
   t.like(await json('anna', 'new', 'ours', ...all, '--seed', seed), { version: 1, threshold: 2, isFinished: false })
   // Both sign copies of their own, at the same time.
   send('ours-1.network', 'anna', 'ben')
@@ -62,7 +62,7 @@ test('keepers in three places begin a network, replace a lost key and exclude a 
   t.deepEqual(node.newest.seeds, [{ peer: PEER, address: '203.0.113.7:4101' }])
 
   // Clara has lost her key. Dora takes her place.
-  const change = ['--without-keeper', clara, '--keeper', dora, '--exclude', PEER, '--why', 'floods everybody']
+  const change = ['--without-maintainer', clara, '--maintainer', dora, '--exclude', PEER, '--why', 'floods everybody']
   await json('anna', 'draft', 'ours-1.network', ...change)
   await run('anna', 'sign', 'ours-2.network')
   const first = readNetworkFile(fileOf('anna', 'ours-2.network'))
