@@ -9,16 +9,17 @@ test('ln, exp and pow agree with V8 to a few units in the last place', (t) => {
   const seed = Number(process.env['SWARM_SEED'] ?? 1)
   t.log(`seed ${seed}`)
   const rng = createRng(seed)
+  const wrong: string[] = []
   for (let i = 0; i < 20_000; i++) {
     const unit = rng.uint32() / 2 ** 32
     const x = 2 ** (unit * 200 - 100)
-    if (!close(ln(x), Math.log(x))) return t.is(ln(x), Math.log(x), `ln ${x}`)
+    if (!close(ln(x), Math.log(x))) wrong.push(`ln ${x}`)
     const y = unit * 200 - 100
-    if (!close(exp(y), Math.exp(y))) return t.is(exp(y), Math.exp(y), `exp ${y}`)
+    if (!close(exp(y), Math.exp(y))) wrong.push(`exp ${y}`)
     const power = pow(unit + 0.01, 0.608)
-    if (Math.abs(power / (unit + 0.01) ** 0.608 - 1) > 1e-14) return t.fail(`pow ${unit}`)
+    if (Math.abs(power / (unit + 0.01) ** 0.608 - 1) > 1e-14) wrong.push(`pow ${unit}`)
   }
-  return t.pass()
+  t.deepEqual(wrong.slice(0, 10), [])
 })
 
 test('limits and undefined values are correct', (t) => {

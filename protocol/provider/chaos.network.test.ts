@@ -9,9 +9,11 @@ const first = Number(globalThis.process?.env.SWARM_SEED ?? 1)
 
 for (let seed = first; seed < first + seeds; seed += 20) {
   test(`with losses, repeats, crashes and stalls the fold is the state, and the program starts once: seeds ${seed}-${seed + 19}`, (t) => {
-    for (let each = seed; each < seed + 20; each++)
-      wild(each, (message) => t.fail(`seed ${each} (SWARM_SEED=${each} replays): ${message}`))
-    t.pass()
+    for (let each = seed; each < seed + 20; each++) {
+      const violations: string[] = []
+      wild(each, (message) => violations.push(message))
+      t.deepEqual(violations, [], `seed ${each} (SWARM_SEED=${each} replays)`)
+    }
   })
 }
 

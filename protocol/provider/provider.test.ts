@@ -181,61 +181,63 @@ test('reports with another epoch are dropped (I3)', (t) => {
 })
 
 test('no message, report or timer throws, at any stage and from any peer', (t) => {
-  for (const [, reach] of stages) {
+  for (const [stage, reach] of stages) {
     for (const from of [a, b, REQUESTER, 'mallory']) {
       const net = new Net(2)
       reach(net)
       const node = net.node(b)
-      for (const sample of Object.values(samples)) {
-        node.hear(from, sample)
-        node.hear(from, { ...sample, ...('job' in sample ? { job: JOB, attempt: 1 } : {}) } as Message)
-        node.hear(from, { ...sample, ...('job' in sample ? { job: '__proto__', attempt: 1 } : {}) } as Message)
+      const feedAll = (): void => {
+        for (const sample of Object.values(samples)) {
+          node.hear(from, sample)
+          node.hear(from, { ...sample, ...('job' in sample ? { job: JOB, attempt: 1 } : {}) } as Message)
+          node.hear(from, { ...sample, ...('job' in sample ? { job: '__proto__', attempt: 1 } : {}) } as Message)
+        }
+        for (const kind of [
+          'phase',
+          'lapse',
+          'late',
+          'orphan',
+          'beat',
+          'ready',
+          'withdraw',
+          'leaseEnd',
+          'started',
+          'finish',
+          'result',
+          'gang',
+          'copy',
+          'offer',
+          'nonsense',
+          '__proto__',
+          'constructor'
+        ]) {
+          node.feed({ type: 'timer', key: `provider/${kind}/${JOB}/1/${a}` })
+          node.feed({ type: 'timer', key: `provider/${kind}` })
+        }
+        for (const type of [
+          'candidates',
+          'unreachable',
+          'resultFetched',
+          'kept',
+          'stopped',
+          'programExited',
+          'workReady',
+          'prepared',
+          'nonsense'
+        ]) {
+          node.report({
+            type,
+            job: JOB,
+            attempt: 1,
+            lease: `${JOB}/1`,
+            epoch: node.row()?.epoch,
+            outputs: [],
+            missing: [],
+            outcome: { cause: 'failed' }
+          } as never)
+        }
       }
-      for (const kind of [
-        'phase',
-        'lapse',
-        'late',
-        'orphan',
-        'beat',
-        'ready',
-        'withdraw',
-        'leaseEnd',
-        'started',
-        'finish',
-        'result',
-        'gang',
-        'copy',
-        'offer',
-        'nonsense',
-        '__proto__',
-        'constructor'
-      ]) {
-        node.feed({ type: 'timer', key: `provider/${kind}/${JOB}/1/${a}` })
-        node.feed({ type: 'timer', key: `provider/${kind}` })
-      }
-      for (const type of [
-        'candidates',
-        'unreachable',
-        'resultFetched',
-        'kept',
-        'stopped',
-        'programExited',
-        'workReady',
-        'prepared',
-        'nonsense'
-      ]) {
-        node.report({
-          type,
-          job: JOB,
-          attempt: 1,
-          lease: `${JOB}/1`,
-          epoch: node.row()?.epoch,
-          outputs: [],
-          missing: [],
-          outcome: { cause: 'failed' }
-        } as never)
-      }
+      t.notThrows(feedAll, `${stage}, from ${from}`)
     }
   }
-  t.pass()
 })

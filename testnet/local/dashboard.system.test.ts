@@ -86,7 +86,6 @@ test(`${NEEDS} ${NEEDS_BROWSER} a folder that is chosen in the browser runs on a
   await page.getByLabel('Directory').setInputFiles(folder)
   await page.getByText('excluding 1 that will not be uploaded').waitFor()
   await page.getByRole('button', { name: 'Run' }).click()
-  await page.getByText(/^found \['main\.py'\]/).waitFor()
+  t.regex(await page.getByText(/^found \[/).innerText(), /^found \['main\.py'\]/)
   await page.getByText('Program finished').waitFor()
-  t.pass()
 })

@@ -77,12 +77,13 @@ test('a listen port that another program uses is an error with a command that av
   t.is((await listenPort.run(context({ listen: '/ip4/127.0.0.1/tcp/0' })))[0]?.severity, 'ok')
 })
 
-test('one port for IPv4 and IPv6 is no conflict', async (t) => {
-  if (!Object.values(networkInterfaces()).some((rows) => rows?.some(({ address }) => address === '::1')))
-    return t.pass('this host has no IPv6')
+const hasIpv6 = Object.values(networkInterfaces()).some((rows) => rows?.some(({ address }) => address === '::1'))
+const withIpv6 = hasIpv6 ? test : test.skip
+
+withIpv6('one port for IPv4 and IPv6 is no conflict', async (t) => {
   const port = await freePort()
   const listen = `/ip4/127.0.0.1/tcp/${port},/ip6/::/tcp/${port}`
-  return t.deepEqual(await listenPort.run(context({ listen })), fine(listen.replace(',', ', ')))
+  t.deepEqual(await listenPort.run(context({ listen })), fine(listen.replace(',', ', ')))
 })
 
 test('a bootstrap address that does not answer is a warning with its reason', async (t) => {

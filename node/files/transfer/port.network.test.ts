@@ -82,13 +82,14 @@ test.serial('when either side leaves without an end, the other one hears of it',
   await once(left, 'data')
   left.destroy()
   await closed.promise
+  t.true(accepted[0]!.destroyed)
 
   const cut = await client.port(servers[0]!.self, JOB, 1, 8888, soon())
   await once(cut, 'data')
   const ended = new Promise((resolve) => cut.on('error', resolve).on('close', resolve).on('end', resolve))
   accepted[1]!.resetAndDestroy()
   await ended
-  t.pass()
+  t.false(cut.readable)
 })
 
 test.serial('only the requester gets a connection, and hears why there is none', async (t) => {

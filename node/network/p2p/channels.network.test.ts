@@ -80,7 +80,8 @@ test.serial('a channel is opened again when its peer is back', async (t) => {
     'sent again'
   )
   await until(() => b.heard.length === 1, 'second')
-  t.pass()
+  t.like(b.heard[0], { from: a.p2p.self, via: 'direct' })
+  t.true(Buffer.from(b.heard[0]!.envelope).includes('j-2'))
 })
 
 test.serial('at most 1 MiB waits for one peer', async (t) => {

@@ -152,8 +152,8 @@ test('a member whose public address has changed asks for the new one and tells i
   isCut = true
   await asked.promise
   isCut = false
-  await a.uses(b, b.at)
-  t.pass()
+  await a.when(() => a.towards(b) === endpointKey(b.at) && a.paths.pair('b')?.used?.kind === 'public')
+  t.is(a.paths.pair('b')?.used?.key, endpointKey(b.at))
 })
 
 test('a member cannot have pings sent to any number of addresses', async (t) => {
@@ -214,9 +214,9 @@ test('a peer cannot have datagrams sent anywhere by calling an address a relay',
 test('members try a relay that both got to know only while the job ran', async (t) => {
   const near: RelayPoint = { peer: 'near', address: '127.0.0.1', port: 443, rttUs: 1 }
   const joined = ['a', 'b'].map((self) => {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const join = async ({ peer }: RelayPoint) => {
-      if (peer === near.peer) resolve()
+    const { promise, resolve } = Promise.withResolvers<RelayPoint>()
+    const join = async (point: RelayPoint) => {
+      if (point.peer === near.peer) resolve(point)
       throw new Error('refused')
     }
     return { promise, relays: { self, own: [], find: () => [near], isHard: false, join } }
@@ -224,6 +224,5 @@ test('members try a relay that both got to know only while the job ran', async (
   const [a, b] = [await makeMember(t, 'a', joined[0]), await makeMember(t, 'b', joined[1])]
   a.open(b, secret)
   b.open(a, secret)
-  await Promise.all(joined.map(async ({ promise }) => await promise))
-  t.pass()
+  for (const { promise } of joined) t.like(await promise, { address: near.address, port: near.port })
 })

@@ -51,7 +51,8 @@ for (const [daysAgo, title] of [
     await node.p2p.start()
     await until(() => connected(node.p2p) === 3, 'joined')
     await until(() => node.p2p.joining().through?.source === 'remembered peers', 'it says through whom')
-    t.pass()
+    const reached = node.p2p.peers().flatMap((each) => (each.connected ? [each.peer] : []))
+    t.deepEqual(reached.toSorted(), living.map(({ p2p }) => p2p.self).toSorted())
   })
 
 test.serial('peers that were reached are marked as good, also for the next start', async (t) => {
@@ -66,12 +67,13 @@ test.serial('peers that were reached are marked as good, also for the next start
   let node = await makeNode({ ...options, bootstrap: other.p2p.addrs() })
   t.teardown(() => stopAll([node, other]))
   await node.p2p.start()
-  await until(async () => (await worth()) === 1, 'met once')
+  await until(async () => (await worth()) !== undefined, 'met once')
+  t.is(await worth(), 1)
   await node.p2p.stop()
   node = await makeNode({ ...options, identity: node.identity })
   await node.p2p.start()
-  await until(async () => (await worth()) === 2, 'met again')
-  t.pass()
+  await until(async () => ((await worth()) ?? 0) > 1, 'met again')
+  t.is(await worth(), 2)
 })
 
 test.serial('a node says through whom it came in, and how long it has been alone', async (t) => {
