@@ -36,6 +36,7 @@ const MAX_FILES = 500
 
 const PYTHON = /^python[\d.]*$/
 const SHELL = /^(ba|da|z)?sh$/
+const PROGRAM = /^\S+\.(py|sh)$/
 const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
 /** What starts other files of the folder, so that their imports count too. */
 const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
@@ -63,6 +64,7 @@ export async function programNeeds(
   const roots = folders.map((each) => resolve(dir, each.replace(/^\/work(\/|$)/, '')))
   const search = new Search(dir, roots)
   search.command(command)
+  if (search.elsewhere.size > 0) search.findElsewhere(await listFiles())
   if (search.loadsMore) {
     search.reach = 'beside'
     const files = (await listFiles()).filter((file) => extname(file) === '.py')
@@ -84,6 +86,8 @@ class Search implements ProgramNeeds {
   readonly files = new Set<string>()
   readonly imports = new Set<string>()
   readonly firmImports = new Set<string>()
+  /** Names of programs that are not where the command says, as in `cd scripts && python train.py`. */
+  readonly elsewhere = new Set<string>()
   readonly roots: readonly string[]
   importsByName = false
   changesPath = false
@@ -94,6 +98,8 @@ class Search implements ProgramNeeds {
   /** That of the code which is being read. */
   reach: Reach = 'started'
   readonly #reaches = new Map<string, Reach>()
+  /** The parts of all paths in commands. */
+  readonly #pathParts = new Set<string>()
   readonly #dir: string
 
   constructor(dir: string, roots: readonly string[]) {
@@ -109,11 +115,23 @@ class Search implements ProgramNeeds {
     let program = basename(first)
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
+      for (const part of word.split('/')) this.#pathParts.add(part)
+      if (PROGRAM.test(word) && !isFile(join(this.#dir, word))) this.elsewhere.add(basename(word))
       if (PYTHON.test(basename(word)) || SHELL.test(basename(word))) program = basename(word)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program)) this.#code(next, this.#dir)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#script(next)
       else if (word === '-m' && next !== undefined && PYTHON.test(program)) this.#module(next, this.#dir)
       else if (at === 0 || !word.startsWith('-')) this.file(join(this.#dir, word), SHELL.test(program))
+    }
+  }
+
+  /** Reads the files with the names in `elsewhere`. Of several, those count whose folder a command names, or else all. */
+  findElsewhere(files: readonly string[]): void {
+    // The set grows while it is worked off.
+    for (const name of this.elsewhere) {
+      const all = files.filter((file) => basename(file) === name)
+      const named = all.filter((file) => this.#pathParts.has(basename(dirname(file))))
+      for (const file of named.length > 0 ? named : all) this.file(join(this.#dir, file), name.endsWith('.sh'))
     }
   }
 
@@ -133,8 +151,9 @@ class Search implements ProgramNeeds {
 
   /** The text of a shell. Every word in it may be a program. */
   #script(text: string): void {
-    if (INSTALLS.test(text)) this.installs = true
-    for (const line of text.split(/[\n;&|]+/)) {
+    const bare = text.replaceAll(/^[ \t]*#.*/gm, '')
+    if (INSTALLS.test(bare)) this.installs = true
+    for (const line of bare.split(/[\n;&|]+/)) {
       const words = line.match(/[^\s"'()`$]+/g) ?? []
       if (words.length > 0 && !line.trimStart().startsWith('#')) this.command(words)
     }

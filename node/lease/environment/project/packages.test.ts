@@ -1,3 +1,5 @@
+import { symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { linesIn, projectFolder } from './_project.ts'
 import { findProject } from './packages.ts'
@@ -91,6 +93,29 @@ test('a program that installs packages by itself gets none twice', async (t) => 
   const { packages, unused } = await findProject(dir, ['sh', '-c', 'pip install -r requirements.txt; python train.py'])
   t.is(packages, undefined)
   t.regex(unused?.why ?? '', /installs its own packages/)
+})
+
+test('a program is found also if the command changes its directory, and a comment installs nothing', async (t) => {
+  const dir = projectFolder(t, {
+    'requirements.txt': 'numpy==1.26.4\nlab @ git+https://git.example/lab\n',
+    'scripts/train.py': 'import numpy',
+    'scripts/run.sh': '# First: cd ..; pip install -r requirements.txt\ncd "$(dirname "$0")"\npython train.py\n',
+    'other/train.py': 'import lab'
+  })
+  for (const command of [
+    ['sh', '-c', 'cd scripts && python train.py'],
+    ['sh', '-c', 'cd scripts; sh run.sh'],
+    ['sh', 'scripts/run.sh'],
+    ['python', '/work/scripts/train.py']
+  ])
+    t.deepEqual(linesIn(await findProject(dir, command)), ['numpy==1.26.4'], command.join(' '))
+  await t.throwsAsync(findProject(dir, ['sh', '-c', 'cd other && python train.py']), { message: /needs lab/ })
+})
+
+test('a dataset in the folder is not searched for programs', async (t) => {
+  const dir = projectFolder(t, { 'requirements.txt': 'tqdm', 'a.py': 'import subprocess, tqdm', 'data/a.txt': '' })
+  symlinkSync('/elsewhere/b.txt', join(dir, 'data/b.txt'))
+  t.deepEqual(linesIn(await findProject(dir, ['python', 'a.py'], { without: [join(dir, 'data')] })), ['tqdm'])
 })
 
 test('packages below src are found, also by a script of the project', async (t) => {

@@ -61,6 +61,8 @@ export interface ProjectOptions extends Partial<Pick<Wanted, 'extras' | 'groups'
   /** Whether the program may import anything that is there, as a notebook does. */
   isOpen?: boolean
   pythonPath?: string | undefined
+  /** Absolute paths that are not uploaded with the folder, such as datasets. */
+  without?: readonly string[]
 }
 
 /** What a program needs of which nobody knows what it will import. */
@@ -92,7 +94,7 @@ const INTERPRETERS = /^(python[\d.]*|bash|sh)$/
 export async function findProject(
   dir: string,
   given: readonly string[],
-  { wantsPackages = true, isOpen = false, extras = [], groups = [], pythonPath }: ProjectOptions = {}
+  { wantsPackages = true, isOpen = false, extras = [], groups = [], pythonPath, without = [] }: ProjectOptions = {}
 ): Promise<FoundProject> {
   const names = new Set(await readdir(dir).catch(() => []))
   const asksSets = extras.length + groups.length > 0
@@ -101,7 +103,8 @@ export async function findProject(
   if (there.length === 0 && !names.has('src') && !names.has('pyproject.toml')) return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, given) : undefined
-  const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, async () => await filesOf(dir), pythonPath)
+  const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
+  const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   return {
     ...(await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })),
@@ -204,8 +207,8 @@ function refuseHidden(dir: string, { files, roots }: ProgramNeeds): void {
     throw refusal(`the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`)
 }
 
-async function filesOf(dir: string): Promise<string[]> {
+async function filesOf(dir: string, without: readonly string[]): Promise<string[]> {
   const { selectEntries } = await import('../../../files/archive/select.ts')
-  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries })
+  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
   return entries.filter(({ type }) => type === 'file').map(({ path }) => path)
 }

@@ -1,6 +1,7 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
 import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
+import { isPlace } from '../../../../files/data/address.ts'
 import { given } from '../../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -17,7 +18,7 @@ const OTHER_WAYS =
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
 type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
-  Partial<Pick<Submission, 'env'>>
+  Partial<Pick<Submission, 'env'>> & { data?: ReadonlyArray<{ path?: string | undefined }> | undefined }
 
 /**
  * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
@@ -40,7 +41,8 @@ export async function withProject<T extends ProjectFields>(
       'remove one of them'
     )
   const wantsPackages = !isReplaced && (job.packages === undefined || sets !== undefined)
-  const options = { wantsPackages, isOpen, pythonPath: job.env?.['PYTHONPATH'], ...sets }
+  const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
+  const options = { wantsPackages, isOpen, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
   const project = await findProject(dir, job.command, options).catch((cause: unknown) => {
     throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
   })
