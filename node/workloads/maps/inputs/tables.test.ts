@@ -45,6 +45,7 @@ test('a table without --header and a mistyped file name get a warning, and plain
   for (const word of ['table.cvs', 'table', 'tablecsv']) t.regex(await warnings([word]), /did you mean table\.csv\?/)
   t.regex(await warnings(['song.mp3']), /no file 'song\.mp3'/)
   t.regex(await warnings(['table.csv', 'other']), /no file 'other'/)
+  t.regex(await warnings(['a', 'b', ':::', '1', '2']), /lists are not combined/)
   t.is(await warnings(['red', '0.5', '1e-3', 'v1.2']), '')
 })
 

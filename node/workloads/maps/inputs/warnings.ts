@@ -13,7 +13,17 @@ const MAX_NAMED = 3
 
 /** @param from the folder in which the inputs were typed */
 export async function inputWarnings(sources: readonly Source[], from: string): Promise<string[]> {
-  return [...(await mistyped(sources, from)), ...withoutHeader(sources)]
+  return [...(await mistyped(sources, from)), ...withoutHeader(sources), ...separators(sources)]
+}
+
+/** GNU parallel combines the lists around `:::`. */
+function separators(sources: readonly Source[]): string[] {
+  const words = sources.flatMap((source) => (source.type === 'words' ? source.words : []))
+  const separator = words.find((word) => /^::::?\+?$/.test(word))
+  if (separator === undefined) return []
+  return [
+    `${separator} is an input like any other, and lists are not combined: remove it, or write each combination as one input, as in {a,b}-{1,2}`
+  ]
 }
 
 async function mistyped(sources: readonly Source[], from: string): Promise<string[]> {
