@@ -39,6 +39,16 @@ const CASES: Array<[string, string[], { files?: Record<string, string>; command?
   ['from os import system\nsystem(line)', PYTHON],
   ['open(f"{name}.py")', PYTHON],
   ['for name in os.listdir("."): pass', PYTHON],
+  ['for top, _, names in os.walk(os.path.dirname(os.path.abspath(__file__))): pass', PYTHON],
+  ['names = Path(__file__).resolve().parent.iterdir()', PYTHON],
+  ['os.listdir(os.path.join(os.path.dirname(__file__), "data"))\nos.listdir(Path(__file__).parent / "data")', []],
+  ['shutil.make_archive(target, "zip", ".")', PYTHON],
+  ['archive.add(".")', PYTHON],
+  ['shutil.make_archive("plots", "zip", "out")', []],
+  ['os.walk(sys.argv[1])', PYTHON, { command: ['python', 'train.py', '.'] }],
+  ['save(sys.argv[1])', [], { command: ['python', 'train.py', '.'] }],
+  ['os.walk("six-1.16.0")', [], { files: { 'six-1.16.0/one.py': '' } }],
+  ['', [], { files: { 'my code/one.py': '' }, command: ['python', 'train.py', 'my code'] }],
   ['', PYTHON, { command: ['sh', 'run.sh', 'train.py'] }],
   ['', PYTHON, { command: ['python', '-m', 'tool', 'train.py'] }]
 ]

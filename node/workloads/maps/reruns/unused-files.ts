@@ -38,12 +38,20 @@ const DYNAMIC = new RegExp(
     /(?<![.\w]|def )(exec|eval)\b(?=\s*\()|\bbuiltins\b|\b(import|from)\s+(sh|invoke)\b|\bimport\b.*\b(system|popen) as\b/,
     // A file name that is computed, and a listing of the working directory.
     /(?<![\p{L}\p{N}_])\.py\b|%[sd]\.py\b|\b(listdir|scandir|Path|cwd|getcwd)\(\s*\)\s*\.\s*(iterdir|r?glob|walk)/u,
-    /\b(listdir|scandir|walk)\(\s*(['"]\.\/?['"]|os\.getcwd\(\))?\s*\)|glob\(\s*['"][*./]+['"]|['"]\.['"]\)\.iterdir/
+    /\b(listdir|scandir|walk)\(\s*(['"]\.\/?['"]|os\.getcwd\(\))?\s*\)|glob\(\s*['"][*./]+['"]|['"]\.['"]\)\.iterdir/,
+    // A listing of the script's own directory, and an archive of the working directory.
+    /\b(listdir|scandir|walk)\([\w.(]*__file__[\w.()]*\)(?![\w.()]|\s*[,/+])|__file__[\w.()]*\.(iterdir|walk)\(/,
+    /\b(make_archive\(.*|add\(\s*)(['"]\.\/?['"]|os\.getcwd\(\))/
   ]
     .map(({ source }) => source)
     .join('|'),
   'u'
 )
+const LISTS_FOLDER = /\b(listdir|scandir|walk|iterdir|[ir]?glob|make_archive)\(/
+/** The working directory as an argument: `.` or `--root=./`. */
+const HERE = /(^|=)\.\/?$/
+/** A folder whose name `addWords` keeps whole, unlike `six-1.16.0` or `my code`. */
+const PLAIN_FOLDER = /^[\p{L}\p{N}_-]+$/u
 /** A pickle imports the modules that it names. */
 const UNPICKLES = /\b(\w*pickle|dill|joblib)\b|\btorch\.load\b|\bfrom torch import .*\bload\b/
 const COMMENT_OR_STRING = /#.*|("""|''')(?:\\[^]|[^\\])*?\1|(["'])(?:\\[^]|[^\\\n])*?\2/g
@@ -138,7 +146,9 @@ class Search {
     if (isModule(stem) || IMPLICIT.has(stem) || (KNOWN_MODULES.has(stem) && dirname(path) === '.')) return true
     const folders = path.split('/').slice(0, -1)
     if (/^__(init|main)__$/.test(stem) && isModule(folders.at(-1) ?? '')) return true
-    if (folders.some((folder) => this.#named.has(`${folder}/`))) return true
+    const isNamedFolder = (folder: string): boolean =>
+      PLAIN_FOLDER.test(folder) ? this.#named.has(`${folder}/`) : hasWords(this.#named, folder)
+    if (folders.some(isNamedFolder)) return true
     // The script of another step runs as `__main__`, so no pickle names it.
     return this.#unpickles && !this.#program.otherCommands?.some((command) => command.includes(path))
   }
@@ -163,6 +173,7 @@ class Search {
       return found
     })
     if (DYNAMIC.test(code)) return false
+    if (LISTS_FOLDER.test(code) && this.#program.command.some((word) => HERE.test(word))) return false
     if (UNPICKLES.test(code)) this.#unpickles = true
     for (const [statement] of code.matchAll(IMPORT)) addWords(this.#imported, statement)
     for (const string of strings) {
