@@ -86,7 +86,7 @@ class Search implements ProgramNeeds {
   readonly files = new Set<string>()
   readonly imports = new Set<string>()
   readonly firmImports = new Set<string>()
-  /** Names of programs that are not where the command says, as in `cd scripts && python train.py`. */
+  /** Names of programs that may not be where the command says, as in `cd scripts && python train.py`. */
   readonly elsewhere = new Set<string>()
   readonly roots: readonly string[]
   importsByName = false
@@ -116,7 +116,8 @@ class Search implements ProgramNeeds {
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
       for (const part of word.split('/')) this.#pathParts.add(part)
-      if (PROGRAM.test(word) && !isFile(join(this.#dir, word))) this.elsewhere.add(basename(word))
+      const mayHaveMoved = this.commands.has('cd') || this.commands.has('pushd')
+      if (PROGRAM.test(word) && (mayHaveMoved || !isFile(join(this.#dir, word)))) this.elsewhere.add(basename(word))
       if (PYTHON.test(basename(word)) || SHELL.test(basename(word))) program = basename(word)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program)) this.#code(next, this.#dir)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#script(next)
@@ -125,13 +126,14 @@ class Search implements ProgramNeeds {
     }
   }
 
-  /** Reads the files with the names in `elsewhere`. Of several, those count whose folder a command names, or else all. */
+  /** Reads the files with the names in `elsewhere`: those whose folder a command names, or all if that finds none. */
   findElsewhere(files: readonly string[]): void {
     // The set grows while it is worked off.
     for (const name of this.elsewhere) {
       const all = files.filter((file) => basename(file) === name)
       const named = all.filter((file) => this.#pathParts.has(basename(dirname(file))))
-      for (const file of named.length > 0 ? named : all) this.file(join(this.#dir, file), name.endsWith('.sh'))
+      const isFound = named.length > 0 || all.includes(name)
+      for (const file of isFound ? named : all) this.file(join(this.#dir, file), name.endsWith('.sh'))
     }
   }
 

@@ -1,4 +1,4 @@
-import { symlinkSync } from 'node:fs'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { linesIn, projectFolder } from './_project.ts'
@@ -110,6 +110,9 @@ test('a program is found also if the command changes its directory, and a commen
   ])
     t.deepEqual(linesIn(await findProject(dir, command)), ['numpy==1.26.4'], command.join(' '))
   await t.throwsAsync(findProject(dir, ['sh', '-c', 'cd other && python train.py']), { message: /needs lab/ })
+  writeFileSync(join(dir, 'train.py'), 'import json')
+  t.deepEqual(linesIn(await findProject(dir, ['sh', '-c', 'cd scripts && python train.py'])), ['numpy==1.26.4'])
+  t.deepEqual(linesIn(await findProject(dir, ['sh', '-c', 'cd /work && python train.py'])), [])
 })
 
 test('a dataset in the folder is not searched for programs', async (t) => {
