@@ -2,6 +2,7 @@ import {
   chmodSync,
   linkSync,
   lstatSync,
+  lutimesSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -18,6 +19,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
+import { digestOfContent } from './content-digest.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { inspectArchive } from './inspect.ts'
 import { packDirectory } from './pack.ts'
@@ -94,7 +96,18 @@ test('unpacking restores files, modes and links', async (t) => {
   t.is(contents.unpackedBytes, 9 + 10 + 4 + 3)
 })
 
-test('the digest only depends on the content', async (t) => {
+test('files, folders and links keep their modification times, also within a second', async (t) => {
+  const dir = folder(t, { 'z/old': '1', 'a/new': '2', link: '→a/new', [`${'n'.repeat(120)}ü`]: '', ancient: '' })
+  const names = ['z/old', 'z', 'a/new', 'a', 'link', `${'n'.repeat(120)}ü`]
+  for (const [at, name] of names.entries()) lutimesSync(join(dir, name), 0, 1_700_000_000 + at / 8)
+  utimesSync(join(dir, 'ancient'), 1, 1)
+  const dest = join(folder(t), 'work')
+  await unpackArchive((await packDirectory(dir, { into: folder(t) })).file, dest)
+  for (const name of names) t.is(lstatSync(join(dest, name)).mtimeMs, lstatSync(join(dir, name)).mtimeMs, name)
+  t.is(lstatSync(join(dest, 'ancient')).mtime.getUTCFullYear(), 1980, 'zip files have no earlier times')
+})
+
+test('the digest of the content depends on nothing else', async (t) => {
   const names = ['b.txt', 'a.txt', 'dir/z', 'dir/y', 'B.txt']
   const digest = async (order: string[], mtime: number, mode: number): Promise<string> => {
     const dir = folder(t)
@@ -103,11 +116,11 @@ test('the digest only depends on the content', async (t) => {
       chmodSync(join(dir, name), mode)
       utimesSync(join(dir, name), mtime, mtime)
     }
-    return (await packDirectory(dir, { into: folder(t) })).sha256
+    return await digestOfContent((await packDirectory(dir, { into: folder(t) })).file)
   }
-  const first = await digest(names, 1_000_000, 0o600)
-  t.is(await digest([...names].reverse(), 2_000_000, 0o664), first)
-  t.not(await digest(names, 1_000_000, 0o700), first)
+  const first = await digest(names, 1e9, 0o600)
+  t.is(await digest([...names].reverse(), 1.5e9, 0o664), first)
+  t.not(await digest(names, 1e9, 0o700), first)
 })
 
 test('an archive is one frame, also if its last bytes are read before others are compressed', async (t) => {
@@ -121,8 +134,9 @@ test('an archive is one frame, also if its last bytes are read before others are
 test('a hard link is packed as a file of its own', async (t) => {
   const dir = folder(t, { a: 'same' })
   linkSync(join(dir, 'a'), join(dir, 'b'))
-  const { sha256, file } = await packDirectory(dir, { into: folder(t) })
-  t.is(sha256, (await packDirectory(folder(t, { a: 'same', b: 'same' }), { into: folder(t) })).sha256)
+  const { file } = await packDirectory(dir, { into: folder(t) })
+  const copies = await packDirectory(folder(t, { a: 'same', b: 'same' }), { into: folder(t) })
+  t.is(await digestOfContent(file), await digestOfContent(copies.file))
   t.deepEqual(
     (await inspectArchive(file)).entries.map((entry) => entry.type),
     ['file', 'file']

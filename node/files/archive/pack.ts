@@ -1,4 +1,4 @@
-/** Packs a folder as tar + zstd, named by its SHA-256. The same content gives the same digest on every host. */
+/** Packs a folder as tar + zstd, named by its SHA-256. That depends on modification times; `digestOfContent` does not. */
 import { createHash, randomUUID } from 'node:crypto'
 import { createWriteStream } from 'node:fs'
 import { mkdir, rename, rm } from 'node:fs/promises'

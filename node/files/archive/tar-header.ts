@@ -12,6 +12,8 @@ const TypeFlag = { pax: 'x', solarisPax: 'X', globalPax: 'g', longPath: 'L', lon
 /** Largest extended header. Two paths and a few numbers fit. */
 export const MAX_META_BYTES: number = 64 * 1024
 
+const PAX_TIME = /^\d{1,11}(\.\d+)?$/
+
 /** What one header block says. */
 export interface TarHeader {
   /** The type flag. A file is `0`, also where old programs wrote a zero byte. */
@@ -23,10 +25,12 @@ export interface TarHeader {
   isExecutable: boolean
   /** Who may read, write and execute it. */
   mode: number
+  /** The modification time in seconds, if an extended header has it. Release 0.3.0 wrote a made-up one elsewhere. */
+  mtime?: number
 }
 
 /** Fields that replace those of the next entry. */
-export type TarOverrides = Partial<Pick<TarHeader, 'path' | 'target' | 'sizeBytes'>>
+export type TarOverrides = Partial<Pick<TarHeader, 'path' | 'target' | 'sizeBytes' | 'mtime'>>
 
 /** Reads a header block, or returns undefined if its checksum or size is wrong. */
 export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHeader | undefined {
@@ -46,7 +50,8 @@ export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHead
     // Some programs give folders a size, but never a content.
     sizeBytes: isFolder ? 0 : sizeBytes,
     isExecutable: (number(block, 100, 8) & 0o100) !== 0,
-    mode: number(block, 100, 8) & 0o777
+    mode: number(block, 100, 8) & 0o777,
+    ...(overrides.mtime === undefined ? {} : { mtime: overrides.mtime })
   }
 }
 
@@ -76,6 +81,8 @@ function readPax(content: Buffer): TarOverrides | undefined {
     if (key === 'path') overrides.path = nameOf(value)
     else if (key === 'linkpath') overrides.target = nameOf(value)
     else if (key === 'size') overrides.sizeBytes = Number(value.toString('latin1'))
+    else if (key === 'mtime' && PAX_TIME.test(value.toString('latin1')))
+      overrides.mtime = Number(value.toString('latin1'))
     at = end
   }
   return overrides

@@ -1,8 +1,10 @@
 /** Unpacks an archive into a new folder, after all of its entries have been checked. */
-import { chmod, mkdir, rm } from 'node:fs/promises'
+import { chmod, lutimes, mkdir, rm } from 'node:fs/promises'
+import { pathIn } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { type ArchiveContents, beginScan, type InspectOptions, inspectArchive } from './inspect.ts'
 import { ARCHIVE_LIMITS, formatMib } from './limits.ts'
+import { trimPath } from './names.ts'
 import { readTar } from './read-tar.ts'
 import { EntryWriter } from './write-entries.ts'
 
@@ -24,6 +26,7 @@ export interface UnpackOptions extends InspectOptions {
  * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. If it fails, nothing is left.
  *
  * With `leaveOut` each entry is checked just before it is written: to read a result of many GB twice would take minutes.
+ * Without it, entries get their modification times.
  * @throws ArchiveError digest, tooLarge, damaged, unsafe (before anything is written), destination
  */
 export async function unpackArchive(
@@ -41,6 +44,7 @@ export async function unpackArchive(
   const fail = (error: unknown): never => {
     throw error instanceof ArchiveError || signal?.aborted === true ? error : destination(dest, error)
   }
+  const times = new Map<string, number>()
   let position = 0
   try {
     await chmod(dest, 0o755).catch((error: unknown) => {
@@ -49,9 +53,13 @@ export async function unpackArchive(
     await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
       scan?.add(entry)
       const mode = (entry.mode & 0o755) | 0o400
-      if (contents.positions.has(position++)) await writer.add({ ...entry, mode }).catch(fail)
+      if (!contents.positions.has(position++)) return
+      await writer.add({ ...entry, mode }).catch(fail)
+      if (scan === undefined && entry.mtime !== undefined) times.set(trimPath(entry.path), entry.mtime)
       if (writer.dataBytes > maxDataBytes) throw tooMuchData(maxDataBytes)
     })
+    // Last, because each new entry changes the time of its folder.
+    for (const [path, time] of times) await lutimes(pathIn(dest, path), time, time)
   } catch (error) {
     await rm(dest, { recursive: true, force: true })
     return fail(error)

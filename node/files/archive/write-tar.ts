@@ -1,8 +1,7 @@
-/** Writes selected entries as a tar stream, which is identical for identical content. */
+/** Writes selected entries as a tar stream, which is identical for identical content and modification times. */
 import { constants, type Stats } from 'node:fs'
-import { type FileHandle, open, readlink, stat } from 'node:fs/promises'
+import { type FileHandle, lstat, open, readlink, stat } from 'node:fs/promises'
 import { Header, type HeaderData } from 'tar/header'
-import { Pax } from 'tar/pax'
 import { bytesOf, nameOf, pathIn, plainPath, shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'
@@ -10,11 +9,10 @@ import { BLOCK_BYTES } from './tar-header.ts'
 
 const CHUNK_BYTES = 256 * 1024
 
-/**
- * All files get the same time, so that the digest only depends on the content. It is not 1970, since programs that zip
- * their sources, such as Ray for its working_dir, refuse times before 1980.
- */
-const MTIME = new Date('2000-01-01T00:00:00Z')
+/** Earlier times are raised to this one: programs that zip their sources, as Ray does, refuse times before 1980. */
+const EARLIEST_MS = Date.UTC(1980, 0, 2)
+
+type EntryData = HeaderData & { path: string }
 
 /** What was written. */
 export interface WrittenFiles {
@@ -36,7 +34,7 @@ export class ChangedError extends ArchiveError {
 }
 
 /**
- * Streams the entries as tar (ustar, with pax headers for long names). Hard links become separate files: which of them
+ * Streams the entries as tar (ustar, with pax headers for long names and exact times). Hard links become separate files: which of them
  * would be the link depends on inodes. Of a file's mode, only whether it can be executed is kept.
  * @param keepsModes whether the whole mode of each entry is kept
  * @throws ArchiveError source, if a file cannot be read or has changed since it was selected
@@ -59,13 +57,9 @@ export async function* writeEntries(
   keepsModes = false
 ): AsyncGenerator<Buffer> {
   for (const { path, type } of entries) {
-    if (type === 'folder') {
-      const mode = keepsModes ? modeOf(await stat(pathIn(dir, path))) : 0o755
-      yield header({ path: `${path}/`, type: 'Directory', mode, size: 0 })
-      continue
-    }
     try {
       if (type === 'file') yield* writeFile(dir, path, written, keepsModes)
+      else if (type === 'folder') yield await folderHeader(dir, path, keepsModes)
       else yield await linkHeader(dir, path)
     } catch (cause) {
       if (cause instanceof ArchiveError) throw cause
@@ -75,9 +69,14 @@ export async function* writeEntries(
   }
 }
 
+async function folderHeader(dir: string, path: string, keepsModes: boolean): Promise<Buffer> {
+  const info = await stat(pathIn(dir, path))
+  return header({ path: `${path}/`, type: 'Directory', mode: keepsModes ? modeOf(info) : 0o755, size: 0 }, info)
+}
+
 async function linkHeader(dir: string, path: string): Promise<Buffer> {
   const linkpath = nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' }))
-  return header({ path, type: 'SymbolicLink', mode: 0o777, size: 0, linkpath })
+  return header({ path, type: 'SymbolicLink', mode: 0o777, size: 0, linkpath }, await lstat(pathIn(dir, path)))
 }
 
 async function* writeFile(
@@ -93,7 +92,7 @@ async function* writeFile(
   const whole = info.size <= CHUNK_BYTES ? await readChunk(handle, info.size) : undefined
   const size = whole?.length ?? info.size
   const mode = keepsModes ? modeOf(info) : (info.mode & 0o100) === 0 ? 0o644 : 0o755
-  yield header({ path, type: 'File', mode, size })
+  yield header({ path, type: 'File', mode, size }, info)
   if (whole === undefined) yield* content(handle, path, size)
   else yield whole
   if (size % BLOCK_BYTES !== 0) yield Buffer.alloc(BLOCK_BYTES - (size % BLOCK_BYTES))
@@ -149,43 +148,35 @@ function changeOf(before: Stats, packedBytes: number, after: Stats): string {
   return ''
 }
 
-function header(data: HeaderData & { path: string }): Buffer {
-  if (!data.path.isWellFormed() || data.linkpath?.isWellFormed() === false) return byteHeader(data)
-  const head = new Header({ ...data, mtime: MTIME, uid: 0, gid: 0 })
-  const needsPax = head.encode()
-  if (head.block === undefined) throw new TypeError(`no tar header for '${data.path}'`)
-  if (!needsPax) return head.block
-  const pax = new Pax({
-    path: data.path,
-    size: data.size,
-    mtime: MTIME,
-    ...(data.linkpath === undefined ? {} : { linkpath: data.linkpath })
-  })
-  return Buffer.concat([pax.encode(), head.block])
-}
-
 /**
- * A header for names that are not UTF-8. They stand as bytes in an extended header. Programs that cannot read that, such as
- * older versions of Swarm, take the plain names of the header itself.
+ * The header of an entry, after an extended one. That has the time in microseconds, since whole seconds would not tell
+ * which of two files is newer, and names that are not UTF-8 as bytes. Programs that cannot read those, such as older
+ * versions of Swarm, take the plain names of the header itself.
  */
-function byteHeader({ path, linkpath, ...data }: HeaderData & { path: string }): Buffer {
-  const records = [
-    paxRecord('hdrcharset', Buffer.from('BINARY')),
-    paxRecord('path', bytesOf(path)),
-    ...(linkpath === undefined ? [] : [paxRecord('linkpath', bytesOf(linkpath))])
-  ]
+function header(data: EntryData, { mtimeMs }: Stats): Buffer {
+  const { path, linkpath } = data
+  const timeMs = Math.max(EARLIEST_MS, mtimeMs)
+  const mtime = new Date(timeMs)
+  const isText = path.isWellFormed() && linkpath?.isWellFormed() !== false
+  const target = linkpath === undefined ? {} : { linkpath: plainPath(linkpath) }
+  const { block, needsPax } = encode({ ...data, ...(isText ? {} : { ...target, path: plainPath(path) }), mtime })
+  const records = [paxRecord('mtime', Buffer.from((timeMs / 1000).toFixed(6)))]
+  if (!isText) records.push(paxRecord('hdrcharset', Buffer.from('BINARY')))
+  if (needsPax || !isText) {
+    records.push(paxRecord('path', bytesOf(path)), paxRecord('size', Buffer.from(String(data.size))))
+    if (linkpath !== undefined) records.push(paxRecord('linkpath', bytesOf(linkpath)))
+  }
   const pax = Buffer.concat(records)
   const padding = Buffer.alloc((BLOCK_BYTES - (pax.length % BLOCK_BYTES)) % BLOCK_BYTES)
-  const target = linkpath === undefined ? {} : { linkpath: plainPath(linkpath) }
-  const plain = header({ ...data, ...target, path: plainPath(path) })
-  return Buffer.concat([
-    // A long plain name has an extended header too. The last one counts.
-    plain.subarray(0, -BLOCK_BYTES),
-    header({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: pax.length }),
-    pax,
-    padding,
-    plain.subarray(-BLOCK_BYTES)
-  ])
+  const extended = encode({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: pax.length, mtime })
+  return Buffer.concat([extended.block, pax, padding, block])
+}
+
+function encode(data: EntryData): { block: Buffer; needsPax: boolean } {
+  const head = new Header({ ...data, uid: 0, gid: 0 })
+  const needsPax = head.encode()
+  if (head.block === undefined) throw new TypeError(`no tar header for '${data.path}'`)
+  return { block: head.block, needsPax }
 }
 
 /** `LENGTH KEY=VALUE` and a line feed. The length counts its own digits. */

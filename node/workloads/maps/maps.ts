@@ -99,7 +99,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       }
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
         const program = { dir, command: job.command, given: [...Object.values(env), ...plan.inputs] }
-        const code = step?.code ?? (await digestOfCode(program, sha256, { ...limits, into: dirname(archive) }))
+        const code =
+          step?.code ?? (await digestOfCode(program, { file: archive, sha256 }, { ...limits, into: dirname(archive) }))
         const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))
         const isNumbered = await readsPieceNumber(job.command, [dir, ...alsoFrom], limits.without)
         const setup = { ...plan, sources, warnings, identity, contents, isNumbered, openedAt: Date.now() }

@@ -170,7 +170,11 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)
         const program = { dir, command: job.command, given, pipelineFile, otherCommands }
-        const code = await digestOfCode(program, archive, { ...limits, into })
+        const code = await digestOfCode(
+          program,
+          { file: this.#archive(name, archive), sha256: archive },
+          { ...limits, into }
+        )
         const contents = await contentsOf(node, job, names)
         const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
         packed.push({ ...step, job, archive, code, contents, key })

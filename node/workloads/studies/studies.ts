@@ -7,7 +7,6 @@ import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
-import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
 /** A study as a user submits it. */
 export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
@@ -68,7 +67,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await filesBeside(job)), output, known?.output ?? output]
       }
-      const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
+      const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
         const program = { archive, env }
         if (known === undefined) {
           await makeResultFolder(output)
@@ -76,7 +75,9 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
           await folder.save(setup, program)
           this.#start(await this.#runOf(setup))
         } else {
-          const changed = changes(known.job, job, (await digestOfFile(folder.archive)) !== sha256)
+          const { digestOfContent } = await import('../../files/archive/content-digest.ts')
+          const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
+          const changed = changes(known.job, job, hasOtherFiles)
           await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
         }
       })

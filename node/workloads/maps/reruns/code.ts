@@ -2,7 +2,7 @@
 import { readFile, rm } from 'node:fs/promises'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import type { PackOptions } from '../../../files/archive/pack.ts'
+import type { PackedArchive, PackOptions } from '../../../files/archive/pack.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
 
@@ -13,24 +13,26 @@ const PIECES = /\.pieces\b|\bimport\b.{0,200}\bpieces\b|\bpieces\(/
 const NUMBER = /\.number\b|['"]number['"]/
 
 /**
- * The digest of the files that a program can use.
- * @param archive the digest of all files, packed with `options`
+ * The digest of the files that a program can use, without their modification times.
+ * @param archive all files, packed with `options`
  */
 export async function digestOfCode(
   program: Omit<Program, 'entries'>,
-  archive: string,
+  archive: Pick<PackedArchive, 'file' | 'sha256'>,
   options: PackOptions
 ): Promise<string> {
   const { dir } = program
-  if (dir === '') return archive
+  const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
+  if (dir === '') return await digestOfContent(archive.file)
   const { without = [] } = options
   const { entries } = await selectEntries(dir, { maxEntries, without })
   const unused = await unusedFiles({ ...program, entries })
-  if (unused.length === 0) return archive
+  if (unused.length === 0) return await digestOfContent(archive.file)
   const { packDirectory } = await import('../../../files/archive/pack.ts')
   const { file, sha256 } = await packDirectory(dir, { ...options, without: [...without, ...unused] })
-  if (sha256 !== archive) await rm(file)
-  return sha256
+  const digest = await digestOfContent(file)
+  if (sha256 !== archive.sha256) await rm(file)
+  return digest
 }
 
 /** Whether a program may read the number of its piece. Its result then depends on the piece's position among the inputs. */
