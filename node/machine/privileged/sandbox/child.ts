@@ -112,9 +112,9 @@ export interface Start {
   argv: string[]
   /** The environment, as the last step before the program reads it. */
   env: string
-  /** Path of a host file, 'pipe' (for stdout only) or 'ignore'. */
-  stdout: string
-  stderr: string
+  /** Path of a host file, a descriptor that stays the caller's, 'pipe' (for stdout only) or 'ignore'. */
+  stdout: string | number
+  stderr: string | number
   /** Descriptors 4 and up: the content that bwrap reads, or undefined for a pipe that this process reads. */
   more?: (string | Buffer | undefined)[]
 }
@@ -143,8 +143,8 @@ export interface Started {
  */
 export async function start(cgroups: Cgroups, path: string, what: Start): Promise<Started> {
   const opened: number[] = []
-  const open = (output: string): number | 'pipe' | 'ignore' => {
-    if (output === 'pipe' || output === 'ignore') return output
+  const open = (output: string | number): number | 'pipe' | 'ignore' => {
+    if (typeof output === 'number' || output === 'pipe' || output === 'ignore') return output
     opened.push(openLog(output))
     return opened.at(-1) as number
   }

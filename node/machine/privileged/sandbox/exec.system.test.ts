@@ -43,6 +43,25 @@ real(`${NEEDS} a program gets its environment, which is in no command line and i
   await destroy()
 })
 
+real(`${NEEDS} a program can open its output by name, and its log is whole and in order when it exits`, async (t) => {
+  const { name, spec, destroy } = await sandboxes.create()
+  const [log, errors] = [`${spec.logFile}.out`, `${spec.logFile}.err`]
+  const run = async (line: string, more = {}): Promise<number | null> => {
+    const program = { argv: ['/bin/sh', '-ec', line], env: { PATH: '/usr/bin:/bin' }, cwd: '/ray' }
+    return (await (await privileged.exec(name, { ...program, stdout: log, ...more })).exited).code
+  }
+  // The process that stays has the pipe open too.
+  const line = 'echo a; echo b > /dev/stdout; echo c >&2; echo d | tee /dev/stderr; sleep 600 & seq 100000 >> /dev/fd/1'
+  t.is(await run(line), 0)
+  const expected = `a\nb\nc\nd\nd\n${Array.from({ length: 100_000 }, (_, at) => `${at + 1}\n`).join('')}`
+  t.true(readFileSync(log, 'utf8') === expected)
+  t.is(await run('echo e > /dev/stderr; echo f > /dev/stdout', { stderr: errors }), 0)
+  t.true(readFileSync(log, 'utf8') === `${expected}f\n`)
+  t.is(readFileSync(errors, 'utf8'), 'e\n')
+  t.not(await run('echo lost', { stdout: '/dev/full' }), 0)
+  await destroy()
+})
+
 real(`${NEEDS} signals reach the first program, and SIGKILL ends all programs of the sandbox`, async (t) => {
   const script = 'trap "echo got term; exit 5" TERM; echo ready; while :; do sleep 0.05; done'
   const polite = await sandboxes.create({ argv: ['/bin/sh', '-c', script] })

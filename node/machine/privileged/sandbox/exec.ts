@@ -3,14 +3,16 @@
  * environment of its own. `enter.py` becomes this program, and nothing of the sandbox runs before it has given up root:
  * nsenter only enters the PID namespace, for which it takes a new process.
  */
+import { closeSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { IMAGE_ROOT } from '../mounts/attach.ts'
 import type { Cgroups } from '../cgroup.ts'
-import { sandboxProcess, start, variableBlock } from './child.ts'
+import { sandboxProcess, start, type Started, variableBlock } from './child.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import { isEnding } from '../host/process-table.ts'
+import { type LogPipe, openLogPipe } from './log-pipe.ts'
 import type { Sandbox } from './sandbox.ts'
 import { seccompProgram } from './seccomp.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
@@ -40,19 +42,37 @@ export async function execIn(
   // Only modules of Swarm need further packages, without which Python starts in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
   const entry = [tool('nsenter'), '-t', String(init.pid), '-p', '--', python, ...flags, ENTER, ...place]
-  const started = await start(cgroups, names.cgroup, {
-    argv: [...entry, ...words],
-    env: variableBlock(spec.env),
-    stdout: spec.stdout,
-    stderr: spec.stderr ?? (spec.stdout === 'pipe' ? 'ignore' : spec.stdout),
-    more: [seccompProgram() ?? '']
-  }).catch((error: unknown) => {
+  const pipes = new Map<string, LogPipe>()
+  /** Outputs with the same log share a pipe, which keeps their order. */
+  const outputTo = async (file: string): Promise<string | number> => {
+    if (spec.stdout === 'pipe' || file === 'ignore') return file
+    const pipe = pipes.get(file) ?? (await openLogPipe(file, names.folder, uid))
+    pipes.set(file, pipe)
+    return pipe.input
+  }
+  let started: Started
+  try {
+    started = await start(cgroups, names.cgroup, {
+      argv: [...entry, ...words],
+      env: variableBlock(spec.env),
+      stdout: await outputTo(spec.stdout),
+      stderr: await outputTo(spec.stderr ?? (spec.stdout === 'pipe' ? 'ignore' : spec.stdout)),
+      more: [seccompProgram() ?? '']
+    })
+  } catch (error) {
     throw isOver() ? ended(error) : error
-  })
+  } finally {
+    for (const { input, flush } of pipes.values()) {
+      closeSync(input)
+      flush()
+    }
+  }
   const running = sandboxProcess(started, started.childOf())
   const exited = running.exited.then(async (end) => {
     if (end.signal === 'SIGKILL' && isEnding(init)) await first.exited
-    return end
+    const isLogWhole = [...pipes.values()].map(({ flush }) => flush()).every(Boolean)
+    // A program whose output was lost has not succeeded.
+    return isLogWhole || end.code !== 0 ? end : { ...end, code: null, signal: 'SIGPIPE' as const }
   })
   return { ...running, exited }
 }
