@@ -1,5 +1,4 @@
 /** `swarm run`: submits a program as a job, follows it, and ends with the program's exit code. */
-import { fstatSync } from 'node:fs'
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
@@ -14,7 +13,7 @@ import { printDetail, printJson, processOutput, type Sink, warn } from '../termi
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
-import { inputWarning, timesWarning } from './submission/differences.ts'
+import { inputWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
 import { printApt, printHubs, printImage, withHubNotices } from './submission/hub-notices.ts'
 import type { LabelOf } from './submission/needs.ts'
@@ -34,11 +33,9 @@ const ID_TIMEOUT_MS = 500
 /** @throws UsageError, CliError, and the node's errors */
 export async function run(given: Invocation<RunFlags>): Promise<number> {
   const { invocation, file } = await withJobFile(given)
-  const { flags, args, output } = invocation
-  // Cron gives every command an empty pipe as input, and mails all that it prints.
-  const mayBeCron = flags.quiet === true && !output.err.isTerminal && fstatSync(0).isFIFO()
-  for (const warning of [mayBeCron ? undefined : inputWarning(), timesWarning(args)])
-    if (warning !== undefined) warn(output.err, warning)
+  const { flags, output } = invocation
+  const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
+  if (warning !== undefined) warn(output.err, warning)
   return await submitAndFollow(invocation, file)
 }
 

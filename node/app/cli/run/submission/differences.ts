@@ -1,30 +1,25 @@
 /** Warnings for commands that would quietly do something else in a job than on this machine. */
+import { spawnSync } from 'node:child_process'
 import { fstatSync } from 'node:fs'
-import { basename } from 'node:path'
 
-/** Tools that compare modification times to decide what is out of date, each with its option to build everything. */
-const BUILD_ALL = new Map([
-  ['make', { option: '-B', given: /^(-[a-zA-Z]*B|--always-make$)/ }],
-  ['snakemake', { option: '--forceall', given: /^(-F|--forceall)$/ }]
-])
+/** Exits with 0 if its input is empty and has no writer. Node has no way to ask that without reading. */
+const IS_DRAINED =
+  'import select, sys; p = select.poll(); p.register(0); sys.exit(p.poll(100) != [(0, select.POLLHUP)])'
+const PROBE_MS = 30_000
 
-/** An archive has no modification times, so that its digest depends on its content alone. */
-export function timesWarning(command: readonly string[]): string | undefined {
-  const [first = '', option] = command
-  const line = command.length === 1 ? first : /^(ba)?sh$/.test(first) && option === '-c' ? command[2] : undefined
-  const commands = line?.split(/[;&|\n]/).map((part) => part.trim().split(/\s+/)) ?? [command]
-  for (const [program = '', ...words] of commands) {
-    const tool = basename(program)
-    const all = BUILD_ALL.get(tool)
-    if (all !== undefined && !words.some((word) => all.given.test(word)))
-      return `modification times are not uploaded, so ${tool} may treat a stale target as up to date; use ${tool} ${all.option}, or list the targets in .swarmignore`
-  }
-  return undefined
+/**
+ * Does not read the input, which may belong to a loop around the command. A pipe counts as long as data can still come.
+ * @param mayBeCron cron gives every command an empty pipe, and mails all that it prints
+ */
+export function inputWarning(mayBeCron = false): string | undefined {
+  const input = fstatSync(0)
+  // On macOS, the size of a pipe is what it holds.
+  const hasData = input.size > 0 && (input.isFile() || input.isFIFO())
+  if (!hasData && (!input.isFIFO() || (mayBeCron && isDrained()))) return undefined
+  return "standard input is not passed to the program; to redirect a file from the working directory, use a shell command: -- 'python main.py < input.txt'"
 }
 
-/** Does not read the input, which may belong to a loop around the command. So a pipe counts even if it is empty. */
-export function inputWarning(descriptor = 0): string | undefined {
-  const input = fstatSync(descriptor)
-  if (!input.isFIFO() && !(input.isFile() && input.size > 0)) return undefined
-  return "standard input is not passed to the program; to redirect a file from the working directory, use a shell command: -- 'python main.py < input.txt'"
+function isDrained(): boolean {
+  if (process.platform !== 'linux') return true
+  return spawnSync('python3', ['-ISc', IS_DRAINED], { stdio: [0, 'ignore', 'ignore'], timeout: PROBE_MS }).status === 0
 }
