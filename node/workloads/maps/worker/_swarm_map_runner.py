@@ -77,7 +77,9 @@ class Runner:
         size = os.path.getsize(out) if os.path.exists(out) else 0
         self._has_results = self._has_results or size > 0 or bool(files)
         warnings = turn.warnings[:3]
-        return {"exit": status, "bytes": size, "files": files, "log": log if status else "", "warnings": warnings}
+        result = {"exit": status, "bytes": size, "files": files, "log": log if status else "", "warnings": warnings}
+        # A loop that is still running may hold back results, which only `end` would show.
+        return {**result, "loops": self._program is not None and self._program.loops}
 
     def interrupt(self) -> None:
         """Nobody needs the piece any more. A program that has loaded its model for all pieces goes on."""

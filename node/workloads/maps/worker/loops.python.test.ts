@@ -80,3 +80,26 @@ test('piece.lines has the rows of a TSV file, with and without quoting', async (
     t.deepEqual(rows, ['1\t"two\nlines"', '1\t"Come in.', '2\tSit down."'])
   }
 })
+
+test('a worker that is lost in its loop gets a warning, since it may have held back results', async (t) => {
+  const { write, begin, until, ended, node, dir } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import os, time, swarm
+for piece in swarm.pieces():
+    while piece.word == '2' and not os.path.exists(os.environ['GO']):
+        time.sleep(0.02)
+    piece.done(piece.word)
+`
+  })
+  await begin(['1..2'], ['python3', 'main.py'], { env: { GO: join(dir, 'go') } })
+  const { workers, warnings } = await until(({ done }) => done === 1)
+  t.deepEqual(warnings, [])
+  node.end(workers.find(({ done, state }) => done > 0 || state === 'ready')?.job ?? '', 'driver-lost')
+  await until((view) => view.warnings.length > 0)
+  write({ go: '' })
+  const end = await ended()
+  t.is(end.state, 'completed')
+  t.regex(end.warnings.join(), /a worker was lost before its loop/)
+})

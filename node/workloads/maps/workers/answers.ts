@@ -44,6 +44,8 @@ export interface WorkerState {
   answers: Answer[]
   /** What users should know about how their program ran. */
   warnings: string[]
+  /** Whether its program has gone on in a loop over `swarm.pieces()` after one of these answers. */
+  loops: boolean
 }
 
 /** @throws Error if it is longer than `maxBytes` */
@@ -115,7 +117,8 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
   })
   const ids = [running, ...waiting, ...(Array.isArray(answered) ? answered : results.map(({ piece }) => piece))]
   const warnings = results.flatMap((result: Record<string, unknown>) => textsIn(result['warnings']))
-  return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings }
+  const loops = results.some((result: Record<string, unknown>) => result['loops'] === true)
+  return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings, loops }
 }
 
 function fileIn({ path, bytes, mode }: Record<string, unknown>): WrittenFile {

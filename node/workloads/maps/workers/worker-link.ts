@@ -27,6 +27,8 @@ const RETRY_MS = 500
 const PARALLEL_FILES = 8
 /** The name of the lines of a piece, for programs that want a file. */
 const LINES_FILE = 'piece-lines.txt'
+const UNCHECKED =
+  'a worker was lost before its loop over swarm.pieces() ended: if the program saves results later than their piece, such as after the loop, those are missing'
 
 /** An answer with all its files, which lie in a folder for things that arrive. */
 export interface Arrived extends Answer {
@@ -64,6 +66,7 @@ export class WorkerLink {
   readonly #collecting: Failures
   readonly #delivering: Failures
   #worker = ''
+  #loops = false
   #loopEnd: Promise<void> | undefined
   /** Tells apart the times when a piece was given, also after a restart of this node. */
   #gives = Date.now()
@@ -95,6 +98,7 @@ export class WorkerLink {
           after = 0
           onHello(state.has)
         }
+        this.#loops ||= state.loops
         for (const warning of state.warnings) onWarning(warning)
         const arrived: Arrived[] = []
         let last = after
@@ -127,9 +131,17 @@ export class WorkerLink {
         if (problem !== undefined) onLoopProblem(problem)
         else for (const warning of warnings) onWarning(warning)
       })
-      // The worker of a map from release 0.3.0 does not know this request.
-      .catch(() => {})
+      .catch(() => this.#warnOfLoop())
     await this.#loopEnd
+  }
+
+  /** The worker is gone, so what its program would have done after its loop stays unknown. */
+  noteLoss(): void {
+    if (this.#loopEnd === undefined) this.#warnOfLoop()
+  }
+
+  #warnOfLoop(): void {
+    if (this.#loops) this.#options.onWarning(UNCHECKED)
   }
 
   /** Sends pieces, after all that were sent before. */

@@ -249,7 +249,8 @@ export class Workers {
   }
 
   /** @param fault why the piece that it has first may be to blame */
-  #unlink({ replica, provider, over, turn }: Linked, fault?: string): void {
+  #unlink({ link, replica, provider, over, turn }: Linked, fault?: string): void {
+    link.noteLoss()
     over.abort()
     turn?.end()
     this.#linked.delete(replica.id)
