@@ -144,3 +144,14 @@ test('a map whose results lie beside its inputs takes none of them for inputs', 
   t.like(await ended(), { state: 'completed', pieces: 1 })
   t.is(read(dir, 'results.txt'), 'a\n')
 })
+
+test('pieces see the modification times of the working directory, and a new time alone repeats nothing', async (t) => {
+  const { write, begin, ended, dir, output } = setUp(t)
+  write({ 'model/weights': '1' })
+  for (const time of [1e9, 1.5e9]) {
+    for (const path of ['model/weights', 'model']) utimesSync(join(dir, path), time, time)
+    await begin(['word'], ['stat', '-c', '%Y', 'model', 'model/weights'])
+    t.is((await ended()).state, 'completed')
+    t.is(read(output, 'results.txt'), '1000000000\n1000000000\n')
+  }
+})
