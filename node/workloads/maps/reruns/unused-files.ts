@@ -3,7 +3,7 @@
  * Python files and the pipeline file qualify, and only if nothing that the program reads names them. In doubt a file counts.
  */
 import { readFile, readlink } from 'node:fs/promises'
-import { basename, dirname, extname, join, relative } from 'node:path'
+import { basename, dirname, extname, join, matchesGlob, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { KNOWN_MODULES } from '../../../lease/environment/project/python-modules.ts'
@@ -48,8 +48,11 @@ const DYNAMIC = new RegExp(
   'u'
 )
 const LISTS_FOLDER = /\b(listdir|scandir|walk|iterdir|[ir]?glob|make_archive)\(/
+const GLOB = /glob\(\s*r?['"]([^'"\n]{1,200})['"]/g
 /** The working directory as an argument: `.` or `--root=./`. */
 const HERE = /(^|=)\.\/?$/
+/** The working directory or the script's own as the value of a variable, which any listing may get. */
+const HERE_IN_CODE = /(=|\breturn)\s*[\w.(]*(__file__|cwd\(\)|Path\(\)|['"]\.\/?['"])[\w.()[\]]*\s*($|[,;](?!\s*['"]))/m
 /** A folder whose name `addWords` keeps whole, unlike `six-1.16.0` or `my code`. */
 const PLAIN_FOLDER = /^[\p{L}\p{N}_-]+$/u
 /** A pickle imports the modules that it names. */
@@ -107,10 +110,14 @@ class Search {
   readonly #imported = new Set<string>()
   /** Words of arguments, strings and configuration values, which can also name directories and other files. */
   readonly #named = new Set<string>()
+  readonly #patterns = new Set<string>()
   #unpickles = false
+  #listsFolder = false
+  #holdsHere: boolean
 
   constructor(program: Program, files: readonly SelectedEntry[]) {
     this.#program = program
+    this.#holdsHere = [...program.command, ...program.given].some((word) => HERE.test(word))
     this.#left = new Set(files)
   }
 
@@ -149,6 +156,7 @@ class Search {
     const isNamedFolder = (folder: string): boolean =>
       PLAIN_FOLDER.test(folder) ? this.#named.has(`${folder}/`) : hasWords(this.#named, folder)
     if (folders.some(isNamedFolder)) return true
+    if ([...this.#patterns].some((glob) => matchesGlob(path, glob) || matchesGlob(name, glob))) return true
     // The script of another step runs as `__main__`, so no pickle names it.
     return this.#unpickles && !this.#program.otherCommands?.some((command) => command.includes(path))
   }
@@ -173,7 +181,10 @@ class Search {
       return found
     })
     if (DYNAMIC.test(code)) return false
-    if (LISTS_FOLDER.test(code) && this.#program.command.some((word) => HERE.test(word))) return false
+    this.#listsFolder ||= LISTS_FOLDER.test(code)
+    this.#holdsHere ||= HERE_IN_CODE.test(code)
+    if (this.#listsFolder && this.#holdsHere) return false
+    for (const [, glob = ''] of code.matchAll(GLOB)) this.#patterns.add(glob)
     if (UNPICKLES.test(code)) this.#unpickles = true
     for (const [statement] of code.matchAll(IMPORT)) addWords(this.#imported, statement)
     for (const string of strings) {
