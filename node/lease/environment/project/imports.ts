@@ -16,6 +16,8 @@ export interface ProgramNeeds {
   firmImports: ReadonlySet<string>
   /** The file that it starts computes the names of modules, so it may import any package. */
   importsByName: boolean
+  /** A command starts code that cannot be seen, as `make train` or `python $SCRIPT` does. */
+  startsUnseen: boolean
   /** It changes `sys.path`. */
   changesPath: boolean
   /** The folders of its PYTHONPATH. */
@@ -36,6 +38,14 @@ const MAX_FILES = 500
 
 const PYTHON = /^python[\d.]*$/
 const SHELL = /^(ba|da|z)?sh$/
+/** Shell syntax and tools that start no other program. */
+const PLAIN_COMMAND = new RegExp(
+  `^(\\W*|\\w+=.*|${(
+    'awk cat cd chmod cp curl cut date df done du echo else esac exit export false fi for free grep gzip head hostname id ' +
+      'ls mkdir mv nproc nvidia-smi printenv printf ps pwd rm sed seq set sleep sort tail tar tee test touch tr true uname ' +
+      'uniq unzip wait wc wget whoami'
+  ).replaceAll(' ', '|')})$`
+)
 const PROGRAM = /^\S+\.(py|sh)$/
 const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
 /** What starts other files of the folder, so that their imports count too. */
@@ -90,6 +100,7 @@ class Search implements ProgramNeeds {
   readonly elsewhere = new Set<string>()
   readonly roots: readonly string[]
   importsByName = false
+  startsUnseen = false
   changesPath = false
   installs = false
   usesSrc = false
@@ -112,13 +123,16 @@ class Search implements ProgramNeeds {
     const [first = ''] = words
     if (this.reach !== 'beside') this.commands.add(first)
     if (INSTALLS.test(words.slice(0, 2).join(' '))) this.installs = true
+    const isCode = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
+    const isSeen = (word: string): boolean => (PROGRAM.test(word) && !/[*?{]/.test(word)) || isCode(word)
+    if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isSeen)) this.startsUnseen = true
     let program = basename(first)
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
       for (const part of word.split('/')) this.#pathParts.add(part)
       const mayHaveMoved = this.commands.has('cd') || this.commands.has('pushd')
       if (PROGRAM.test(word) && (mayHaveMoved || !isFile(join(this.#dir, word)))) this.elsewhere.add(basename(word))
-      if (PYTHON.test(basename(word)) || SHELL.test(basename(word))) program = basename(word)
+      if (isInterpreter(word)) program = basename(word)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program)) this.#code(next, this.#dir)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#script(next)
       else if (word === '-m' && next !== undefined && PYTHON.test(program)) this.#module(next, this.#dir)
@@ -222,6 +236,10 @@ class Search implements ProgramNeeds {
   #follow(path: string): void {
     for (const file of [`${path}.py`, join(path, '__init__.py'), join(path, '__main__.py')]) this.file(file)
   }
+}
+
+function isInterpreter(word: string): boolean {
+  return PYTHON.test(basename(word)) || SHELL.test(basename(word))
 }
 
 /** Whether the line at an offset lies in a block whose first line matches one of `guards`. */

@@ -80,6 +80,25 @@ test('a program that imports nothing from outside waits for no packages', async 
   t.true(await uses('bash', '-c', 'cd . && python train.py'))
 })
 
+test('a command whose code cannot be seen gets all packages', async (t) => {
+  const dir = projectFolder(t, {
+    'requirements.txt': 'numpy==1.26.4\n',
+    Makefile: 'train:\n\tpython train.py\n',
+    'train.py': 'import numpy',
+    'all.sh': 'for script in *.py; do\n  python "$script"\ndone\n'
+  })
+  for (const command of ['make train', 'env A=1 just train', 'bash all.sh'])
+    t.deepEqual(linesIn(await findProject(dir, command.split(' '))), ['numpy==1.26.4'], command)
+  t.is((await findProject(dir, ['sh', '-c', 'nvidia-smi -L | wc -l'])).packages, undefined)
+})
+
+test('--pre is refused unless it changes nothing', async (t) => {
+  const find = async (text: string) =>
+    await findProject(projectFolder(t, { 'requirements.txt': text, 'a.py': 'import tqdm' }), ['python', 'a.py'])
+  await t.throwsAsync(find('--pre\ntqdm>=4\n'), { message: /requirements\.txt cannot be used: .*--pre/ })
+  t.deepEqual(linesIn(await find('--pre\ntqdm==5.0rc1\n')), ['tqdm==5.0rc1'])
+})
+
 test('`jupyter` comes with any package that brings it along', async (t) => {
   for (const name of ['jupyterlab', 'nbconvert==7.18.0', 'jupyter']) {
     const dir = projectFolder(t, { 'requirements.txt': name, 'a.ipynb': '{}' })

@@ -71,6 +71,7 @@ const ANY: ProgramNeeds = {
   imports: new Set(),
   firmImports: new Set(),
   importsByName: false,
+  startsUnseen: false,
   changesPath: false,
   roots: [],
   commands: new Set(),
@@ -134,7 +135,7 @@ async function findPackages(
   const asksSets = asked.extras.length + asked.groups.length > 0
   if (needs.installs && !asksSets)
     return { leftOut: [], unused: { from: first[0], why: 'the program installs its own packages' } }
-  const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName
+  const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName || needs.startsUnseen
   const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
   if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
   const { jobPackages } = await import('./job-packages.ts')

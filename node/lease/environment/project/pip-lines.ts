@@ -22,6 +22,7 @@ import { hasSources, Sources } from './sources.ts'
 const OPTIONS = /^-c -|^-(?!c )/
 /** An option that says where packages come from. A line can have several, as in `--no-index --find-links wheels`. */
 const PLACE = /(?<!\S)(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/g
+const PRERELEASES = /^(-.*\s)?--pre(\s|$)/
 const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /** The file of a release begins with its package's name. The archive of a repository does not. */
@@ -69,6 +70,8 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
       file.packages.push(...declaredBy(line.slice(3), dir).map((each) => ({ ...each, isMention: true as const })))
     else file.packages.push(...declaredBy(line, dir))
   }
+  if (lines.some((line) => PRERELEASES.test(line)) && file.packages.some(({ line }) => /^[^=]+$|[<>~!]=/.test(line)))
+    throw new Error('providers do not accept --pre; pin the versions you want, like torch==2.14.0rc1')
   const placed = file.packages.map((each) => ({ ...each, indexes: indexesFor(each.name, indexes) ?? each.indexes }))
   const mentioned = linked.map((each) => ({ ...each, isMention: true as const }))
   // `pip freeze` names PyTorch's builds, but not the index that has them.

@@ -137,7 +137,7 @@ test('a package of a private index keeps its index, whose address providers do n
     [withTqdm(`--find-links ${LAB}\nlab`), extra],
     [withTqdm(`--trusted-host lab.example --index-url ${LAB}\nlab`), main],
     [withTqdm(`-i https://pypi.org/simple \\\n  --extra-index-url ${LAB}\nlab`), extra],
-    [{ ...withTqdm('lab\n-c pins.txt'), 'pins.txt': `--pre -i ${LAB}` }, main],
+    [{ ...withTqdm('lab\n-c pins.txt'), 'pins.txt': `--prefer-binary -i ${LAB}` }, main],
     [{ ...withTqdm('lab'), 'pyproject.toml': `[tool.uv.pip]\nindex-url = "${LAB}"` }, main],
     [{ ...withTqdm('lab'), 'uv.toml': `[pip]\nextra-index-url = ["${LAB}"]` }, main],
     [{ 'environment.yml': `dependencies:\n- pip:\n  - --index-url ${LAB}\n  - lab` }, main],
