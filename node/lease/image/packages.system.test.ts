@@ -62,7 +62,7 @@ real(`${NEEDS} what is no package, leads outside or unpacks to too much is refus
   const outside = join(sandboxes.newFolder(), 'made')
   await t.throwsAsync(unpack([Buffer.from('no package')]), {
     code: 'ERR_IMAGE_BROKEN',
-    message: /no package of Debian/
+    message: /not a Debian package/
   })
   const link = debOf({
     files: [

@@ -108,7 +108,7 @@ def read_variants(pieces):
 
 def unpack(size):
     if source.read(8) != b"!<arch>\n":
-        sys.exit("it is no package of Debian")
+        sys.exit("it is not a Debian package")
     size -= 8
     while size > 0:
         header = source.read(60)

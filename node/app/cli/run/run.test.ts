@@ -152,7 +152,7 @@ test('the sentence about an end has no repetition, and that of a dry run names n
 })
 
 test('a job that got no packages says which ones', (t) => {
-  const detail = 'packages git 2.39 cannot be unpacked: it is no package of Debian'
+  const detail = 'packages git 2.39 cannot be unpacked: it is not a Debian package'
   const outcome = { cause: EndCause.environmentFailed, exitCode: 0, signal: '', peer: 'alice', detail, lastLines: [] }
   t.is(
     outcomeText(jobOf({ members: MEMBERS }), outcome),

@@ -212,7 +212,7 @@ class Resolver {
       if (!('result' in found)) {
         checkReached(found.output)
         // Members with this architecture then fail by themselves, and the job looks for others.
-        onProgress(`there are no such packages for ${machine.name}: ${reasonOf(found.output)}`)
+        onProgress(`the packages cannot be resolved for ${machine.name}: ${reasonOf(found.output)}`)
         continue
       }
       locks.set(machine.name, found.result)
