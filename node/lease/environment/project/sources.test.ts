@@ -170,6 +170,25 @@ test('a package of a private index keeps its index, whose address providers do n
   }
 })
 
+test('a folder without settings of uv uses the indexes of the nearest folder above, as uv does', async (t) => {
+  const main = [{ main: [indexId(LAB)] }]
+  const cases: Array<[Record<string, string>, object[]]> = [
+    [{ 'a/b/requirements.txt': 'lab' }, main],
+    [{ 'a/b/pyproject.toml': project('"lab"'), 'a/pyproject.toml': '[tool.ruff]' }, main],
+    [{ 'a/b/pyproject.toml': project('"lab"', '[tool.uv]\npackage = false') }, []],
+    [{ 'a/b/requirements.txt': 'lab', 'a/uv.toml': '' }, []]
+  ]
+  for (const [name, table] of Object.entries({ 'uv.toml': 'index', 'pyproject.toml': 'tool.uv.index' })) {
+    for (const [files, expected] of cases) {
+      const dir = projectFolder(t, { ...files, [name]: `[[${table}]]\nurl = "${LAB}"`, 'a/b/a.py': 'import lab' })
+      const { packages } = await findProject(join(dir, 'a/b'), RUN)
+      const { sources = [] } = wishIn(withWish('', packages?.text ?? '')) ?? {}
+      t.is(sources.length, expected.length, JSON.stringify([name, files]))
+      if (expected.length > 0) t.like(sources, expected)
+    }
+  }
+})
+
 test('a member of a workspace inherits its sources', async (t) => {
   const dir = projectFolder(t, {
     'pyproject.toml': '[tool.uv.workspace]\nmembers = ["apps/*"]\n[tool.uv.sources]\nlab = { path = "lab" }',

@@ -70,7 +70,13 @@ export class Sources {
   readonly #common = { main: [] as string[], extra: [] as string[] }
 
   constructor(dir: string) {
-    for (const folder of [...workspaceAbove(dir), dir]) {
+    const folders = [...workspaceAbove(dir), dir]
+    const above = folders.some(hasOwnSources) ? undefined : uvSettingsAbove(dir)
+    if (above !== undefined) {
+      const { uv } = settingsOf(above).tool
+      for (const settings of [uv, uv.pip, ...uvFileOf(above)]) this.#addIndexes(settings)
+    }
+    for (const folder of folders) {
       const { uv, poetry, pdm } = settingsOf(folder).tool
       for (const [name, some] of Object.entries(uv.sources)) {
         const moved = some.map((each) => ({ ...each, path: each.path && join(relative(dir, folder), each.path) }))
@@ -83,9 +89,7 @@ export class Sources {
         this.#members.set(normalName(settingsOf(member).project?.name ?? ''), relative(dir, member) || '.')
       }
       this.#addIndexes({ ...uv, index: [...uv.index, ...poetry.source, ...pdm.source] })
-      const path = join(folder, 'uv.toml')
-      const own = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
-      for (const settings of [uv.pip, own, own.pip]) this.#addIndexes(settings)
+      for (const settings of [uv.pip, ...uvFileOf(folder)]) this.#addIndexes(settings)
     }
   }
 
@@ -165,12 +169,32 @@ export class Sources {
   }
 }
 
-/** Whether the files of a folder can give packages a source. Many have a `pyproject.toml` only for their linters. */
+/** Whether the files of a folder, or of one above it, can give packages a source. */
 export function hasSources(dir: string): boolean {
+  return hasOwnSources(dir) || uvSettingsAbove(dir) !== undefined
+}
+
+function hasOwnSources(dir: string): boolean {
+  return hasSettings(dir, /^\[+tool\.(uv|poetry|pdm)\b/m)
+}
+
+/** For a folder without settings, uv uses the indexes of the nearest folder above that has some. */
+function uvSettingsAbove(dir: string): string | undefined {
+  const parent = dirname(dir)
+  if (parent === dir) return undefined
+  return hasSettings(parent, /^\[+tool\.uv\b/m) ? parent : uvSettingsAbove(parent)
+}
+
+/** Many have a `pyproject.toml` only for their linters, so it needs a `table`. */
+function hasSettings(dir: string, table: RegExp): boolean {
   const file = join(dir, 'pyproject.toml')
-  return (
-    existsSync(join(dir, 'uv.toml')) || (existsSync(file) && /^\[+tool\.(uv|poetry|pdm)\b/m.test(readTextFile(file)))
-  )
+  return existsSync(join(dir, 'uv.toml')) || (existsSync(file) && table.test(readTextFile(file)))
+}
+
+function uvFileOf(folder: string): Array<z.infer<typeof IndexSettings>> {
+  const path = join(folder, 'uv.toml')
+  const own = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
+  return [own, own.pip]
 }
 
 function settingsOf(folder: string): Settings {
