@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { isStopping } from '../base/errors.ts'
 import { filesBeside } from '../base/program-job.ts'
+import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOfPieces, findSources, type Source } from './inputs/sources.ts'
@@ -97,6 +98,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         // Each provider gets only the files of its own pieces.
         without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, env)]
       }
+      const notes = await outputNote(dir, output)
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
         const program = { dir, command: job.command, given: [...Object.values(env), ...plan.inputs] }
         const code =
@@ -121,7 +123,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })
-      return { ...(await this.view(name)), leftOut }
+      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes] }
     })
   }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { filesBeside } from '../base/program-job.ts'
+import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { filesOfPieces } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
@@ -165,7 +166,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
         await makeFolder(join(this.root, name, 'programs'), 0o700)
         await rename(file, this.#archive(name, archive))
-        for (const one of left) leftOut.add(one)
+        for (const one of [...left, ...(await outputNote(dir, output))]) leftOut.add(one)
         const { env, map } = step
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)

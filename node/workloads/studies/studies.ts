@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
 import { filesBeside, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
+import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
@@ -67,6 +68,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await filesBeside(job)), output, known?.output ?? output]
       }
+      const notes = await outputNote(dir, output)
       const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
         const program = { archive, env }
         if (known === undefined) {
@@ -81,7 +83,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
           await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
         }
       })
-      return { ...(await this.view(name)), leftOut }
+      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes] }
     })
   }
 

@@ -48,6 +48,17 @@ test('in the default folder, results for other arguments are kept beside it, and
   t.deepEqual(results, ['1x\n', '2x\n', '2y\n'])
 })
 
+test("an output directory with the user's files is named as left out of the upload", async (t) => {
+  const { begin, ended, dir, write, maps } = setUp(t)
+  write({ 'data/words.txt': 'mine', 'marked/.gitignore': '*\n' })
+  for (const [folder, expected] of Object.entries({ data: /^data\/: it is the output/, marked: /^$/, fresh: /^$/ })) {
+    const { leftOut = [] } = await begin(['a'], COPY, { output: join(dir, folder) })
+    t.regex(leftOut.join(), expected)
+    await ended()
+    await maps.remove('test')
+  }
+})
+
 test('files of the user stay: a results.txt refuses the map, and the file of a piece takes another name', async (t) => {
   const { begin, ended, output, write, maps } = setUp(t)
   write({ '../results/results.txt': 'mine', '../results/files/a.out': 'mine too' })
