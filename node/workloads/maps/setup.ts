@@ -1,7 +1,7 @@
 /** Maps as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
 import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
-import type { Contents } from './reruns/identity.ts'
+import type { Contents } from '../base/reruns/identity.ts'
 
 /** How results are compared. Default: by their bytes */
 export interface Comparison {

@@ -2,7 +2,7 @@
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import type { Contents } from '../maps/reruns/identity.ts'
+import type { Contents } from '../base/reruns/identity.ts'
 import { MapState, type PieceCounts } from '../maps/setup.ts'
 
 /** The job of a step, without what each of its runs has of its own. */

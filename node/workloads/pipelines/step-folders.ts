@@ -5,7 +5,7 @@ import { join, relative } from 'node:path'
 import { LOG_NAME } from '../../files/transfer/job-files.ts'
 import type { JobResult } from '../../jobs/job.ts'
 import { ALL_RESULTS, earlierResultsOf } from '../maps/results/result-folder.ts'
-import { WrittenFiles } from '../maps/results/written-files.ts'
+import { WrittenFiles } from '../base/reruns/written-files.ts'
 import type { SavedStep } from './setup.ts'
 
 /** Stand for the owners of entries that are not files of the program. */

@@ -2,7 +2,7 @@
 import { WorkloadError } from '../../base/errors.ts'
 import type { ProgramJob } from '../../base/program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import { changeSince, type Contents, type IdentityNode } from './identity.ts'
+import { changeSince, type Contents, type IdentityNode } from '../../base/reruns/identity.ts'
 
 interface Begun {
   job: ProgramJob

@@ -8,7 +8,7 @@ import type { MapSetup } from '../setup.ts'
 import { filesInJournal } from './outcomes.ts'
 import { RESULTS_FILE } from './outputs.ts'
 import { TABLE_FILE, TABLE_START } from './table.ts'
-import { type WrittenFile, WrittenFiles } from './written-files.ts'
+import { type WrittenFile, WrittenFiles } from '../../base/reruns/written-files.ts'
 
 const SUMMARIES = [RESULTS_FILE, TABLE_FILE]
 export const ALL_RESULTS = [...SUMMARIES, 'files', 'failed']

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto'
 import { jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
-import { type PinningNode, type ProgramJob, withPinnedSystem } from '../../base/program-job.ts'
+import { type PinningNode, type ProgramJob, withPinnedSystem } from '../program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 
 export type IdentityNode = PinningNode &
