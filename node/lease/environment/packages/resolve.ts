@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from './explain.ts'
+import { heldBack } from './held-back.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
 import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
 import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
@@ -67,7 +68,7 @@ type Run = Pick<PipRun, 'folder' | 'signal'> & {
   mirrors?: ReadonlyMap<string, string>
   /** Whether the job has no Ray, and so may have any versions of its packages. */
   withoutRay?: boolean
-  /** Told how the packages differ from the wish. */
+  /** Told how the packages differ from those that were asked for. */
   onChanged?: (changes: string[]) => void
 }
 
@@ -105,8 +106,27 @@ class Resolver {
       (await withUv(this.#host, this.#run.onProgress, askUv, async () => await this.#askPip(requirements)))
     const problem = hashProblem(requirements, own)
     if (problem !== undefined) throw problem
+    await this.#reportHeldBack(requirements, own, wish?.changes ?? [])
     const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
     return all.map((entry) => withListedFiles(entry, requirements))
+  }
+
+  /** @param changes what has been reported already */
+  async #reportHeldBack(
+    requirements: readonly Requirement[],
+    lock: readonly LockEntry[],
+    changes: readonly string[]
+  ): Promise<void> {
+    const { onChanged } = this.#run
+    if (onChanged === undefined || whyNoUv(this.#host.environment) !== undefined) return
+    const common = uvFlags((await this.#host.settings()).env)
+    const unreported = lock.filter(({ name }) => !changes.some((each) => each.startsWith(`${name} `)))
+    const older = await heldBack(
+      async (lines, flags, pins) => await this.#compile(lines, `${common}${flags}`, pins),
+      requirements,
+      unreported
+    )
+    onChanged([...changes, ...older])
   }
 
   /** Undefined for firm requirements, and for hosts without uv, where pip takes or refuses them all. */
