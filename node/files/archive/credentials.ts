@@ -30,7 +30,7 @@ const SUSPECTS = `
   *.env token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
 
 const SECRET_TEXT =
-  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/[^\s/:@"]{1,256}:[^\s/@"]{1,4096}@|extraheader\s*=|npmAuthToken:|(?:(?:API|ACCESS|SECRET)_?KEY|TOKEN|SECRET|PASSWORD) ?= ?["']?[\w/+]/
+  /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/(?:[^\s/:@"]{1,256}:[^\s/@"]{1,4096}|[\w-]{32,256}:?)@|extraheader\s*=|npmAuthToken:|(?:(?:API|ACCESS|SECRET)_?KEY|TOKEN|SECRET|PASSWORD) ?= ?["']?[\w/+]/
 
 /** Keys are much smaller. Larger files are not read. */
 export const MAX_SUSPECT_BYTES = 64 * 1024

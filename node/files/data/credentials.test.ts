@@ -60,6 +60,18 @@ test('the line that the report suggests uploads the file', async (t) => {
   }
 })
 
+test('a Git config stays out of a data set if a remote has a token in place of a user name', async (t) => {
+  const remote = (user: string): string => `[remote "origin"]\n\turl = https://${user}@git.example/lab/corpus.git\n`
+  const dir = await writeSet(await scratch(t), {
+    'classic/.git/config': remote(`ghp_${'a1'.repeat(18)}`),
+    'fine/.git/config': remote(`github_pat_${'a1'.repeat(41)}`),
+    'named/.git/config': remote('ada')
+  })
+  const paths = (await scan(dir)).map(({ path }) => path)
+  t.deepEqual(paths, ['named/.git/config'])
+  t.is((await leftOutOfSet(dir)).length, 2)
+})
+
 test('links do not hide credential files in a data set; named ones and results of jobs are whole', async (t) => {
   const home = await writeSet(await scratch(t), { ...SECRET, 'set/a.csv': '1', 'set/.env': 'x' })
   symlinkSync(join(home, '.aws'), join(home, 'set/cloud'))
