@@ -373,3 +373,43 @@ print([pickle.loads(each)["rate"] for each in Items(configs(), os.getcwd()).pick
   })
   t.is((await node.python(['main.py'])).stdout, '[1, 2, 3]')
 })
+
+test('a map names what only its later items change', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'stats.py': 'COUNTS = {"empty": 0}\nLIMITS = {"rows": [1000]}\n',
+    'worker.py': `import sys, types, swarm
+from _swarm_call import __main__ as worker
+def piece(number, line):
+    return types.SimpleNamespace(number=number, path=None, lines=line.split(), done=lambda text: print(text, file=results))
+with open("results.txt", "w") as results:
+    swarm.pieces = lambda: (piece(number, line) for number, line in enumerate(sys.stdin, 1))
+    worker.main()
+`,
+    'main.py': `import base64, os, subprocess, sys, tempfile, stats, swarm
+from swarm._client import calls, functions, notices, results
+skipped, words = [], ["a"]
+
+def clean(row):
+    if row["text"] is None:
+        row["text"] = ""
+        skipped.append(row["id"])
+        stats.COUNTS["empty"] += 1
+    return len(row["text"]) + len(words) + len(stats.LIMITS)
+
+items = calls.Items([{"id": at, "text": text} for at, text in enumerate(["a", "bc", None, "d"])], os.getcwd())
+with tempfile.TemporaryDirectory() as folder:
+    env = calls.Packed(clean, os.getcwd(), items).write(folder)
+lines = [base64.b64encode(each).decode() for each in items.pickles]
+given = f"{lines[0]} {lines[1]}\\n{lines[2]} {lines[3]}\\n"
+subprocess.run([sys.executable, "worker.py"], input=given, text=True, env={**os.environ, **env}, check=True)
+for line in open("results.txt"):
+    for ended in results.loads(base64.b64decode(line.split()[1])):
+        print(functions.value_of(ended), *notices.after(ended, "clean", {}), sep="|")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  const rows = stdout.split('\n').map((line) => line.replaceAll(/clean modified | in the job[^|]*/g, '').split('|'))
+  const last = ['3', 'the variable `skipped`', 'the variable `stats.COUNTS`']
+  t.deepEqual(rows, [['3'], ['4'], ['2', 'argument 1'], last], stderr)
+})

@@ -114,31 +114,42 @@ def _observed(call: dict[str, Any], notes: dict[str, Any], function: Callable[..
 
 def _do_pieces(call: dict[str, Any]) -> None:
     import swarm
-    from _swarm_call import pickling
+    from _swarm_call import effects, fingerprints, pickling
 
     # The standard output is that of the pieces.
     os.dup2(2, 1)
     load = functools.lru_cache(maxsize=1)(pickling.loads)
-    is_first = True
+    outlines: dict[str, Any] | None = None
 
-    def run(item: Any, notes: dict[str, Any]) -> Any:
-        nonlocal is_first
+    def run(item: Any, notes: dict[str, Any], ends_piece: bool) -> Any:
+        nonlocal outlines
         # If the function cannot be loaded, each item says so.
         function = load(call["function"])
         args = (item if isinstance(item, pathlib.Path) else pickling.loads(base64.b64decode(item)),)
-        if not is_first:
+        if outlines is None:
+            # In full only once for each worker: a function may hold a large model, and take a millisecond.
+            try:
+                return _observed(call, notes, function, args, {})
+            finally:
+                outlines = effects.outlines(function, call["watched"])
+        before = fingerprints.of(args)
+        try:
             return _run(function, args, {})
-        # Once for each worker: a function may hold a large model, and take a millisecond.
-        is_first = False
-        return _observed(call, notes, function, args, {})
+        finally:
+            changed = [] if fingerprints.of(args) == before else ["argument 1"]
+            if ends_piece:
+                earlier, outlines = outlines, effects.outlines(function, call["watched"])
+                changed += [name for name in outlines if outlines[name] != earlier.get(name)]
+            if changed:
+                notes["changed"] = changed
 
-    def end(item: Any) -> dict[str, Any]:
+    def end(item: Any, ends_piece: bool) -> dict[str, Any]:
         notes: dict[str, Any] = {}
-        return outcome(lambda: run(item, notes)) | notes
+        return outcome(lambda: run(item, notes, ends_piece)) | notes
 
     for piece in swarm.pieces():
         items = piece.lines if piece.path is None else [pickling.input_file(piece.path, call["files"][piece.number - 1])]
-        ended = [end(item) for item in items]
+        ended = [end(item, at == len(items)) for at, item in enumerate(items, 1)]
         piece.done(f"{piece.number} {base64.b64encode(pickling.result(ended)).decode()}")
 
 

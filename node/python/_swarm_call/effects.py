@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import inspect
+import itertools
 import sys
 import types
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,6 +12,9 @@ from typing import Any
 
 from . import fingerprints, pickling, state
 from .library import cloudpickle
+
+# How far `outlines` looks into a value.
+_OUTLINE_DEPTH, _OUTLINE_ITEMS = 2, 50
 
 
 def imported(paths: Sequence[state.Path]) -> dict[str, str]:
@@ -20,13 +24,36 @@ def imported(paths: Sequence[state.Path]) -> dict[str, str]:
 
 def visible(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, bytes]:
     """Fingerprints of what the caller of a local call would see changed, by the words for it."""
+    return {name: fingerprints.of(value) for name, value in _values(function, args, kwargs, paths).items()}
+
+
+def outlines(function: Any, paths: Sequence[state.Path]) -> dict[str, Any]:
+    """Like `visible` for the variables, but coarse, so that it is quick also if they hold a large model."""
+    return {name: _outline(value, _OUTLINE_DEPTH) for name, value in _values(function, (), {}, paths).items()}
+
+
+def _outline(value: Any, depth: int) -> Any:
+    """Shows a counter that has gone up and a list that has grown."""
+    kind = type(value)
+    if kind in fingerprints.SCALARS:
+        # NaN does not equal itself.
+        return repr(value) if kind in (float, complex) else value
+    if kind is types.SimpleNamespace or (kind.__module__ == "__main__" and hasattr(value, "__dict__")):
+        value = vars(value)
+    elif kind not in state.CONTAINERS:
+        return id(kind)
+    items = value.values() if isinstance(value, dict) else value
+    return len(value), [_outline(each, depth - 1) for each in list(itertools.islice(items, _OUTLINE_ITEMS if depth else 0))]
+
+
+def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
     values = {f"argument {at}": each for at, each in enumerate(args, 1)}
     values |= {f"the argument `{name}`": each for name, each in kwargs.items()}
     if isinstance(function, types.MethodType):
         values["the argument `self`"] = function.__self__
     values |= {f"the variable `{name}`": each for name, each in _captured(function, set())}
     values |= {f"the variable `{name}`": each for name, each in _variables(paths)}
-    return {name: fingerprints.of(value) for name, value in values.items()}
+    return values
 
 
 def _variables(paths: Sequence[state.Path]) -> Iterator[tuple[str, Any]]:
