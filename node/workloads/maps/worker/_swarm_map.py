@@ -167,6 +167,8 @@ def python_path():
 
 def make_runner():
     env = {name: value for name, value in os.environ.items() if name != "PORT"}
+    if "SWARM_GIVEN_PORT" in env:
+        env["PORT"] = env.pop("SWARM_GIVEN_PORT")
     env["PYTHONPATH"] = python_path()
     output = env.setdefault("SWARM_OUTPUT", os.path.join(ROOT, "output"))
     os.makedirs(output, exist_ok=True)

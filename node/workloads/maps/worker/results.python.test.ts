@@ -228,3 +228,10 @@ test('files of the program that are named like modules of Python do not break th
   await begin(['a'], ['true'])
   t.like(await ended(), { state: 'completed', done: 1 })
 })
+
+test("pieces get the user's PORT, although their worker has its own", async (t) => {
+  const { begin, ended, output } = setUp(t)
+  await begin(['a'], ['sh', '-c', 'echo "{} $PORT"'], { env: { PORT: '5432' } })
+  await ended()
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a 5432\n')
+})
