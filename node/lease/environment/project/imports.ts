@@ -47,6 +47,8 @@ const PLAIN_COMMAND = new RegExp(
   ).replaceAll(' ', '|')})$`
 )
 const PROGRAM = /^\S+\.(py|sh)$/
+/** A program with a variable in its name, as in `python train_$1.py`. */
+const COMPUTED_PROGRAM = /\$\w[\w."-]*\.(py|sh)\b/
 const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
 /** What starts other files of the folder, so that their imports count too. */
 const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
@@ -169,6 +171,7 @@ class Search implements ProgramNeeds {
   #script(text: string): void {
     const bare = text.replaceAll(/^[ \t]*#.*/gm, '')
     if (INSTALLS.test(bare)) this.installs = true
+    if (COMPUTED_PROGRAM.test(bare)) this.startsUnseen = true
     for (const line of bare.split(/[\n;&|]+/)) {
       const words = line.match(/[^\s"'()`$]+/g) ?? []
       if (words.length > 0 && !line.trimStart().startsWith('#')) this.command(words)

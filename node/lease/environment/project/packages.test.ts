@@ -85,9 +85,10 @@ test('a command whose code cannot be seen gets all packages', async (t) => {
     'requirements.txt': 'numpy==1.26.4\n',
     Makefile: 'train:\n\tpython train.py\n',
     'train.py': 'import numpy',
+    'one.sh': 'python "$1.py"\n',
     'all.sh': 'for script in *.py; do\n  python "$script"\ndone\n'
   })
-  for (const command of ['make train', 'env A=1 just train', 'bash all.sh'])
+  for (const command of ['make train', 'env A=1 just train', 'bash all.sh', 'bash one.sh train'])
     t.deepEqual(linesIn(await findProject(dir, command.split(' '))), ['numpy==1.26.4'], command)
   t.is((await findProject(dir, ['sh', '-c', 'nvidia-smi -L | wc -l'])).packages, undefined)
 })
