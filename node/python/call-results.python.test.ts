@@ -68,3 +68,56 @@ swarm.map(str, pathlib.Path("../data").rglob(sys.argv[1]))
   t.regex((await node.python(['main.py', '*'])).stderr, /data\/more'\) is not a file, so no input files are uploaded/)
   t.like(await node.python(['main.py', '*.txt']), { stderr: '', exitCode: 0 })
 })
+
+test('changes are named also if a method, a closure or a partial makes them, or if they are in a model', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'models.py': `class Net:
+    weight = 0
+    def __call__(self, x): return self.weight * x
+net = Net()
+`,
+    'cli.py': `import swarm
+def main():
+    rows = []
+    swarm.job(lambda: rows.append(1))()
+`,
+    'main.py': `import dataclasses, enum, functools, swarm, cli, models
+history, seen, limits = [], [], [3]
+
+class Mode(enum.Enum):
+    FAST = 1
+
+@dataclasses.dataclass
+class Trainer:
+    mode: Mode = Mode.FAST
+    best = 9
+    def fit(self):
+        history.append(limits[0])
+        Trainer.best = 1
+
+@functools.cache
+def load(name): seen.append(name)
+
+@swarm.job
+def train():
+    Trainer().fit()
+    load("a")
+    models.net.weight = 2
+
+def count(word, totals): totals[word] = 1
+
+class Tally:
+    def __call__(self): self.calls = 1
+
+train()
+cli.main()
+swarm.job(functools.partial(count, totals={}))("a")
+swarm.job(Tally())()
+`
+  })
+  const { stderr, exitCode } = await node.python(['main.py'])
+  t.is(exitCode, 0, stderr)
+  const named = [...stderr.matchAll(/modified the \w+ `(.*)` in the job/g)].map(([, name]) => name)
+  t.deepEqual(new Set(named), new Set(['history', 'seen', 'Trainer.best', 'models.net', 'rows', 'totals', 'self']))
+})

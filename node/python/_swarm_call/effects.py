@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import inspect
+import functools
 import itertools
 import sys
 import types
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from . import fingerprints, pickling, state
+from . import classes, fingerprints, pickling, state
 from .library import cloudpickle
 
 # How far `outlines` looks into a value.
@@ -49,9 +49,16 @@ def _outline(value: Any, depth: int) -> Any:
 def _values(function: Any, args: Sequence[Any], kwargs: Mapping[str, Any], paths: Sequence[state.Path]) -> dict[str, Any]:
     values = {f"argument {at}": each for at, each in enumerate(args, 1)}
     values |= {f"the argument `{name}`": each for name, each in kwargs.items()}
+    if isinstance(function, functools.partial):
+        values |= {f"argument {at} of the partial": each for at, each in enumerate(function.args, 1)}
+        values = {f"the argument `{name}`": each for name, each in function.keywords.items()} | values
+        function = function.func
     if isinstance(function, types.MethodType):
         values["the argument `self`"] = function.__self__
-    values |= {f"the variable `{name}`": each for name, each in _captured(function, set())}
+    elif not state.is_code(function):
+        values["the argument `self`"] = function
+    for name, each in _captured():
+        values.setdefault(f"the variable `{name}`", each)
     values |= {f"the variable `{name}`": each for name, each in _variables(paths)}
     return values
 
@@ -63,16 +70,21 @@ def _variables(paths: Sequence[state.Path]) -> Iterator[tuple[str, Any]]:
                 yield ".".join(path), state.find(path)
 
 
-def _captured(function: Any, seen: set[int]) -> Iterator[tuple[str, Any]]:
-    """The variables of the script that a function and its helpers use."""
-    function = getattr(function, "__func__", function)
-    if id(function) in seen or not inspect.isfunction(function) or function.__globals__.get("__name__") != "__main__":
-        return
-    seen.add(id(function))
-    names = cloudpickle._extract_code_globals(function.__code__)
-    values = {name: function.__globals__[name] for name in names if name in function.__globals__}
-    values |= zip(function.__code__.co_freevars, map(cloudpickle._get_cell_contents, function.__closure__ or ()))
-    for name, value in values.items():
-        yield name, value
-        if inspect.isfunction(value):
-            yield from _captured(value, seen)
+@functools.cache
+def _sent() -> tuple[list[types.FunctionType], list[type]]:
+    """The code that came with the call. That of a map's later items is left out, so that their variables do not look new."""
+    return list(pickling.received), list(classes._complete)
+
+
+def _captured() -> Iterator[tuple[str, Any]]:
+    """The variables of the functions and classes that were sent by value, however the call reaches them."""
+    functions, kinds = _sent()
+    for function in functions:
+        variables = function.__globals__
+        # Those of an imported module are watched by their paths.
+        if getattr(sys.modules.get(variables.get("__name__", "")), "__dict__", None) is not variables:
+            names = cloudpickle._extract_code_globals(function.__code__)
+            yield from ((name, variables[name]) for name in names if name in variables)
+        yield from zip(function.__code__.co_freevars, map(cloudpickle._get_cell_contents, function.__closure__ or ()))
+    for kind in kinds:
+        yield from ((f"{kind.__name__}.{name}", each) for name, each in state.members(kind).items() if not state.is_code(each))

@@ -20,6 +20,7 @@ import pickle
 import sys
 import threading
 import types
+import weakref
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
@@ -43,6 +44,8 @@ _registering = threading.RLock()
 _moved_from: dict[str, str] = {}
 # Modules that were sent by value, since they are outside the working directory.
 _outside: dict[str, types.ModuleType] = {}
+# Functions that were sent by value, in the order of their arrival.
+received: weakref.WeakKeyDictionary[types.FunctionType, None] = weakref.WeakKeyDictionary()
 
 
 class _Place(NamedTuple):
@@ -171,7 +174,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if isinstance(used.get("__file__"), str):
             used["__file__"] = moved(used["__file__"], self._folder, WORK)
         self.texts |= {key: each for key, each in used.items() if type(each) is str and key != "__file__"}
-        return make, (code, variables, *arguments, closure), (attributes, slots), *rest
+        return _function, (make, code, variables, *arguments, closure), (attributes, slots), *rest
 
     def _reduce_code(self, code: types.CodeType) -> tuple[Any, ...]:
         place = _place_of(code)
@@ -271,6 +274,12 @@ def _moved_path(text: str, original: str) -> pathlib.Path:
     if text != original:
         _moved_from[text] = original
     return pathlib.Path(text)
+
+
+def _function(make: Any, *arguments: Any) -> types.FunctionType:
+    made: types.FunctionType = make(*arguments)
+    received[made] = None
+    return made
 
 
 def _outside_module(name: str) -> types.ModuleType:

@@ -53,6 +53,12 @@ def _cells(function: types.FunctionType) -> dict[str, Any]:
     return {f"<{name}>": cell for name, cell in cells if name != "__class__"}
 
 
+def is_code(value: Any) -> bool:
+    """An object that can be called, such as a model, is data."""
+    kinds = (type, types.ModuleType, types.BuiltinFunctionType, types.MethodType)
+    return isinstance(value, kinds) or hasattr(type(value), "__get__")
+
+
 def unwrapped(value: Any) -> Any:
     """The function in a class method or a static method."""
     return value.__func__ if isinstance(value, (classmethod, staticmethod)) else value

@@ -84,7 +84,7 @@ class Call:
             for name in self._reached
             for path, value in self._values[name].items()
             if path[-1] in self.names or (path[-1] == "__defaults__" and _is_written(self._values[name][path[:-1]]))
-            if not (callable(value) or isinstance(value, types.ModuleType) or hasattr(type(value), "__get__"))
+            if not state.is_code(value)
         }
 
     def computed(self) -> dict[Path, Any]:
