@@ -1,9 +1,10 @@
 /** Finds what a pattern among the inputs of a map matches. */
-import { glob, realpath } from 'node:fs/promises'
-import { relative, resolve } from 'node:path'
+import { glob, realpath, stat } from 'node:fs/promises'
+import { isAbsolute, join, relative, resolve } from 'node:path'
 import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 
 export const PATTERN = /[*?[{]/
+const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
 
 export interface PatternPlace {
   /** Absolute path of the folder in which the words were typed. */
@@ -12,14 +13,22 @@ export interface PatternPlace {
   isResult?: boolean | undefined
   /** Absolute paths to which the map or pipeline writes. Otherwise a re-run would take results for inputs. */
   results?: readonly string[] | undefined
+  /** Called for what a pattern passes over: folders, which are no pieces, and links that `**` does not follow. */
+  warn?: (warning: string) => void
 }
 
 /** Sorted, without credential files and results unless the pattern names them. `leftOut` has a sentence for each of those. */
 export async function matches(
   pattern: string,
-  { from, isResult = false, results = [] }: PatternPlace
+  { from, isResult = false, results = [], warn }: PatternPlace
 ): Promise<{ names: string[]; leftOut: string[] }> {
-  const all = (await Array.fromAsync(glob(pattern, { cwd: from }))).sort()
+  const { found, behindLinks } = await expand(pattern, from)
+  const all = [...found].sort()
+  const missed = behindLinks.find(({ name }) => !found.has(name))
+  if (missed !== undefined)
+    warn?.(
+      `'${pattern}' skips files such as ${missed.name}, because ** does not follow links: to include them, add '${missed.pattern}'`
+    )
   if (isResult) return { names: all, leftOut: [] }
   const filter = await CredentialFilter.ofPattern(from, pattern)
   const parts = pattern.split('/')
@@ -39,6 +48,42 @@ export async function matches(
       `${place} of the inputs '${pattern}': results are written there; to include it, name it explicitly in an input`
   )
   return { names, leftOut: [...filter.notes(), ...notes] }
+}
+
+interface Expansion {
+  found: Set<string>
+  /** For each link, one name that `**` would match if it followed links, and a pattern that does match it. */
+  behindLinks: Array<{ name: string; pattern: string }>
+}
+
+/** In a shell, `*` enters a link to a directory. Node's `glob` does not, so the rest of the pattern is matched in each link. */
+async function expand(pattern: string, from: string): Promise<Expansion> {
+  const found = new Set(await Array.fromAsync(glob(pattern, { cwd: from })))
+  const behindLinks: Expansion['behindLinks'] = []
+  const parts = pattern.split(SLASH_OUTSIDE_BRACES)
+  for (const [at, part] of parts.entries()) {
+    const isRecursive = part === '**'
+    const rest = parts.slice(isRecursive ? at : at + 1).join('/')
+    if (!PATTERN.test(part) || rest === '') continue
+    for await (const entry of glob(parts.slice(0, at + 1).join('/'), { cwd: from, withFileTypes: true })) {
+      if (!entry.isSymbolicLink()) continue
+      const path = resolve(from, entry.parentPath, entry.name)
+      if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) continue
+      const link = isAbsolute(pattern) ? path : relative(from, path)
+      if (isRecursive) {
+        for await (const name of glob(rest, { cwd: path })) {
+          behindLinks.push({ name: join(link, name), pattern: join(link, rest) })
+          break
+        }
+        continue
+      }
+      const inner = await expand(rest, path)
+      for (const name of inner.found) found.add(join(link, name))
+      for (const one of inner.behindLinks)
+        behindLinks.push({ name: join(link, one.name), pattern: join(link, one.pattern) })
+    }
+  }
+  return { found, behindLinks }
 }
 
 function isWithin(path: string, place: string): boolean {

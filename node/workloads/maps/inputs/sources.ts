@@ -53,8 +53,6 @@ export interface SourceOptions extends PatternPlace {
   chunk?: number | undefined
   /** Whether each chunk begins with the first line of its file. */
   header?: boolean | undefined
-  /** Called for each pattern that also matches folders, which are no pieces. */
-  warn?: (warning: string) => void
 }
 
 /** @throws EntryError INPUT */

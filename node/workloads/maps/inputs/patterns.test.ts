@@ -1,0 +1,28 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import test from 'ava'
+import { execa } from 'execa'
+import { matches } from './patterns.ts'
+
+test('wildcards follow links to directories as in a shell, and ** names what it skips', async (t) => {
+  const top = mkdtempSync(join(tmpdir(), 'swarm-patterns-'))
+  t.teardown(() => rmSync(top, { recursive: true }))
+  const from = join(top, 'project')
+  for (const name of ['project/data/a/1.wav', 'project/data/a/sub/2.wav', 'disk/3.wav', 'disk/sub/4.wav']) {
+    mkdirSync(dirname(join(top, name)), { recursive: true })
+    writeFileSync(join(top, name), '')
+  }
+  symlinkSync('../../disk', join(from, 'data/b'))
+  symlinkSync('data', join(from, 'all'))
+  const warnings: string[] = []
+  const place = { from, warn: (warning: string) => void warnings.push(warning) }
+  const patterns = ['data/*/*.wav', '*/*/*.wav', 'all/[ab]/sub/*', 'data/*/3.wav', 'data/*/**/*.wav', 'all/a/**/*.wav']
+  for (const pattern of [...patterns, `${from}/data/*/*.wav`, '../project/data/a*/*.wav', '{all/a,data/b}/*.wav']) {
+    const { stdout } = await execa('bash', ['-O', 'globstar', '-c', `printf '%s\\n' ${pattern}`], { cwd: from })
+    t.deepEqual((await matches(pattern, place)).names, stdout.split('\n').sort(), pattern)
+  }
+  t.deepEqual(warnings, [])
+  await matches('data/**/*.wav', place)
+  t.regex(String(warnings), /does not follow links: to include them, add 'data\/b\/\*\*\/\*\.wav'$/)
+})
