@@ -8,7 +8,7 @@ import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
-import { filesOfPieces, findSources, type Source } from './inputs/sources.ts'
+import { filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { digestOfCode, readsPieceNumber } from '../base/reruns/code.ts'
@@ -100,7 +100,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       }
       const notes = await outputNote(dir, output)
       const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
-        const program = { dir, command: job.command, given: [...Object.values(env), ...plan.inputs] }
+        const texts = [...Object.values(env), ...plan.inputs]
+        const program = { dir, command: job.command, given: texts, inputs: inputFiles(sources) }
         const code =
           step?.code ?? (await digestOfCode(program, { file: archive, sha256 }, { ...limits, into: dirname(archive) }))
         const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))

@@ -6,7 +6,7 @@ import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
-import { filesOfPieces } from '../maps/inputs/sources.ts'
+import { filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import { digestOfCode } from '../base/reruns/code.ts'
@@ -170,7 +170,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const { env, map } = step
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)
-        const program = { dir, command: job.command, given, pipelineFile, otherCommands }
+        const program = { dir, command: job.command, given, inputs: inputFiles(sources), pipelineFile, otherCommands }
         const code = await digestOfCode(
           program,
           { file: this.#archive(name, archive), sha256: archive },

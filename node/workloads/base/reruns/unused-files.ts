@@ -15,6 +15,8 @@ export interface Program {
   command: readonly string[]
   /** Other text that the program gets: the values of its variables, the inputs of a map. */
   given: readonly string[]
+  /** The input files of a map, with absolute paths. They are not packed, but a configuration among them can name code. */
+  inputs?: ReadonlyArray<{ path: string; bytes: number }> | undefined
   /** The absolute path of the pipeline file. Its content counts through the fields of each step. */
   pipelineFile?: string | undefined
   /** The commands of the other steps. */
@@ -37,7 +39,8 @@ const DYNAMIC = new RegExp(
     /\b(?<!platform\.)(system|[Pp]open|startfile|exec[lv]p?e?|(posix_)?spawn[lv]p?e?|posix_spawnp?|pty\.spawn|copytree)\s*\(/,
     /(?<![.\w]|def )(exec|eval)\b(?=\s*\()|\bbuiltins\b|\b(import|from)\s+(sh|invoke)\b|\bimport\b.*\b(system|popen) as\b/,
     // A file name that is computed, and a listing of the working directory.
-    /(?<![\p{L}\p{N}_])\.py\b|%[sd]\.py\b|\b(listdir|scandir|Path|cwd|getcwd)\(\s*\)\s*\.\s*(iterdir|r?glob|walk)/u,
+    /(?<![\p{L}\p{N}_])\.py\b|(%[sd]|\}|\+\s*['"][_-])[\w-]*\.py\b/u,
+    /\b(listdir|scandir|Path|cwd|getcwd)\(\s*\)\s*\.\s*(iterdir|r?glob|walk)/u,
     /\b(listdir|scandir|walk)\(\s*(['"]\.\/?['"]|os\.getcwd\(\))?\s*\)|glob\(\s*['"][*./]+['"]|['"]\.['"]\)\.iterdir/,
     // A listing of the script's own directory, and an archive of the working directory.
     /\b(listdir|scandir|walk)\([\w.(]*__file__[\w.()]*\)(?![\w.()]|\s*[,/+])|__file__[\w.()]*\.(iterdir|walk)\(/,
@@ -127,9 +130,12 @@ class Search {
 
   /** Resolves with false if any file may be used. */
   async run(): Promise<boolean> {
-    const { dir, entries, command, given } = this.#program
+    const { dir, entries, command, given, inputs = [] } = this.#program
     if (DYNAMIC.test(command.join(' '))) return false
-    if (entries.filter(({ path }) => CONFIG.test(path)).length > MAX_CONFIG_FILES) return false
+    if ([...entries, ...inputs].filter(({ path }) => CONFIG.test(path)).length > MAX_CONFIG_FILES) return false
+    for (const { path, bytes } of inputs)
+      if ((CONFIG.test(path) || path.endsWith('.py')) && !(await this.#read(dirname(path), basename(path), bytes)))
+        return false
     for (const text of [...command, ...given]) addWords(this.#named, text)
     for (const { type, path } of entries) if (type === 'link') addWords(this.#named, await readlink(pathIn(dir, path)))
     for (let before = Infinity; this.#left.size < before; ) {
@@ -137,7 +143,7 @@ class Search {
       for (const file of this.#left) {
         if (!this.#isReached(file.path)) continue
         this.#left.delete(file)
-        if (!(await this.#read(file))) return false
+        if (!(await this.#read(dir, file.path, file.sizeBytes))) return false
       }
     }
     return true
@@ -161,10 +167,10 @@ class Search {
     return this.#unpickles && !this.#program.otherCommands?.some((command) => command.includes(path))
   }
 
-  async #read({ path, sizeBytes }: SelectedEntry): Promise<boolean> {
+  async #read(dir: string, path: string, sizeBytes: number): Promise<boolean> {
     const isCode = path.endsWith('.py')
     if (!isCode && sizeBytes > MAX_CONFIG_BYTES) return true
-    const text = await textOf(this.#program.dir, path)
+    const text = await textOf(dir, path)
     if (isCode || /^#!.*python/.test(text)) return this.#readCode(text)
     if (text.startsWith('#!') || /^\.(sh|bash|ipynb|pyc|pyx|so)$/.test(extname(path))) return false
     addWords(this.#named, text.replaceAll(/^\s*#.*/gm, '').replaceAll(CONFIG_KEY, ''))

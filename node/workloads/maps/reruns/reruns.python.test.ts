@@ -166,3 +166,19 @@ test('pieces see the modification times of the working directory, and a new time
     t.is(read(output, 'results.txt'), '1000000000\n1000000000\n')
   }
 })
+
+test('a module that only an input names is part of the program', async (t) => {
+  const { begin, ended, output, write } = setUp(t)
+  const run = async (files: Record<string, string>): Promise<string> => {
+    write(files)
+    await begin(['configs/*.json'], ['python3', 'train.py', '{}'])
+    await ended()
+    return read(output, 'results.txt')
+  }
+  // It stands for a library that imports what a configuration names, as Hydra does.
+  const train = `import json, logging.config, sys
+print(logging.config.BaseConfigurator({}).resolve(json.load(open(sys.argv[1]))['_target_']))`
+  const config = '{"_target_": "models.net.SIZE"}'
+  t.is(await run({ 'train.py': train, 'configs/a.json': config, 'models/net.py': 'SIZE = 1' }), '1\n')
+  t.is(await run({ 'models/net.py': 'SIZE = 22' }), '22\n')
+})
