@@ -48,6 +48,13 @@ test('the placeholders of GNU parallel give parts of the name, and others get a 
   t.deepEqual(commandWarnings(['sh', '-c', 'echo ${#} {}; grep -E "a{2}"']), [])
 })
 
+test('the positional placeholders of GNU parallel get a warning', (t) => {
+  t.regex(commandWarnings(['x', 'out_{1}.txt']).join(), /\{1\} is not replaced/)
+  t.regex(commandWarnings(['sh', '-c', 'x --seed {2}']).join(), /\{2\} is not replaced/)
+  t.deepEqual(commandWarnings(['sh', '-c', 'echo "${1}" {1..3}', '_', '{}']), [])
+  t.deepEqual(commandWarnings(['python', '-c', 'print("{0} {1}".format(1, 2))']), [])
+})
+
 test('braces of str.format stay, and other braces in Python code get a warning', (t) => {
   const code = 'print("{} of {}".format(1, sys.argv[1]))'
   t.deepEqual(fillCommand(['python', '-c', code, '{}'], 'a', false), ['python', '-c', code, 'a'])

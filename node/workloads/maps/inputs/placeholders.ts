@@ -21,6 +21,8 @@ const PYTHON_IN_LINE = /\bpython[\d.]*\s+(?:-\w+\s+)*-\w*c\s*(?:'[^']*'|"(?:\\.|
 /** Code that a shell line hands to a second shell. */
 const SHELL_IN_LINE = /\b(?:(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c|eval)\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
 const UNSUPPORTED = /(?<!\$)\{(?:#|%|=.+?=|\d+(?:\.|\/|\/\/|\/\.))\}/
+/** GNU parallel's `{1}` and `{2}`. After other text, `{2}` is more likely a count in a regular expression. */
+const POSITIONAL = /(?:(?<!\$)\{1\}|(?<![^\s=])\{[1-9]\})(?![^"'\n]*["']\.format\()/
 
 const EXPANSION: Record<Exclude<Quoting, 'escaped' | 'verbatim'>, (variable: string) => string> = {
   none: (variable) => `"\${${variable}}"`,
@@ -81,7 +83,7 @@ export function commandWarnings(command: readonly string[]): string[] {
     warnings.push(
       `a second shell reads {} as code, which breaks names with spaces or quotes: pass it as an argument, like sh -c 'cat "$1"' _ {}`
     )
-  const [unsupported] = command.flatMap((word) => UNSUPPORTED.exec(word) ?? [])
+  const [unsupported] = command.flatMap((word) => UNSUPPORTED.exec(word) ?? POSITIONAL.exec(word) ?? [])
   if (unsupported !== undefined)
     warnings.push(
       `${unsupported} is not replaced: the placeholders are ${Object.keys(VALUES).join(' ')}, and $SWARM_PIECE holds the piece number`
