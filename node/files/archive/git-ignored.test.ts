@@ -37,8 +37,26 @@ test('caches, environments and earlier results are not reported', async (t) => {
     'venv/pyvenv.cfg': '',
     '.idea/a.xml': '',
     '.git/config': '',
-    'out/.gitignore': '*\n',
-    'out/log.txt': ''
+    'swarm-results/.gitignore': '*\n',
+    'swarm-results/a/log.txt': '',
+    'uv-env/.gitignore': '*\n',
+    'uv-env/pyvenv.cfg': '',
+    '.pytest_cache/.gitignore': '*\n',
+    '.pytest_cache/README.md': '',
+    'empty/.gitignore': '*\n'
   }
   t.deepEqual(await reported(t, files), [])
+})
+
+test('the files of a folder whose .gitignore leaves out even itself are reported', async (t) => {
+  t.deepEqual(await reported(t, { 'data/.gitignore': '*\n', 'data/a.csv': '' }), ['data/a.csv'])
+})
+
+test('the .swarmignore at the top includes the names that a deeper .gitignore leaves out', async (t) => {
+  for (const patterns of ['*\n', '*\n!.gitignore\n', '/a.csv\n/b.csv\n/images\n']) {
+    const files = { 'data/.gitignore': patterns, 'data/a.csv': '', 'data/b.csv': '', 'data/images/cats/1.jpg': '' }
+    t.deepEqual(await reported(t, files), ['data/a.csv, data/b.csv, data/images/'])
+    t.deepEqual(await reported(t, { ...files, '.swarmignore': '!data/a.csv\n!data/images/\n' }), ['data/b.csv'])
+    t.deepEqual(await reported(t, { ...files, '.swarmignore': '!data/**\n' }), [])
+  }
 })

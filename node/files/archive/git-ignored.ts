@@ -34,8 +34,12 @@ export class GitIgnored {
     const whole = join(this.#top, path)
     if (rules.isIgnoredForSwarm(basename(path) + slash) || this.#handled.has(whole)) return
     if (!isFolder && (await isCredentialFile(whole))) this.credentials.push(path)
-    else if (!OF_TOOLS.test(basename(path)) && !(isFolder && (await this.#isEnvironment(path))))
-      this.#paths.push(path + slash)
+    else if (!(await this.isOfTool(path, isFolder))) this.#paths.push(path + slash)
+  }
+
+  /** Whether nobody misses an entry: it is hidden, a cache or a virtual environment. */
+  async isOfTool(path: string, isFolder: boolean): Promise<boolean> {
+    return OF_TOOLS.test(basename(path)) || (isFolder && (await this.#isEnvironment(path)))
   }
 
   /** One sentence, or none. The paths nearest to the top come first. */

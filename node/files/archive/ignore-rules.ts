@@ -42,7 +42,8 @@ export class IgnoreRules {
 
   /** Whether an entry of this folder is left out. A folder that is left out is not searched, as in git. */
   ignores(name: string, isFolder: boolean): boolean {
-    return NEVER_PACKED.includes(name) || (this.#verdict(isFolder ? `${name}/` : name) ?? false)
+    const path = isFolder ? `${name}/` : name
+    return NEVER_PACKED.includes(name) || (this.#verdictForSwarm(path) ?? this.#verdict(path) ?? false)
   }
 
   /** Whether a `.swarmignore` leaves this path out, so that it was meant for jobs and not only for git. */
@@ -61,10 +62,20 @@ export class IgnoreRules {
     return this.#verdict(isFolder ? `${name}/` : name) !== undefined
   }
 
+  /** A `.swarmignore` decides before any `.gitignore`, also before a deeper one such as DVC writes. */
+  #verdictForSwarm(path: string): boolean | undefined {
+    const { ignored, unignored } = this.#forSwarm?.test(path) ?? { ignored: false, unignored: false }
+    if (ignored || unignored) return ignored
+    return this.#above === undefined ? undefined : this.#above.rules.#verdictForSwarm(`${this.#above.name}/${path}`)
+  }
+
   /** The deepest folder with a matching pattern decides. */
   #verdict(path: string): boolean | undefined {
     const { ignored, unignored } = this.#own?.test(path) ?? { ignored: false, unignored: false }
-    if (ignored || unignored) return ignored
+    // The entries of an ignored folder are asked for only if another ignore file has included that folder.
+    const folder = path.slice(0, path.lastIndexOf('/', path.length - 2) + 1)
+    const isOverruled = ignored && this.#above !== undefined && folder !== '' && this.#own?.ignores(folder) === true
+    if ((ignored || unignored) && !isOverruled) return ignored
     return this.#above === undefined ? undefined : this.#above.rules.#verdict(`${this.#above.name}/${path}`)
   }
 }

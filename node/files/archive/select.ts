@@ -70,9 +70,9 @@ export async function selectEntries(
       selection.leftOut.push(`${shownName(path)}: ${NODE_STAYS}`)
       return
     }
-    // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself.
-    const isGenerated =
-      path !== '' && children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
+    // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself. Users mark data that way.
+    const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
+    const isGenerated = path !== '' && isMarked && (await ignored.isOfTool(path, true))
     for (const child of children) {
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`

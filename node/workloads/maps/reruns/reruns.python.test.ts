@@ -51,7 +51,12 @@ test('in the default folder, results for other arguments are kept beside it, and
 test("an output directory with the user's files is named as left out of the upload", async (t) => {
   const { begin, ended, dir, write, maps } = setUp(t)
   write({ 'data/words.txt': 'mine', 'marked/.gitignore': '*\n' })
-  for (const [folder, expected] of Object.entries({ data: /^data\/: it is the output/, marked: /^$/, fresh: /^$/ })) {
+  const notes = {
+    data: /^data\/: it is the output/,
+    marked: /^$/,
+    fresh: /^marked\/files\/.*listed in \.gitignore[^:]*$/
+  }
+  for (const [folder, expected] of Object.entries(notes)) {
     const { leftOut = [] } = await begin(['a'], COPY, { output: join(dir, folder) })
     t.regex(leftOut.join(), expected)
     await ended()
