@@ -7,7 +7,7 @@ import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
-import { normalName } from '../packages/requirements.ts'
+import { logicalLines, normalName } from '../packages/requirements.ts'
 import type { Declared, ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaredBy, readPipLines } from './pip-lines.ts'
@@ -39,7 +39,7 @@ const PYPI_NAMES: Readonly<Record<string, string>> = Object.freeze({
 
 /** Parts of an operating system, compilers and other languages. */
 const NO_PACKAGES =
-  /^(_.*|lib.*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|pip|setuptools|wheel|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
+  /^(_.*|lib(?!rosa$|cst$).*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|pip|setuptools|wheel|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
 
 /** Channels whose packages are those of PyPI. In any other, a name can mean a package of the channel's owner. */
 const PUBLIC_CHANNEL =
@@ -52,10 +52,7 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
   let python: string | undefined
   for (const each of dependencies ?? []) {
     if (typeof each !== 'string') {
-      for (const line of each.pip ?? []) {
-        const included = /^(?:-r|--requirement)[\s=]*(?:file:)?(\S+)/.exec(line)?.[1]
-        pip.push(included === undefined ? line : await readRequirementsFile(resolve(dir, included)))
-      }
+      for (const line of each.pip ?? []) pip.push(await withIncluded(line, dir))
       continue
     }
     const found = fromConda(each)
@@ -70,6 +67,17 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
   }
   const file = await readPipLines(pip.join('\n'), dir, wanted)
   return { ...file, packages: [...packages, ...file.packages], programs, python }
+}
+
+/** The text of the requirements or constraints file that a line names, or else the line. */
+async function withIncluded(line: string, dir: string): Promise<string> {
+  const [, option, file] = /^(-r|--requirement|-c|--constraint)[\s=]*(?:file:)?(\S+)/.exec(line) ?? []
+  if (file === undefined) return line
+  const text = await readRequirementsFile(resolve(dir, file))
+  if (option === '-r' || option === '--requirement') return text
+  return logicalLines(text)
+    .map((each) => each.text.replace(/^(-c )?/, '-c '))
+    .join('\n')
 }
 
 /** What a program may call, and so miss. */

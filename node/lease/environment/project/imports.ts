@@ -128,6 +128,7 @@ class Search implements ProgramNeeds {
     const isCode = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
     const isSeen = (word: string): boolean => (PROGRAM.test(word) && !/[*?{]/.test(word)) || isCode(word)
     if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isSeen)) this.startsUnseen = true
+    if (words.includes('unittest')) this.startsUnseen = true
     let program = basename(first)
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
@@ -137,7 +138,7 @@ class Search implements ProgramNeeds {
       if (isInterpreter(word)) program = basename(word)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program)) this.#code(next, this.#dir)
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#script(next)
-      else if (word === '-m' && next !== undefined && PYTHON.test(program)) this.#module(next, this.#dir)
+      else if (/^-[a-zA-Z]*m$/.test(word) && next !== undefined && PYTHON.test(program)) this.#module(next, this.#dir)
       else if (at === 0 || !word.startsWith('-')) this.file(join(this.#dir, word), SHELL.test(program))
     }
   }
@@ -212,6 +213,8 @@ class Search implements ProgramNeeds {
 
   #note(module: string): void {
     if (this.reach !== 'beside') this.imports.add(module)
+    // The file may be started, and the project may have another version of this module than providers.
+    else if (module !== 'swarm' && module !== 'ray') this.startsUnseen = true
     if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
   }
 
@@ -223,7 +226,7 @@ class Search implements ProgramNeeds {
     const root = roots.find((each) => isModule(join(each, top)) || paths.some((path) => isInFolder(each, path)))
     if (root !== undefined && root === roots[2] && root !== folder) this.usesSrc = true
     if (root === undefined && (BASE_MODULES.has(top) || !KNOWN_MODULES.has(top))) this.#note(top)
-    if (root !== undefined) for (const path of [top, ...paths]) this.#follow(join(root, path))
+    if (root !== undefined) for (const path of new Set(paths.flatMap(withParents))) this.#follow(join(root, path))
     else if (!KNOWN_MODULES.has(top)) this.modules.add(top)
     else if (top === 'ray')
       for (const each of part === undefined ? members : [part])
@@ -232,13 +235,20 @@ class Search implements ProgramNeeds {
 
   #relative(from: string, members: string, folder: string): void {
     const dots = /^\.+/.exec(from)?.[0].length ?? 1
-    const base = join(folder, ...Array.from({ length: dots - 1 }, () => '..'), ...from.slice(dots).split('.'))
-    for (const path of [base, ...namesIn(members).map((name) => join(base, name))]) this.#follow(path)
+    const root = join(folder, ...Array.from({ length: dots - 1 }, () => '..'))
+    const base = from.slice(dots).replaceAll('.', '/')
+    for (const path of [...withParents(base), ...namesIn(members).map((name) => join(base, name))])
+      this.#follow(join(root, path))
   }
 
   #follow(path: string): void {
     for (const file of [`${path}.py`, join(path, '__init__.py'), join(path, '__main__.py')]) this.file(file)
   }
+}
+
+/** `a`, `a/b` and `a/b/c` for `a/b/c`. Python imports them all. */
+function withParents(path: string): string[] {
+  return path.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
 }
 
 function isInterpreter(word: string): boolean {

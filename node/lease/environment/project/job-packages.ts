@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { normalName } from '../packages/requirements.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
@@ -34,7 +35,9 @@ export function jobPackages(
   needs: ProgramNeeds,
   wantsAll: boolean
 ): JobPackages | undefined {
-  const declared = file.packages.flatMap((each) =>
+  const limited = limitedImports(file, needs)
+  const unlisted = [...limited].filter((name) => !file.packages.some((each) => each.name === name))
+  const declared = [...file.packages, ...unlisted.map((name): Declared => ({ name, line: name }))].flatMap((each) =>
     each.name === OWN_PACKAGE ? [] : isOwnRay(each, file.packages) ? { ...each, problem: OWN_RAY } : each
   )
   const uploaded = namesOf(declared.filter((each) => isUploaded(each, dir, needs)))
@@ -59,7 +62,10 @@ export function jobPackages(
   const ofBase = [...needs.imports].filter((module) => module !== 'swarm' && BASE_MODULES.has(module))
   // Without a lock, only a provider can tell whether these depend on a package of which the project has a fork.
   const mayUseFork = ofBase.length > 0 && foreign.some((each) => each.needs === undefined && isFork(each))
-  const differing = installable.filter((each) => isUsed(each) && (mayUseFork || !isInBase(each)))
+  const reached = withDependencies(namesOf(declared.filter((each) => each.name !== 'ray' && isUsed(each))), declared)
+  const differing = installable.filter(
+    (each) => (isUsed(each) || reached.has(each.name)) && (mayUseFork || limited.has(each.name) || !isInBase(each))
+  )
   const some = withDependencies(namesOf(differing), declared)
   const taken = installable.filter(({ name }) => isAll || some.has(name))
   const isUndeclared = (module: string): boolean => !declared.some(({ name }) => provides(name, module))
@@ -96,6 +102,14 @@ export function jobPackages(
   ]
   const count = namesOf(hasOtherRay ? [...taken, ray] : taken).size
   return { text: `${lines.join('\n')}\n`, count, leftOut: [...(file.programs ?? []), ...missing] }
+}
+
+/** The imported packages that providers have in a version which a constraint or an override excludes. */
+function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
+  const lines = [...options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : [])), ...overrides]
+  const limits = lines.map((line) => ({ name: normalName(/^[\w.-]*/.exec(line)?.[0] ?? ''), line }))
+  const isImported = (name: string): boolean => name !== 'ray' && [...imports].some((use) => provides(name, use))
+  return namesOf(limits.filter((each) => isImported(each.name) && !isInBase(each)))
 }
 
 function refuse(packages: readonly Declared[]): void {

@@ -139,9 +139,12 @@ async function findPackages(
   const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
   if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
   const { jobPackages } = await import('./job-packages.ts')
-  const uses = [...[...needs.firmImports].filter((module) => !KNOWN_MODULES.has(module)), ...commands]
   for (const [from, load] of there) {
     const read = await load()
+    // Only a lock tells whether the main dependencies bring a package such as NumPy along.
+    const isLock = from.endsWith('.lock')
+    const counts = (module: string): boolean => (isLock ? !/^(ray|swarm)$/.test(module) : !KNOWN_MODULES.has(module))
+    const uses = [...[...needs.firmImports].filter(counts), ...commands]
     // The next file need not say the same about sources.
     const file = await read(join(dir, from), { ...asked, uses }).catch((error: unknown) => whyUnread(error))
     if (typeof file === 'string') {

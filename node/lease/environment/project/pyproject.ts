@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { normalName } from '../packages/requirements.ts'
+import { logicalLines, normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { excluding } from '../packages/wish-format.ts'
 import { type Declared, itself, type ProjectFile } from './declared.ts'
@@ -19,6 +19,7 @@ const Lines = z
   .record(z.string(), z.array(z.union([z.string(), z.object({ 'include-group': z.string() })])))
   .default({})
 const Scripts = z.record(z.string(), z.unknown()).default({})
+const InFiles = z.looseObject({ file: z.union([z.string(), z.array(z.string())]).default([]) })
 const Pyproject = z.looseObject({
   project: z
     .looseObject({
@@ -41,6 +42,7 @@ const Pyproject = z.looseObject({
           'default-groups': z.union([z.literal('all'), z.array(z.string())]).default([])
         })
         .optional(),
+      setuptools: z.looseObject({ dynamic: z.looseObject({ dependencies: InFiles.optional() }).optional() }).optional(),
       poetry: z
         .looseObject({
           name: z.string().optional(),
@@ -77,7 +79,7 @@ function readProject(path: string): z.infer<typeof Pyproject> {
 
 export function projectNeeds(path: string): ProjectNeeds {
   const { project, tool, 'dependency-groups': groups } = readProject(path)
-  const { poetry, uv } = tool ?? {}
+  const { poetry, setuptools, uv } = tool ?? {}
   const { python, ...table } = poetry?.dependencies ?? {}
   const called = project?.name ?? poetry?.name
   const name = called === undefined ? undefined : normalName(called)
@@ -113,7 +115,11 @@ export function projectNeeds(path: string): ProjectNeeds {
   // An optional package that no extra names is a set of its own.
   for (const each of ofTable(table, ({ optional }, key) => optional && !inSets.has(normalName(key))))
     parts.push(['extra', each.name, [each]])
-  const written = expand(project?.dependencies)
+  const dynamic = [setuptools?.dynamic?.dependencies?.file ?? []]
+    .flat()
+    .flatMap((file) => logicalLines(readTextFile(join(dirname(path), file))))
+    .flatMap(({ text }) => (text.startsWith('-') ? [] : text))
+  const written = expand([...(project?.dependencies ?? []), ...dynamic])
   const inExtras = new Set(Object.values(extras).flatMap((lines) => expand(lines).map((each) => each.name)))
   const isOwn = (key: string): boolean => !inExtras.has(key) && !written.some((each) => each.name === key)
   return {
@@ -243,6 +249,8 @@ function fromPoetry(name: string, entry: PoetryConstraint): Dependency {
     ...(markers === undefined ? [] : [`(${markers})`])
   ].join(' and ')
   const marker = conditions === '' ? '' : ` ; ${conditions}`
-  const line = `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${accepts ?? ''}${marker}`
+  // A requirement has no alternatives, and people write the newest one last.
+  const range = rangeOf(version.split('||').at(-1) ?? '')
+  const line = `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${range ?? ''}${marker}`
   return { line, entry, name: normalName(name), extras, accepts, marker: conditions === '' ? undefined : conditions }
 }

@@ -34,10 +34,12 @@ export const RAY_WITH_EXTRAS: ReadonlySet<string> = new Set(['air', 'data', 'llm
 
 /** Packages whose modules have other names. */
 const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
+  attrs: 'attr',
   beautifulsoup4: 'bs4',
   biopython: 'Bio',
   'faiss-cpu': 'faiss',
   gitpython: 'git',
+  grpcio: 'grpc',
   'hydra-core': 'hydra',
   levenshtein: 'Levenshtein',
   'open-clip-torch': 'open_clip',
