@@ -121,3 +121,37 @@ swarm.job(Tally())()
   const named = [...stderr.matchAll(/modified the \w+ `(.*)` in the job/g)].map(([, name]) => name)
   t.deepEqual(new Set(named), new Set(['history', 'seen', 'Trainer.best', 'models.net', 'rows', 'totals', 'self']))
 })
+
+test('a local path outside the working directory is named, since a search there finds nothing in a job', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    ...Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'project/own'].map((name) => [`../${name}/x.txt`, ''])),
+    'config.py': 'IMAGES = "../a"\n',
+    'main.py': `import os, swarm, config
+from pathlib import Path
+from swarm._client import calls
+SEPARATOR, LABELS = "/", "../b"
+swarm.job(lambda *_: (config.IMAGES, LABELS, SEPARATOR))({"root": Path("../c")}, Path("own"), "/v1/chat")
+for items in [Path("../d"), "../e"], [Path("../d/x.txt")]:
+    print(*calls.Packed(len, os.getcwd(), calls.Items(items, os.getcwd())).outside, sep=",", end=";")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, '../d,../e;;', stderr)
+  t.regex(stderr, /^swarm: not uploaded, because outside the working directory: \.\.\/a, \.\.\/b, \.\.\/c\. /)
+})
+
+test('a map over a partial of a job keeps the job’s options', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import functools, swarm
+from swarm._client import maps
+maps.start_map = lambda function, items, chunksize, fields: print(function(*items), fields)
+@swarm.job(gpus=1, cpus=2)
+def scale(by, number, plus): return by * number + plus
+swarm.map(functools.partial(scale, 2, plus=1), [3], cpus=4)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, "7 {'gpus': 1, 'cpus': 4}", stderr)
+})

@@ -104,6 +104,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.searching: set[str] = set()
         # Variables of functions that hold text, by name.
         self.texts: dict[str, str] = {}
+        # The `pathlib.Path`s that were pickled.
+        self.paths: set[str] = set()
         # Ids of functions and classes whose names mean something else in a job.
         self.replacements: set[int] = set()
         own: dict[Any, Any] = {types.CodeType: self._reduce_code, type(pathlib.Path()): self._reduce_path}
@@ -186,6 +188,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         text = str(value)
         if self._is_result:
             return path, (_moved_from.get(text, text),)
+        self.paths.add(text)
         return _moved_path, (moved(text, self._folder, WORK), text)
 
 

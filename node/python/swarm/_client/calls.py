@@ -38,6 +38,8 @@ class Packed:
         # These stay here, since a short secret can be guessed from its fingerprint.
         self.computed = {".".join(path): fingerprints.portable(value, folder) for path, value in computed.items()}
         self._names, self._functions, self._notices = call.names, call.functions, call.notices
+        named = call.paths if items is None or items.files else call.paths | items.paths
+        self.outside = sorted(path for path in named if _is_outside(path, folder))
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
         given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}
         given["has_views"] = call.has_views
@@ -73,6 +75,8 @@ class Items:
         self.needs_same_python = False
         # Of the modules and attributes that they use.
         self.names: set[str] = set()
+        # What may be a path on this machine.
+        self.paths: set[str] = set()
         imported = 0
         # Each is pickled before the next is taken: a generator may yield one object again and again, changed in between.
         for number, item in enumerate(items, 1):
@@ -89,9 +93,18 @@ class Items:
             self.given.append(item)
             self.pickles.append(file.getvalue())
             self.needs_same_python |= pickler.needs_same_python
+            self.paths |= pickler.paths | ({item} if type(item) is str else set())
             self.names |= pickler.touched | sources.names_in(pickler.codes)
         are_files = all(isinstance(item, pathlib.Path) and item.is_file() for item in self.given)
         self.files = [str(item) for item in self.given] if are_files else []
+
+
+def _is_outside(text: str, folder: str) -> bool:
+    """Whether a text is the path of a file or a folder here that is not in the working directory."""
+    if not text.startswith(("/", "../")) or not text.strip("/."):
+        return False
+    path = os.path.normpath(os.path.join(folder, text))
+    return not f"{path}/".startswith(os.path.join(folder, "")) and (os.path.isdir(path) or os.path.isfile(path))
 
 
 def pickled(value: Any, folder: str) -> tuple[bytes, bool]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import pathlib
 import threading
 import types
 from collections.abc import Container, Iterable, Iterator
@@ -67,7 +68,11 @@ class Call:
             self._pickler.dump(steps)
         self._pickler.dump([(state.withhold, path, _unnamed(path)) for path in self._unsent()])
         self.data = file.getvalue()
-        self.notices += self._paths_in_text(value)
+        texts = self._texts(value)
+        self.notices += self._paths_in_text(texts)
+        # What may be a path on this machine.
+        values = [*texts.values(), *self.used().values()]
+        self.paths = self._pickler.paths | {str(each) for each in values if type(each) is str or isinstance(each, pathlib.Path)}
         self.notices += self._lost_caches()
         self.notices += [
             f"`globals()` in `{name}` contains only the variables that the call references: use a dict for lookups"
@@ -93,12 +98,15 @@ class Call:
         used = self.used().items()
         return {path: value for path, value in used if path not in self._changed and not is_sent(id(value))}
 
-    def _paths_in_text(self, value: Any) -> Iterator[str]:
-        """A search below such a path finds nothing in a job, and raises no error."""
+    def _texts(self, value: Any) -> dict[str, Any]:
         texts: dict[str, Any] = {f"`{name}`": each for name, each in self._pickler.texts.items()}
         if isinstance(value, tuple) and len(value) == 3 and callable(value[0]):
             texts |= {f"argument {number}": each for number, each in enumerate(value[1], 1)}
             texts |= {f"argument `{name}`": each for name, each in value[2].items()}
+        return texts
+
+    def _paths_in_text(self, texts: dict[str, Any]) -> Iterator[str]:
+        """A search below such a path finds nothing in a job, and raises no error."""
         for name, each in texts.items():
             if type(each) is str and self._folder != pickling.WORK and f"{each}/".startswith(f"{self._folder}/"):
                 yield f"{name} is a local absolute path that does not exist in the job: make it relative, or a pathlib.Path"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -42,6 +43,9 @@ def map(
     """
     if isinstance(function, Function):
         return start_map(function.__wrapped__, items, chunksize, {**function._fields, **fields})
+    if isinstance(function, functools.partial) and isinstance(function.func, Function):
+        bound = functools.partial(function.func.__wrapped__, *function.args, **function.keywords)
+        return start_map(bound, items, chunksize, {**function.func._fields, **fields})
     return start_map(function, items, chunksize, fields)
 
 

@@ -76,6 +76,17 @@ def after(ended: Mapping[str, Any], name: str, computed: Mapping[str, str]) -> I
         yield f"numpy arrays that share memory here are separate copies in the job: make the views inside {name}"
 
 
+def of_outside(paths: list[str], has_data: bool) -> Iterator[str]:
+    """A search below such a path finds nothing in a job, and raises no error. Data sets are in `/data`."""
+    paths = [path for path in paths if not (has_data and f"{path}/".startswith("/data/"))]
+    if paths:
+        more = f" and {len(paths) - 3} more" if len(paths) > 3 else ""
+        yield (
+            f"not uploaded, because outside the working directory: {', '.join(paths[:3])}{more}. "
+            'To read a folder in the job, pass data={"NAME": FOLDER} and use /data/NAME'
+        )
+
+
 def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
     """`result` is the node's answer about an ended job."""
     changes = [each for each in result.get("packageChanges", ()) if each.isprintable()]

@@ -48,6 +48,7 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
 
     _ensure_node(fields)
     notices.say(packed.notices(fields.get("env") or {}))
+    notices.say(notices.of_outside(packed.outside, bool(fields.get("data"))))
     with tempfile.TemporaryDirectory(prefix="swarm-call-") as folder:
         asked = _asked([*COMMAND, fields["name"]], fields)
         asked["job"]["env"] = {**asked["job"].get("env", {}), **packed.write(folder)}
