@@ -93,6 +93,18 @@ test('a command whose code cannot be seen gets all packages', async (t) => {
   t.is((await findProject(dir, ['sh', '-c', 'nvidia-smi -L | wc -l'])).packages, undefined)
 })
 
+test('a file whose dependencies are not read is named if the program imports a package', async (t) => {
+  const programs = { 'a.py': 'import numpy', 'b.py': 'import os' }
+  for (const [name, files] of Object.entries({
+    'setup.py': { 'setup.py': 'setup(name="lab", install_requires=["numpy<2"])', 'requirements.txt': '-e .' },
+    Pipfile: { Pipfile: '[packages]\nnumpy = "<2"' }
+  })) {
+    const dir = projectFolder(t, { ...programs, ...files })
+    t.is((await findProject(dir, ['python', 'a.py'])).unused?.from, name)
+    t.not((await findProject(dir, ['python', 'b.py'])).unused?.from, name)
+  }
+})
+
 test('--pre is refused unless it changes nothing', async (t) => {
   const find = async (text: string) =>
     await findProject(projectFolder(t, { 'requirements.txt': text, 'a.py': 'import tqdm' }), ['python', 'a.py'])

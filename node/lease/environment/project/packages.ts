@@ -51,6 +51,15 @@ const READERS: ReadonlyArray<readonly [name: string, load: () => Promise<Reader>
   ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject]
 ]
 
+/** Files that can declare packages and have no reader, each with the text that does so. */
+const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
+  ['setup.py', /\binstall_requires\b/],
+  ['setup.cfg', /^install_requires\b/m],
+  ['Pipfile', /^\[packages\]/m],
+  ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
+]
+const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
+
 /** The files that have extras and groups. */
 const HAS_SETS = /\.(lock|toml)$/
 
@@ -101,17 +110,29 @@ export async function findProject(
   const asksSets = extras.length + groups.length > 0
   const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
   if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
-  if (there.length === 0 && !names.has('src') && !names.has('pyproject.toml')) return { leftOut: [] }
+  const unread = wantsPackages ? await unreadFile(dir) : undefined
+  if (there.length === 0 && unread === undefined && !names.has('src') && !names.has('pyproject.toml'))
+    return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, given) : undefined
   const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
   const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
+  const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })
+  const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
+  const isLocked = found.packages?.from.endsWith('.lock') === true
   return {
-    ...(await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })),
+    ...found,
+    ...(unread !== undefined && mayDiffer && !isLocked ? { unused: { from: unread, why: UNREAD_WHY } } : {}),
     ...(needs.usesSrc && names.has('src') && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
+}
+
+async function unreadFile(dir: string): Promise<string | undefined> {
+  for (const [name, declares] of UNREAD)
+    if (declares.test(await readFile(join(dir, name), 'utf8').catch(() => ''))) return name
+  return undefined
 }
 
 /** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
