@@ -95,6 +95,20 @@ test('with --quiet, a run that went well still warns of a changed version and of
   t.regex(stderr, /^warning: packages differ .*: six 1\.17\.0 instead of 1\.16\.0\nwarning: .* restarted.*\n$/)
 })
 
+test('with --quiet, a run that went well still names what was left out of the upload', async (t) => {
+  const place = makePlace(t)
+  const node = await serveDouble(t, place.dataDir)
+  const submit = node.submit.bind(node)
+  node.submit = async (job) => {
+    const submitted = await submit(job)
+    return { ...submitted, archive: { ...submitted.archive, leftOut: ['.env: it may contain secrets'] } }
+  }
+  node.onSubmit = () => play(node, outcome({}), 'one\n')
+  const args = ['run', '--quiet', '--', 'python', 'train.py']
+  const { code, stdout, stderr } = await swarm(args, { cwd: place.workDir, env: place.env })
+  t.deepEqual([code, stdout, stderr], [0, 'one\n', 'warning: left out .env: it may contain secrets\n'])
+})
+
 const ENDS: Array<[Partial<Outcome>, number]> = [
   [{ cause: 'provider-lost', peer: OTHER }, 123],
   [{ cause: 'driver-lost' }, 123],

@@ -55,7 +55,7 @@ export interface Given {
   /** Follows the job instead of `watchJob`. */
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
-  onPacked?: (archive: { sha256: string }) => void
+  onPacked?: (archive: { sha256: string; leftOut?: string[] }) => void
 }
 
 /** Submits a job and follows it, unless its flags say otherwise. */
@@ -63,12 +63,18 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const { quiet, ...loud } = invocation.flags
   // With `--json`, the whole log is held back.
   const stderr = invocation.output.json ? undefined : invocation.output.err
-  if (quiet === true)
+  if (quiet === true) {
+    // A program may succeed without a file, such as its `.env`, so this is not held back.
+    const onPacked: NonNullable<Given['onPacked']> = (archive) => {
+      given.onPacked?.(archive)
+      for (const reason of archive.leftOut ?? []) warn(invocation.output.err, `left out ${plain(reason)}`)
+    }
     return await quietly(
       invocation.output,
       async (output) =>
-        await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true, stderr })
+        await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true, stderr, onPacked })
     )
+  }
   const { flags, args, output, env } = invocation
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const read = readSubmission(flags, args, env, asks, given)
