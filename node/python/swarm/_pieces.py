@@ -21,6 +21,8 @@ from urllib.parse import SplitResult, urlsplit
 _RETRY_S = 0.5
 # Another thread can call done() while the loop ends the piece without a result.
 _ending = threading.RLock()
+# Each thread may have a loop of its own, and may start it when the others have ended.
+_loop = threading.local()
 # A row of a CSV file, with its end. A quoted field stands between separators, and can contain line breaks.
 _ROW = re.compile(r'(?:[^\n"]+|(?<![^,;\t\n])"[^"]*(?:""[^"]*)*"(?![^,;\t\r\n])|")*\n')
 
@@ -110,6 +112,8 @@ def pieces() -> Iterator[Piece]:
         piece = Piece(1, source="/dev/stdin", finish=_print)
         yield piece
         return
+    if getattr(_loop, "has_ended", False):
+        raise RuntimeError("a second loop over swarm.pieces() would get no pieces: do all the work for a piece in one loop")
     url = urlsplit(address)
     stdout = os.fstat(1).st_ino
     while True:
@@ -120,6 +124,7 @@ def pieces() -> Iterator[Piece]:
         asked = {"logs": _log_files(), "stdout": stdout}
         given = json.loads(_ask(url, f"{url.path}?{url.query}", json.dumps(asked).encode()))
         if given is None:
+            _loop.has_ended = True
             return
         number = given["piece"]
         os.environ["SWARM_PIECE"] = str(given["number"])

@@ -5,7 +5,7 @@ import test from 'ava'
 import { execa } from 'execa'
 import { matches } from './patterns.ts'
 
-test('wildcards follow links to directories as in a shell, and ** names what it skips', async (t) => {
+test('wildcards follow links to directories as in a shell, and what is skipped gets a warning', async (t) => {
   const top = mkdtempSync(join(tmpdir(), 'swarm-patterns-'))
   t.teardown(() => rmSync(top, { recursive: true }))
   const from = join(top, 'project')
@@ -25,4 +25,7 @@ test('wildcards follow links to directories as in a shell, and ** names what it 
   t.deepEqual(warnings, [])
   await matches('data/**/*.wav', place)
   t.regex(String(warnings), /does not follow links: to include them, add 'data\/b\/\*\*\/\*\.wav'$/)
+  warnings.length = 0
+  for (const pattern of ['data/a/*.{wav,mp3}', 'data/{a,c}/*.wav']) await matches(pattern, place)
+  t.deepEqual(warnings, ["'data/{a,c}/*.wav' names data/c, which does not exist: check its name"])
 })

@@ -1,9 +1,12 @@
 /** Finds what a pattern among the inputs of a map matches. */
+import { existsSync } from 'node:fs'
 import { glob, realpath, stat } from 'node:fs/promises'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 
 export const PATTERN = /[*?[{]/
+/** `{train,test}.csv` and `data/{a,b}/*` name files or folders, unlike `*.{jpg,png}`. */
+const NAMES_IN_BRACES = /^([^*?[{]*)\{([^*?[{}]*,[^*?[{}]*)\}([^*?[{/]*)(?:\/|$)/
 const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
 
 export interface PatternPlace {
@@ -13,7 +16,7 @@ export interface PatternPlace {
   isResult?: boolean | undefined
   /** Absolute paths to which the map or pipeline writes. Otherwise a re-run would take results for inputs. */
   results?: readonly string[] | undefined
-  /** Called for what a pattern passes over: folders, which are no pieces, and links that `**` does not follow. */
+  /** Called for what a pattern passes over: folders, which are no pieces, missing names, and links that `**` does not follow. */
   warn?: (warning: string) => void
 }
 
@@ -29,6 +32,9 @@ export async function matches(
     warn?.(
       `'${pattern}' skips files such as ${missed.name}, because ** does not follow links: to include them, add '${missed.pattern}'`
     )
+  const [, start = '', list = '', end = ''] = NAMES_IN_BRACES.exec(pattern) ?? []
+  for (const name of list === '' ? [] : list.split(',').map((one) => `${start}${one}${end}`))
+    if (!existsSync(resolve(from, name))) warn?.(`'${pattern}' names ${name}, which does not exist: check its name`)
   if (isResult) return { names: all, leftOut: [] }
   const filter = await CredentialFilter.ofPattern(from, pattern)
   const parts = pattern.split('/')

@@ -103,3 +103,19 @@ for piece in swarm.pieces():
   t.is(end.state, 'completed')
   t.regex(end.warnings?.join() ?? '', /a worker was lost before its loop/)
 })
+
+test('a second loop, which would get no pieces, fails the map', async (t) => {
+  const { write, begin, ended } = setUp(t)
+  write({
+    'main.py': `
+import swarm
+for model in ('small', 'large'):
+    for piece in swarm.pieces():
+        piece.done(model)
+`
+  })
+  await begin(['one'], ['python3', 'main.py'])
+  const { state, reason } = await ended()
+  t.is(state, 'failed')
+  t.regex(reason, /a second loop over swarm\.pieces\(\)/)
+})
