@@ -47,7 +47,9 @@ class Workspace:
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
-        target = os.path.join(self._work, name)
+        # Changes are found under their real paths, so an input in a linked folder would pass for a result.
+        folder, base = os.path.split(os.path.join(self._work, name))
+        target = os.path.join(os.path.realpath(folder), base)
         os.makedirs(os.path.dirname(target), exist_ok=True)
         self._folders.add(os.path.dirname(target))
         os.replace(source, target)

@@ -1,5 +1,5 @@
 /** A map returns everything that its pieces produce, and nothing else. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { basename, join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -234,4 +234,14 @@ test("pieces get the user's PORT, although their worker has its own", async (t) 
   await begin(['a'], ['sh', '-c', 'echo "{} $PORT"'], { env: { PORT: '5432' } })
   await ended()
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a 5432\n')
+})
+
+test('an input in a linked folder is no result', async (t) => {
+  const { write, begin, ended, dir, output } = setUp(t)
+  write({ 'v2/a.txt': 'a\n', '.swarmignore': 'v2/a.txt' })
+  symlinkSync('v2', join(dir, 'latest'))
+  await begin(['latest/*.txt'], ['cat', '{}'])
+  t.like(await ended(), { state: 'completed', done: 1 })
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'a\n')
+  t.false(existsSync(join(output, 'files')))
 })
