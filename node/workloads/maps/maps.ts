@@ -11,7 +11,7 @@ import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
-import { digestOfCode, readsPieceNumber } from '../base/reruns/code.ts'
+import { digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
 import { contentsOf, type IdentityNode, identityOf, pinJob } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
@@ -111,6 +111,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
         if (isRunning && isSame && asText(known) === asText(setup)) return
+        if (isSame && step === undefined)
+          warnings.push(...(await reuseWarnings('the map', [folder.archive, archive], [], `swarm map remove ${name}`)))
         await makeResultFolder(output)
         // Its jobs have the earlier program, or other pieces.
         if (isRunning) await current.end(MapState.stopped, 'the command was run again')

@@ -165,19 +165,19 @@ test('a changed Python file repeats only steps whose program starts or imports i
   write('a.py', 'print(1)')
   write('b.py', 'import common')
   write('common.py', '')
-  const again = async (expected: string): Promise<void> => {
+  const again = async (expected: string): Promise<string[]> => {
     const before = submitted().length
     await begin('a', 'b')
     await until(['a', 'b'].map((name) => (expected.includes(name) ? 'running' : 'done')).join(' '))
     t.is(submitted().slice(before).trim().split(' ').sort().join(' '), expected)
     for (const name of expected.split(' ')) end(name)
-    await until('done done')
+    return (await until('done done')).warnings ?? []
   }
   await again('a b')
   write('common.py', 'x = 1')
-  await again('b')
+  t.regex((await again('b')).join(), /^step a is not repeated .*: common\.py\. .* swarm pipeline remove all$/)
   write('a.py', 'print(2)')
-  await again('a')
+  t.deepEqual(await again('a'), [])
   write('settings.json', '{}')
   await again('a b')
 })

@@ -9,7 +9,7 @@ import { Runs } from '../base/runs.ts'
 import { filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
-import { digestOfCode } from '../base/reruns/code.ts'
+import { digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
 import { contentsOf, digestOf, identityOf, pinJob } from '../base/reruns/identity.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
@@ -70,8 +70,9 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         setup.steps.some((one) => one.name === step && one.key === key && one.phase !== StepPhase.waiting)
       const left = (known?.steps ?? []).filter((step) => !goesOn(step))
       await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
+      const warnings = await this.#reuseWarnings(setup, known)
       await this.#prune(setup)
-      const warnings = await this.#removeResults(setup, left)
+      warnings.push(...(await this.#removeResults(setup, left)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
       return { ...(await this.view(name)), leftOut }
     })
@@ -119,6 +120,19 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     if (step.phase !== StepPhase.done) return false
     if (step.map === undefined) return await this.#folders(pipeline).isIntact(step, isNeeded)
     return await this.#maps(pipeline.name).isIntact(step.name)
+  }
+
+  async #reuseWarnings({ name, steps }: StepsSetup, known: StepsSetup | undefined): Promise<string[]> {
+    const commands = steps.map(({ job }) => job.command)
+    const warnings: string[] = []
+    for (const step of steps) {
+      const before = known?.steps.find((one) => one.name === step.name)
+      // A map that waits again still keeps the pieces that are done.
+      if (before?.code !== step.code || (step.phase === StepPhase.waiting && step.map === undefined)) continue
+      const archives = [this.#archive(name, before.archive), this.#archive(name, step.archive)] as const
+      warnings.push(...(await reuseWarnings(`step ${step.name}`, archives, commands, `swarm pipeline remove ${name}`)))
+    }
+    return warnings
   }
 
   /** Removes the results of steps that are repeated or gone, also if a failure keeps new ones from coming. @returns warnings */

@@ -9,6 +9,7 @@ import { type Program, unusedFiles } from './unused-files.ts'
 const { maxEntries } = ARCHIVE_LIMITS
 /** Larger files are data. */
 const MAX_PROGRAM_BYTES = 64 * 2 ** 20
+const MAX_NAMES = 5
 const PIECES = /\.pieces\b|\bimport\b.{0,200}\bpieces\b|\bpieces\(/
 const NUMBER = /\.number\b|['"]number['"]/
 
@@ -33,6 +34,30 @@ export async function digestOfCode(
   const digest = await digestOfContent(file)
   if (sha256 !== archive.sha256) await rm(file)
   return digest
+}
+
+/**
+ * `unusedFiles` cannot see every way to load a file, so the user is told which edits did not repeat the work.
+ * @param archives those of the reused run and of this one
+ * @param commands the scripts of these are known to be programs of their own
+ * @param removal the command that makes all work run again
+ */
+export async function reuseWarnings(
+  work: string,
+  archives: readonly [before: string, after: string],
+  commands: ReadonlyArray<readonly string[]>,
+  removal: string
+): Promise<string[]> {
+  if (archives[0] === archives[1]) return []
+  const { changedFiles } = await import('../../../files/archive/content-digest.ts')
+  const paths = (await changedFiles(...archives)).filter(
+    (path) => path.endsWith('.py') && !commands.some((command) => command.includes(path))
+  )
+  if (paths.length === 0) return []
+  const more = paths.length > MAX_NAMES ? ` and ${paths.length - MAX_NAMES} more` : ''
+  return [
+    `${work} is not repeated for changes in Python files that it neither imports nor names: ${paths.slice(0, MAX_NAMES).join(', ')}${more}. If it does use them, first run: ${removal}`
+  ]
 }
 
 /** Whether a program may read the number of its piece. Its result then depends on the piece's position among the inputs. */

@@ -150,6 +150,19 @@ test('an input keeps its modification time, and a new time alone does not repeat
   t.is(await mapped(), first + locally('in/b'))
 })
 
+test('a map names the edited Python files for which it does not run again', async (t) => {
+  const { begin, ended, write } = setUp(t)
+  const warnings = async (): Promise<string> => {
+    await begin(['in/*'], ['python3', 'main.py', '{}'])
+    return (await ended()).warnings?.join() ?? ''
+  }
+  write({ 'in/a': '', 'main.py': 'print(1)', 'plot.py': '' })
+  t.is(await warnings(), '')
+  write({ 'plot.py': 'x = 1' })
+  t.regex(await warnings(), /^the map is not repeated .*: plot\.py\. .* swarm map remove /)
+  t.is(await warnings(), '')
+})
+
 test('a map whose results lie beside its inputs takes none of them for inputs', async (t) => {
   const { begin, ended, dir, write } = setUp(t)
   write({ a: '' })
