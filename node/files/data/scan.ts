@@ -13,6 +13,8 @@ import { DataError, DataErrorCode } from './errors.ts'
 export const COMPLETE_MARK = '.complete'
 /** Most files of one set. The manifest, of at most 4 MiB, could not list more; this notices it early. */
 const MAX_FILES = 100_000
+/** Most empty directories that a note names. */
+const MAX_NAMED = 3
 
 /** Tells a file from a changed one without reading it. All fields but the size are whole numbers, written as text. */
 export interface FileStamp {
@@ -115,12 +117,19 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
   }
 }
 
-/** One sentence for each credential file that `scan` leaves out. It is much quicker, and leaves all errors to `scan`. */
+/**
+ * What `scan` leaves out: one sentence for each credential file, and one for the empty directories. It is much quicker,
+ * and leaves all errors to `scan`.
+ */
 export async function leftOutOfSet(root: string): Promise<string[]> {
   const filter = await CredentialFilter.of(root)
+  const empty: string[] = []
   let seen = 0
   const search = async (path: string, real: string, above: readonly string[]): Promise<void> => {
-    for (const entry of await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => [])) {
+    const entries = await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => undefined)
+    // Hidden ones belong to tools, such as .git/refs/tags.
+    if (entries?.length === 0 && path !== '' && !/(?:^|\/)\./.test(path)) empty.push(`${shownName(path)}/`)
+    for (const entry of entries ?? []) {
       if (seen - filter.leftOut.length > MAX_FILES) return
       const [inside, target] = [join(path, nameOf(entry.name)), await realPathOf(entry, real)]
       const found = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
@@ -134,7 +143,15 @@ export async function leftOutOfSet(root: string): Promise<string[]> {
   }
   const top = await realpath(root).catch(() => root)
   await search('', top, [top])
-  return filter.notes()
+  return [...filter.notes(), ...emptyNotes(empty)]
+}
+
+/** A program that numbers its classes by their directories gets other labels without the empty ones. */
+function emptyNotes(paths: readonly string[]): string[] {
+  if (paths.length === 0) return []
+  const named = paths.toSorted().slice(0, MAX_NAMED).join(', ')
+  const more = paths.length > MAX_NAMED ? ` and ${paths.length - MAX_NAMED} more` : ''
+  return [`${named}${more}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
 }
 
 async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {
