@@ -38,6 +38,8 @@ export interface ProjectFile {
   overrides?: string[]
   /** Indexes of PyTorch that any package may come from, and not only those that are pinned to them. */
   searched?: string[]
+  /** Settings that decide about versions, and that providers do not follow. */
+  ignored?: string[]
   /** Programs that are no Python packages. */
   programs?: string[]
   /** The extras and groups that are taken, like `extra plots`. */

@@ -37,7 +37,7 @@ export interface FoundProject {
   usesSrc?: true
   /** What is to be run, if the command is a script of the project and so no file. */
   command?: string[]
-  /** Why a file that is there is not used. */
+  /** Why a file or a setting that is there is not used. */
   unused?: { from: string; why: string }
 }
 
@@ -59,6 +59,7 @@ const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
   ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
 ]
 const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
+const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
 
 /** The files that have extras and groups. */
 const HAS_SETS = /\.(lock|toml)$/
@@ -174,7 +175,9 @@ async function findPackages(
     }
     if (file.packages.every(({ folder }) => folder === '.')) continue
     const found = jobPackages(file, dir, needs, wantsAll)
-    if (found === undefined) return notNeeded(from)
+    const [setting] = file.ignored ?? []
+    const ignored = setting === undefined ? {} : { unused: { from: `uv's ${setting}`, why: IGNORED_WHY } }
+    if (found === undefined) return { ...notNeeded(from), ...(needs.imports.size > 0 ? ignored : {}) }
     const { text, count, leftOut } = found
     if (count === 0) return { leftOut }
     if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
@@ -189,7 +192,8 @@ async function findPackages(
         ...(chosen.length === 0 ? {} : { chosen }),
         ...(python === undefined ? {} : { python })
       },
-      leftOut
+      leftOut,
+      ...ignored
     }
   }
   return { leftOut: [] }

@@ -197,6 +197,7 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
       bound.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line
     ),
     searched: sources.searched,
+    ignored: [...sources.ignored],
     chosen,
     python: pythons.size === 1 ? [...pythons][0] : undefined
   }

@@ -127,6 +127,17 @@ test('the overrides of uv hold without a lock, and give dependencies their index
   })
 })
 
+test('a setting of uv that chooses older versions is named if there is no lock', async (t) => {
+  const unused = async (files: Record<string, string>): Promise<string | undefined> =>
+    (await findProject(projectFolder(t, { 'a.py': 'import tqdm', ...files }), RUN)).unused?.from
+  const limit = 'exclude-newer = "2024-01-01"'
+  const limited = { 'pyproject.toml': project('"tqdm"', `[tool.uv]\n${limit}`) }
+  t.is(await unused(limited), "uv's exclude-newer")
+  t.is(await unused({ 'pyproject.toml': project('"tqdm"'), 'uv.toml': limit }), "uv's exclude-newer")
+  t.is(await unused({ 'pyproject.toml': project('"tqdm"', '[tool.uv]\nresolution = "lowest"') }), "uv's resolution")
+  t.is(await unused({ 'pyproject.toml': project('"tqdm"', '[tool.uv]\nresolution = "highest"') }), undefined)
+})
+
 test('a package of a private index keeps its index, whose address providers do not learn', async (t) => {
   const [pinned, main, extra] = [{ pinned: indexId(LAB) }, { main: [indexId(LAB)] }, { extra: [indexId(LAB)] }]
   const index = `[[tool.uv.index]]\nname = "lab"\nurl = "${LAB}"\n`

@@ -63,6 +63,8 @@ export class Sources {
   readonly options: string[] = []
   /** Those of them that any package may come from. */
   readonly searched: string[] = []
+  /** Settings of uv that choose other versions than providers do. */
+  readonly ignored = new Set<string>()
   readonly #byName = new Map<string, PackageSource[]>()
   readonly #urls = new Map<string, string>()
   readonly #members = new Map<string, string>()
@@ -166,6 +168,8 @@ export class Sources {
     // uv takes a package from the first index that has it, and asks the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
     for (const url of settings['find-links']) add('extra', url)
+    for (const key of ['exclude-newer', 'exclude-newer-package', 'resolution'])
+      if (settings[key] !== undefined && settings[key] !== 'highest') this.ignored.add(key)
   }
 }
 
