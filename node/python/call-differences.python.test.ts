@@ -413,3 +413,38 @@ for line in open("results.txt"):
   const last = ['3', 'the variable `skipped`', 'the variable `stats.COUNTS`']
   t.deepEqual(rows, [['3'], ['4'], ['2', 'argument 1'], last], stderr)
 })
+
+test('reading a pandas object is no change, although that changes its pickle', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    // As in pandas, a frame merges its blocks when it is read, and an array of dates fills a cache.
+    'pandas.py': `import types
+class DatetimeArray:
+    _ndarray, dtype = None, "datetime64[us]"
+    def __init__(self, items):
+        self._ndarray = list(items)
+    def copy(self):
+        return DatetimeArray(self._ndarray)
+class DataFrame:
+    def __init__(self, *arrays):
+        self.arrays, self.index, self.columns, self.attrs = arrays, arrays[0].copy(), ["a"], {}
+        self.shape = (len(arrays[0]._ndarray), len(arrays))
+    iloc = property(lambda self: self)
+    def __getitem__(self, key):
+        return types.SimpleNamespace(array=self.arrays[key[1]])
+    def iterrows(self):
+        self.is_consolidated, self.index._cache = True, {"unit": "us"}
+`,
+    'main.py': `import pandas, swarm
+from _swarm_call import fingerprints
+frame = pandas.DataFrame(pandas.DatetimeArray([1, 2]))
+before = fingerprints.of({"rows": frame})
+frame.iterrows()
+print(fingerprints.of({"rows": frame}) == before, end=" ")
+frame.arrays[0]._ndarray[1] = 3
+print(fingerprints.of({"rows": frame}) == before)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, 'True False', stderr)
+})

@@ -50,6 +50,8 @@ class _Hasher(pickle.Pickler):
             return str, (), dict(value)
         if isinstance(value, state.LOCALS):
             return str, (), state.content(value)
+        if (content := _pandas_content(value)) is not None:
+            return str, (), content
         try:
             reduced = value.__reduce_ex__(5)
         except Exception:
@@ -61,6 +63,21 @@ class _Hasher(pickle.Pickler):
             return str, (of(reduced[1]).hex(),)
         # The items of lists and dicts are iterators.
         return str, (), (reduced[:3], [list(each or ()) for each in reduced[3:5]])
+
+
+def _pandas_content(value: Any) -> Any:
+    """Reading a pandas object can change its pickle: it fills caches, and merges the columns of one type."""
+    kind = type(value)
+    if not str(kind.__module__).startswith("pandas"):
+        return None
+    if kind.__name__ == "DataFrame":
+        columns = [of(value.iloc[:, at].array.copy()) for at in range(value.shape[1])]
+        return of(value.index), of(value.columns), value.attrs, columns
+    if kind.__name__ == "Series":
+        return of(value.index), value.name, value.attrs, of(value.array.copy())
+    if hasattr(kind, "_ndarray"):
+        return str(value.dtype), getattr(value.dtype, "categories", None), value._ndarray
+    return None
 
 
 def portable(value: Any, folder: str) -> str:
