@@ -114,6 +114,11 @@ def pieces() -> Iterator[Piece]:
         return
     if getattr(_loop, "has_ended", False):
         raise RuntimeError("a second loop over swarm.pieces() would get no pieces: do all the work for a piece in one loop")
+    with _ending:
+        # The worker would wait for that piece, and this loop for the worker.
+        left = getattr(_loop, "piece", None)
+        if left is not None and not left.is_done:
+            left.failed("the program left its loop over swarm.pieces() without calling done() for this piece, and started another")
     url = urlsplit(address)
     stdout = os.fstat(1).st_ino
     while True:
@@ -133,6 +138,7 @@ def pieces() -> Iterator[Piece]:
             _ask(url, f"/done?piece={number}&exit={status}", data)
 
         piece = Piece(given["number"], given["word"], given["path"], given["source"], finish, given.get("csv", False))
+        _loop.piece = piece
         yield piece
         with _ending:
             if not piece.is_done:

@@ -54,6 +54,7 @@ export class MapRun implements Run<MapView> {
   readonly #left = Promise.withResolvers<void>()
   readonly #timer: NodeJS.Timeout
   readonly #warnings: Set<string>
+  readonly #resultWarnings: Set<string>
   #loopProblem: string | undefined
   #isEnding = false
   /** Answers to checks that are being compared. Until then, the map is not over. */
@@ -70,6 +71,8 @@ export class MapRun implements Run<MapView> {
     this.#options = options
     this.#collector = collector
     this.#warnings = new Set(setup.warnings)
+    const isReused = collector.outcomes.pieces.total(PiecePhase.done) > 0
+    this.#resultWarnings = new Set(isReused ? setup.resultWarnings : [])
     this.#loopProblem = setup.loopProblem
     this.left = this.#left.promise
     this.#spentMicro = collector.outcomes.spentMicro
@@ -95,6 +98,9 @@ export class MapRun implements Run<MapView> {
       },
       onLost: (piece, provider, reason) => this.#setAside(piece, provider, reason),
       onWarning: (warning) => {
+        if (this.#resultWarnings.size < MAX_WARNINGS) this.#resultWarnings.add(warning)
+      },
+      onDropped: (warning) => {
         if (this.#warnings.size < MAX_WARNINGS) this.#warnings.add(warning)
       },
       onLoopProblem: (problem) => {
@@ -150,7 +156,7 @@ export class MapRun implements Run<MapView> {
       redone: this.#checker.redone,
       wrongProviders: [...this.#collector.outcomes.wrongProviders],
       failures: this.#collector.failures,
-      warnings: [...new Set([...this.#warnings, ...this.#collector.warnings])],
+      warnings: [...new Set([...this.#warnings, ...this.#resultWarnings, ...this.#collector.warnings])],
       version: this.#version
     }
   }
@@ -174,14 +180,15 @@ export class MapRun implements Run<MapView> {
     // Jobs cost until they end, and a full disk can delay the rest for long.
     const ended = this.#workers.end()
     await this.#collector.finish()
-    for (const warning of await this.#workers.packageWarnings()) this.#warnings.add(warning)
+    for (const warning of await this.#workers.packageWarnings()) this.#resultWarnings.add(warning)
+    const resultWarnings = [...this.#resultWarnings]
     const loopProblem = this.#loopProblem
     const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders, warnings } = this.view
     const checks = { checked, redone, wrongProviders }
     const outcome =
       isComplete && loopProblem !== undefined ? { state: MapState.failed, reason: loopProblem } : { state, reason }
     const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, spentMicro, ...checks }
-    await this.#state.settle((setup) => ({ ...setup, warnings, loopProblem, end }))
+    await this.#state.settle((setup) => ({ ...setup, warnings, resultWarnings, loopProblem, end }))
     this.#notify()
     await ended
     await this.#close()

@@ -122,7 +122,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await results.upgrade()
         if (known !== undefined && step === undefined && isOtherMap(known, setup)) await results.keepPresent()
         if (!isSame) for (const file of ['journal', 'outputs']) await rm(join(folder.dir, file), { force: true })
-        const saved = { ...setup, loopProblem: isSame ? known.loopProblem : undefined }
+        const kept = isSame ? known : undefined
+        const saved = { ...setup, loopProblem: kept?.loopProblem, resultWarnings: kept?.resultWarnings }
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })

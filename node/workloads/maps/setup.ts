@@ -68,6 +68,8 @@ export interface MapSetup extends MapPlan {
   earlier?: string | undefined
   /** As in `MapView`. */
   warnings?: string[] | undefined
+  /** Those of the warnings that are about the results of pieces. They hold as long as any of these is reused. */
+  resultWarnings?: string[] | undefined
   /** What the program did after its loop that makes the results incomplete. It holds as long as they are reused. */
   loopProblem?: string | undefined
   /** Absent while it runs. */

@@ -119,3 +119,44 @@ for model in ('small', 'large'):
   t.is(state, 'failed')
   t.regex(reason, /a second loop over swarm\.pieces\(\)/)
 })
+
+test('a piece that is left unfinished for a new loop fails, and the other pieces go on', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import swarm
+def work():
+    for piece in swarm.pieces():
+        piece.done(6 // int(piece.word))
+while True:
+    try:
+        work()
+        break
+    except ZeroDivisionError:
+        pass
+`
+  })
+  await begin(['2', '0', '3'], ['python3', 'main.py'])
+  const { done, failed, failures } = await ended()
+  t.deepEqual({ done, failed }, { done: 2, failed: 1 })
+  t.regex(JSON.stringify(failures), /left its loop/)
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), '3\n2\n')
+})
+
+test('the warnings of workers are repeated as long as results are reused', async (t) => {
+  const { write, begin, ended } = setUp(t)
+  write({
+    'main.py': `
+import swarm
+for piece in swarm.pieces():
+    print(piece.word) if piece.word == 'printed' else piece.done(piece.word)
+`
+  })
+  const isWarned = []
+  for (const word of ['printed', 'printed', 'printed', 'returned', 'returned']) {
+    await begin([word], ['python3', 'main.py'])
+    isWarned.push(/a piece has no result/.test(String((await ended()).warnings)))
+  }
+  t.deepEqual(isWarned, [true, true, true, false, false])
+})

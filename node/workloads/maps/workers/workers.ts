@@ -38,6 +38,8 @@ export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'lo
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
+  /** Called with a warning about a worker that was given up. Others do its pieces. */
+  onDropped: (warning: string) => void
   node: MapNode
   folder: WorkloadFolder<MapSetup>
   /** Folder with a folder for the log of each job. */
@@ -239,9 +241,9 @@ export class Workers {
 
   #giveUp(linked: Linked, reason: string): void {
     if (linked.over.signal.aborted) return
-    const { onWarning, giveUp, onChange } = this.#options
+    const { onDropped, giveUp, onChange } = this.#options
     const text = `the worker on ${linked.provider} was dropped, because ${reason}`
-    onWarning(text)
+    onDropped(text)
     this.#unlink(linked, text)
     void linked.replica.leave(reason)
     if (++this.#broken < MAX_BROKEN) onChange()
