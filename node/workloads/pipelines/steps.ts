@@ -128,7 +128,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     for (const step of steps) {
       const before = known?.steps.find((one) => one.name === step.name)
       // A map that waits again still keeps the pieces that are done.
-      if (before?.code !== step.code || (step.phase === StepPhase.waiting && step.map === undefined)) continue
+      const isRepeated = step.phase === StepPhase.waiting && step.map === undefined
+      if (before === undefined || before.code !== step.code || isRepeated) continue
       const archives = [this.#archive(name, before.archive), this.#archive(name, step.archive)] as const
       warnings.push(...(await reuseWarnings(`step ${step.name}`, archives, commands, `swarm pipeline remove ${name}`)))
     }

@@ -95,7 +95,7 @@ test('a command whose code cannot be seen gets all packages', async (t) => {
 
 test('a file whose dependencies are not read is named if the program imports a package', async (t) => {
   const programs = { 'a.py': 'import numpy', 'b.py': 'import os' }
-  for (const [name, files] of Object.entries({
+  for (const [name, files] of Object.entries<Record<string, string>>({
     'setup.py': { 'setup.py': 'setup(name="lab", install_requires=["numpy<2"])', 'requirements.txt': '-e .' },
     Pipfile: { Pipfile: '[packages]\nnumpy = "<2"' }
   })) {

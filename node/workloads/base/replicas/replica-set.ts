@@ -193,10 +193,10 @@ export class ReplicaSet {
       if (this.#ends > 0) await delay(Math.min(MAX_PAUSE_MS, PAUSE_MS * 2 ** (this.#ends - 1)), undefined, { signal })
       const { node, folder, results, setup } = this.#options
       const { name, job, generation, port, openedAt } = setup()
-      const given = await folder.env()
+      const env = { ...(await folder.env()) }
       // A map's worker takes PORT for itself, and hands the user's value on to the pieces.
-      const kept = given['PORT'] === undefined ? {} : { SWARM_GIVEN_PORT: given['PORT'] }
-      const env = { ...given, ...kept, PORT: String(port) }
+      if (env['PORT'] !== undefined) env['SWARM_GIVEN_PORT'] = env['PORT']
+      env['PORT'] = String(port)
       signal.throwIfAborted()
       this.#submittedAt = Math.max(this.#submittedAt + 1, openedAt, Date.now())
       const submitted = await node.submit({
