@@ -152,6 +152,11 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return (await this.folder(name).read())?.sources ?? []
   }
 
+  /** The warnings about the results that a map has. */
+  async resultWarnings(name: string): Promise<string[]> {
+    return (await this.folder(name).read())?.resultWarnings ?? []
+  }
+
   /** Whether a map has ended, and its results are still as it left them. */
   async isIntact(name: string): Promise<boolean> {
     const folder = this.folder(name)

@@ -11,7 +11,10 @@ import type { SavedStep } from './setup.ts'
 /** Longer names would be no names of maps. */
 const MAX_NAME = 32
 
-type NodeMaps = Pick<Maps, 'begin' | 'view' | 'wait' | 'stop' | 'remove' | 'lastSources' | 'isIntact'>
+type NodeMaps = Pick<
+  Maps,
+  'begin' | 'view' | 'wait' | 'stop' | 'remove' | 'lastSources' | 'isIntact' | 'resultWarnings'
+>
 
 /** What is only known when a step begins. */
 interface Beginning {
@@ -80,6 +83,10 @@ export class StepMaps {
   /** Whether the results of a step's map are still as it left them. */
   async isIntact(step: string): Promise<boolean> {
     return await this.#maps.isIntact(this.nameOf(step))
+  }
+
+  async resultWarnings(step: string): Promise<string[]> {
+    return await this.#maps.resultWarnings(this.nameOf(step))
   }
 
   /** The map of a step. One of the same name whose results lie elsewhere is another one. */

@@ -3,6 +3,7 @@ import { readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import { packageWarnings } from '../../jobs/package-changes.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
@@ -70,7 +71,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         setup.steps.some((one) => one.name === step && one.key === key && one.phase !== StepPhase.waiting)
       const left = (known?.steps ?? []).filter((step) => !goesOn(step))
       await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
-      const warnings = await this.#reuseWarnings(setup, known)
+      const warnings = [...(await this.#resultWarnings(setup)), ...(await this.#reuseWarnings(setup, known))]
       await this.#prune(setup)
       warnings.push(...(await this.#removeResults(setup, left)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
@@ -120,6 +121,19 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     if (step.phase !== StepPhase.done) return false
     if (step.map === undefined) return await this.#folders(pipeline).isIntact(step, isNeeded)
     return await this.#maps(pipeline.name).isIntact(step.name)
+  }
+
+  /** What was said about the results of the steps that stay done. It still holds. */
+  async #resultWarnings({ name, steps }: StepsSetup): Promise<string[]> {
+    const warnings: string[] = []
+    for (const step of steps) {
+      if (step.phase !== StepPhase.done) continue
+      if (step.map !== undefined) warnings.push(...(await this.#maps(name).resultWarnings(step.name)))
+      else if (step.jobId !== undefined)
+        for (const warning of await packageWarnings(this.#options.node, [step.jobId]))
+          warnings.push(`${step.name}: ${warning}`)
+    }
+    return [...new Set(warnings)]
   }
 
   async #reuseWarnings({ name, steps }: StepsSetup, known: StepsSetup | undefined): Promise<string[]> {
