@@ -17,6 +17,9 @@ import type { RunServiceSchema } from './schema/run.ts'
 import type { ServiceSubmitSchema } from './schema/services.ts'
 import type { StudySubmitSchema } from './schema/studies.ts'
 
+/** Told of each file of a project whose packages the job does not get. */
+type OnLeftOut = (reason: string) => void
+
 /** Makes jobs of the flags of `swarm run`. */
 export interface JobMaker {
   /** The same job once more. `change` has flags by their names; null leaves one out. */
@@ -29,11 +32,19 @@ export interface JobMaker {
    * The job that these fields describe. Paths in it are relative to `folder`. `imports` are modules that the program needs, if
    * its files do not tell.
    */
-  described: (job: JobFile, folder: string, imports?: readonly string[]) => Promise<z.input<typeof SubmitSchema>>
+  described: (
+    job: JobFile,
+    folder: string,
+    imports: readonly string[] | undefined,
+    onLeftOut: OnLeftOut
+  ) => Promise<z.input<typeof SubmitSchema>>
   /** The study that a study file in `folder` would describe. */
-  study: (study: StudyFileContent, folder: string) => Promise<z.input<typeof StudySubmitSchema>>
+  study: (study: StudyFileContent, folder: string, onLeftOut: OnLeftOut) => Promise<z.input<typeof StudySubmitSchema>>
   /** The service that these fields describe. */
-  service: (asked: z.output<typeof RunServiceSchema>) => Promise<z.input<typeof ServiceSubmitSchema>>
+  service: (
+    asked: z.output<typeof RunServiceSchema>,
+    onLeftOut: OnLeftOut
+  ) => Promise<z.input<typeof ServiceSubmitSchema>>
   /** Why a job has not succeeded and what helps, line by line, as `swarm run` says it to this requester. */
   explain: (view: JobView, self: string) => Promise<string[]>
   /** JupyterLab, in an empty folder that is gone afterwards. `gpus` as the flag has it, or empty. */

@@ -17,8 +17,14 @@ export type Workload =
   | ({ job: Uploading } & Inputs)
   | { steps: ReadonlyArray<{ name: string; job: Uploading; map?: Inputs | undefined }> }
 
-export async function submitJob(node: SwarmNode, asked: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
-  const more = await leftOutOf(node, asked)
+/** @param notes what else the caller has left out */
+export async function submitJob(
+  node: SwarmNode,
+  asked: JobSubmission,
+  signal?: AbortSignal,
+  notes: readonly string[] = []
+): Promise<SubmittedJob> {
+  const more = [...notes, ...(await leftOutOf(node, asked))]
   const made = await node.submit(asked, signal)
   return { ...made, archive: { ...made.archive, leftOut: [...made.archive.leftOut, ...more] } }
 }
@@ -26,9 +32,10 @@ export async function submitJob(node: SwarmNode, asked: JobSubmission, signal?: 
 export async function beginWorkload<Asked extends Workload, View extends { leftOut?: string[] | undefined }>(
   node: SwarmNode,
   workloads: { begin: (asked: Asked) => Promise<View> },
-  asked: Asked
+  asked: Asked,
+  notes: readonly string[] = []
 ): Promise<View> {
-  const more: string[] = []
+  const more = [...notes]
   const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output, stepsOf(asked)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
     more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))

@@ -25,3 +25,12 @@ test('paths of a described job are relative to its folder, which also gets the r
     message: /env\.NOT_GIVEN/
   })
 })
+
+test('a client is told of a file whose packages its job does not get', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'setup.py'), 'setup(install_requires=["numpy<2"])')
+  const notes: string[] = []
+  await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['numpy'], (note) => notes.push(note))
+  t.regex(notes.join(), /^setup\.py: Swarm does not read its dependencies/)
+})

@@ -6,7 +6,7 @@ import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { EarlierSubmission, JobView } from '../../../jobs/job.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagsAgain, lostVariables, variablesAgain } from './again.ts'
-import { withProject } from '../run/submission/packages.ts'
+import { type OnLeftOut, withProject } from '../run/submission/packages.ts'
 import { recipeOf } from '../run/submission/recipe.ts'
 import { jobParts } from '../run/job-file.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
@@ -57,13 +57,18 @@ export async function jobIn(
  * A job with the fields of a job file. Results go into the same folder as if `swarm run` had been typed in `folder`.
  * @param imports modules that the program needs. Default: those that its files import
  */
-export async function jobDescribed(job: JobFile, folder: string, imports?: readonly string[]): Promise<Submission> {
+export async function jobDescribed(
+  job: JobFile,
+  folder: string,
+  imports?: readonly string[],
+  onLeftOut?: OnLeftOut
+): Promise<Submission> {
   if (job.command === undefined && job.image === undefined)
     throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
   const { command, env, secretFiles, label, flags } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
   // The first one is the job file, and here is none.
   const [, ...envFiles] = secretFiles
-  const made = await jobOf(flags, command, { label, variables: env, secretFiles: envFiles }, imports)
+  const made = await jobOf(flags, command, { label, variables: env, secretFiles: envFiles }, imports, onLeftOut)
   const output = flags.output ?? outputFolder(undefined, made.name, new Date(), 'output', folder)
   if ('dir' in made.source && made.source.dir !== '') await keepOutOfArchives(output, made.source.dir, folder)
   return { ...made, output }
@@ -79,12 +84,13 @@ export async function jobOf(
   flags: RunFlags,
   command: string[],
   given: Given = {},
-  imports?: readonly string[]
+  imports?: readonly string[],
+  onLeftOut?: OnLeftOut
 ): Promise<Submission> {
   const read = readSubmission(flags, command, process.env, false, given)
   const code = imports?.map((name) => `import ${name}`).join('\n')
   const seen = code === undefined ? read : { ...read, command: ['python', '-c', code] }
-  const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined)
+  const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined, false, onLeftOut)
   const job = code === undefined ? found.job : { ...found.job, command: read.command }
   return { ...job, recipe: recipeOf(flags, read, given.jobFile) }
 }

@@ -1,15 +1,19 @@
 /** Studies that programs describe over the API. */
 import { join } from 'node:path'
 import type { StudyFileContent } from '../../../jobs/fields/study-file.ts'
-import { withProject } from '../run/submission/packages.ts'
+import { type OnLeftOut, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
 import { type StudyBody, studyBody } from './study-file.ts'
 
 /** The study that a file in `folder` would describe. Results go where `swarm tune` puts them. @throws UsageError */
-export async function studyDescribed(value: StudyFileContent, folder: string): Promise<StudyBody> {
+export async function studyDescribed(
+  value: StudyFileContent,
+  folder: string,
+  onLeftOut: OnLeftOut
+): Promise<StudyBody> {
   const read = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
   const body = studyBody(read, join(folder, 'study'), {}, {})
-  const { job } = await withProject(body.job, body.dir)
+  const { job } = await withProject(body.job, body.dir, false, onLeftOut)
   const output =
     value.output === undefined ? outputFolder(undefined, value.name, new Date(), 'output', folder) : body.output
   await keepOutOfArchives(output, body.dir, folder)

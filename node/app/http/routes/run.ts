@@ -14,8 +14,8 @@ import { StudySubmitSchema } from '../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
-  const describe = async ({ job, folder, alsoFrom, imports }: z.output<typeof RunJobSchema>) => {
-    const made = check(SubmitSchema, await maker.described(job, folder, imports))
+  const describe = async ({ job, folder, alsoFrom, imports }: z.output<typeof RunJobSchema>, notes: string[]) => {
+    const made = check(SubmitSchema, await maker.described(job, folder, imports, (note) => notes.push(note)))
     if (alsoFrom.length === 0 || !('dir' in made.source)) return made
     // The same fields could not run it again, once these folders are gone.
     const { recipe: _, ...once } = made
@@ -23,12 +23,14 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
   }
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
-      const made = await describe(c.req.valid('json'))
-      return c.json({ ...(await submitJob(node, made, c.req.raw.signal)), output: made.output }, 201)
+      const notes: string[] = []
+      const made = await describe(c.req.valid('json'), notes)
+      return c.json({ ...(await submitJob(node, made, c.req.raw.signal, notes)), output: made.output }, 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { inputs, chunk, header, ...asked } = c.req.valid('json')
-      const made = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } })
+      const notes: string[] = []
+      const made = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } }, notes)
       const { doneBy, env, source, ...job } = made
       const name = plainName.read?.(made.name) ?? 'map'
       // As with `swarm map`, the same map again goes on where it was.
@@ -36,16 +38,17 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
       const { dir, ...more } = 'dir' in source ? source : { dir: '' }
       const places = { ...more, dir: dir || asked.folder, from: asked.folder, output }
       const map = { name, job, inputs, chunk, header, env, doneBy, ...places }
-      return c.json(await beginWorkload(node, maps, check(MapSubmitSchema, map)), 201)
+      return c.json(await beginWorkload(node, maps, check(MapSubmitSchema, map), notes), 201)
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {
       const { folder, ...study } = c.req.valid('json')
-      return c.json(await beginWorkload(node, studies, check(StudySubmitSchema, await maker.study(study, folder))), 201)
+      const notes: string[] = []
+      const made = check(StudySubmitSchema, await maker.study(study, folder, (note) => notes.push(note)))
+      return c.json(await beginWorkload(node, studies, made, notes), 201)
     })
-    .post('/service', accept('json', RunServiceSchema), async (c) =>
-      c.json(
-        await beginWorkload(node, services, check(ServiceSubmitSchema, await maker.service(c.req.valid('json')))),
-        201
-      )
-    )
+    .post('/service', accept('json', RunServiceSchema), async (c) => {
+      const notes: string[] = []
+      const made = check(ServiceSubmitSchema, await maker.service(c.req.valid('json'), (note) => notes.push(note)))
+      return c.json(await beginWorkload(node, services, made, notes), 201)
+    })
 }

@@ -58,6 +58,7 @@ const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
   ['Pipfile', /^\[packages\]/m],
   ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
 ]
+export const NOT_NEEDED = 'the program imports nothing that providers lack'
 const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
 const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
 
@@ -205,8 +206,7 @@ function refusal(message: string): LayerError {
 
 /** Many projects have a `pyproject.toml` for other reasons than packages, so nothing is said of that. */
 function notNeeded(from: string): FoundProject {
-  const why = 'the program imports nothing that providers lack'
-  return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why } }) }
+  return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED } }) }
 }
 
 function whyUnread(error: unknown): string {

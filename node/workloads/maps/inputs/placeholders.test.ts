@@ -52,6 +52,7 @@ test('the positional placeholders of GNU parallel get a warning', (t) => {
   t.regex(commandWarnings(['x', 'out_{1}.txt']).join(), /\{1\} is not replaced/)
   t.regex(commandWarnings(['sh', '-c', 'x --seed {2}']).join(), /\{2\} is not replaced/)
   t.deepEqual(commandWarnings(['sh', '-c', 'echo "${1}" {1..3}', '_', '{}']), [])
+  t.deepEqual(commandWarnings(['grep', '-P', '\\d{1}[a-z]{1}', '{}']), [])
   t.deepEqual(commandWarnings(['python', '-c', 'print("{0} {1}".format(1, 2))']), [])
 })
 

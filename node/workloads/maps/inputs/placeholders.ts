@@ -22,7 +22,7 @@ const PYTHON_IN_LINE = /\bpython[\d.]*\s+(?:-\w+\s+)*-\w*c\s*(?:'[^']*'|"(?:\\.|
 const SHELL_IN_LINE = /\b(?:(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c|eval)\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
 const UNSUPPORTED = /(?<!\$)\{(?:#|%|=.+?=|\d+(?:\.|\/|\/\/|\/\.))\}/
 /** GNU parallel's `{1}` and `{2}`. After other text, `{2}` is more likely a count in a regular expression. */
-const POSITIONAL = /(?:(?<!\$)\{1\}|(?<![^\s=])\{[1-9]\})(?![^"'\n]*["']\.format\()/
+const POSITIONAL = /(?:(?<!\$|\\\w|[\])])\{1\}|(?<![^\s=])\{[1-9]\})(?![^"'\n]*["']\.format\()/
 
 const EXPANSION: Record<Exclude<Quoting, 'escaped' | 'verbatim'>, (variable: string) => string> = {
   none: (variable) => `"\${${variable}}"`,
