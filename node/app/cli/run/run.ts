@@ -79,7 +79,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const read = readSubmission(flags, args, env, asks, given)
   const dir = 'dir' in read.source ? read.source.dir : ''
-  const { job: asked, project } = await withProject(read, dir, given.isOpen)
+  const unused: string[] = []
+  const { job: asked, project } = await withProject(read, dir, given.isOpen, (reason) => unused.push(reason))
   const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const submission = { ...asked, ...marks, recipe: recipeOf(flags, read, given.jobFile) }
   const place = await findNode(flags, env)
@@ -102,9 +103,11 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
-  given.onPacked?.(archive)
+  // With `--quiet` and `--detach`, nobody sees the lines about packages.
+  const leftOut = [...archive.leftOut, ...unused]
+  given.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
-    printLeftOut(err, archive.leftOut)
+    printLeftOut(err, leftOut)
     if (output.json) printJson(output, { job, output: submission.output })
     else out.line(job)
     printJobGoesOn(err, job)
