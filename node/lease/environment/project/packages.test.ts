@@ -105,6 +105,16 @@ test('a file whose dependencies are not read is named if the program imports a p
   }
 })
 
+test('a lock file that is not read is named, unless it was exported to requirements.txt', async (t) => {
+  const project = { 'pyproject.toml': '[project]\nname = "x"\ndependencies = ["tqdm>=4"]', 'a.py': 'import tqdm' }
+  for (const lock of ['pdm.lock', 'pylock.toml', 'pixi.lock', 'requirements.lock']) {
+    const find = async (more: Record<string, string>) =>
+      await findProject(projectFolder(t, { ...project, [lock]: '', ...more }), ['python', 'a.py'])
+    t.like(await find({}), { packages: { from: 'pyproject.toml' }, unused: { from: lock } })
+    t.is((await find({ 'requirements.txt': 'tqdm==4.66.0' })).unused, undefined)
+  }
+})
+
 test('--pre is refused unless it changes nothing', async (t) => {
   const find = async (text: string) =>
     await findProject(projectFolder(t, { 'requirements.txt': text, 'a.py': 'import tqdm' }), ['python', 'a.py'])

@@ -58,6 +58,8 @@ const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
   ['Pipfile', /^\[packages\]/m],
   ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
 ]
+/** Lock files without a reader. A `requirements.txt` beside one is taken for its export. */
+const UNREAD_LOCKS = ['pdm.lock', 'pylock.toml', 'pixi.lock', 'requirements.lock', 'conda-lock.yml']
 export const NOT_NEEDED = 'the program imports nothing that providers lack'
 const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must list those that the program needs'
 const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
@@ -112,7 +114,7 @@ export async function findProject(
   const asksSets = extras.length + groups.length > 0
   const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
   if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
-  const unread = wantsPackages ? await unreadFile(dir) : undefined
+  const unread = wantsPackages ? await unreadFile(dir, names) : undefined
   if (there.length === 0 && unread === undefined && !names.has('src') && !names.has('pyproject.toml'))
     return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
@@ -131,10 +133,10 @@ export async function findProject(
   }
 }
 
-async function unreadFile(dir: string): Promise<string | undefined> {
+async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
   for (const [name, declares] of UNREAD)
     if (declares.test(await readFile(join(dir, name), 'utf8').catch(() => ''))) return name
-  return undefined
+  return names.has('requirements.txt') ? undefined : UNREAD_LOCKS.find((name) => names.has(name))
 }
 
 /** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
