@@ -69,3 +69,8 @@ test('a name that a second shell would read as code gets a warning', (t) => {
   t.regex(commandWarnings(['bash', '-c', `timeout 9 sh -c 'cat {}'`]).join(), /second shell/)
   t.deepEqual(commandWarnings(['bash', '-c', `timeout 9 sh -c 'cat "$1"' _ {}`]), [])
 })
+
+test('a name does not merge with a variable before it or a redirection after it', (t) => {
+  const line = `p=run_; echo $p{} "$p{}" '$p{}' $(({}>1)); echo {}>&1`
+  for (const shell of ['sh', 'bash']) t.is(run(fillCommand([shell, '-c', line], '2', false)), 'run_2 run_2 $p2 1\n2')
+})

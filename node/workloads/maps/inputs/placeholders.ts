@@ -53,7 +53,9 @@ function fillShellLine(line: string, name: string): string {
     const value = valueOf(placeholder, name)
     const around = quoting[at] ?? 'none'
     if (around === 'escaped') return placeholder
-    if (PLAIN.test(value) || around === 'verbatim') return value
+    // The name would become a part of the variable in `$prefix{}`, and a file descriptor in `{}>out`.
+    const wouldMerge = /\$\w+$/.test(line.slice(0, at)) || /[<>]/.test(line.charAt(at + placeholder.length))
+    if ((PLAIN.test(value) && !wouldMerge) || around === 'verbatim') return value
     if (!values.includes(value)) values.push(value)
     return EXPANSION[around](`swarm_piece_${values.indexOf(value)}`)
   })
