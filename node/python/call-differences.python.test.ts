@@ -442,9 +442,13 @@ before = fingerprints.of({"rows": frame})
 frame.iterrows()
 print(fingerprints.of({"rows": frame}) == before, end=" ")
 frame.arrays[0]._ndarray[1] = 3
-print(fingerprints.of({"rows": frame}) == before)
+print(fingerprints.of({"rows": frame}) == before, end=" ")
+sizes = pandas.DatetimeArray([0, 1])
+before = fingerprints.of(sizes)
+sizes.ordered = True
+print(fingerprints.of(sizes) == before)
 `
   })
   const { stdout, stderr } = await node.python(['main.py'])
-  t.is(stdout, 'True False', stderr)
+  t.is(stdout, 'True False False', stderr)
 })

@@ -76,7 +76,7 @@ def _pandas_content(value: Any) -> Any:
     if kind.__name__ == "Series":
         return of(value.index), value.name, value.attrs, of(value.array.copy())
     if hasattr(kind, "_ndarray"):
-        return str(value.dtype), getattr(value.dtype, "categories", None), value._ndarray
+        return str(value.dtype), getattr(value.dtype, "categories", None), getattr(value, "ordered", None), value._ndarray
     return None
 
 
