@@ -9,6 +9,7 @@ or raises goes to a file in $SWARM_OUTPUT, or into the results of the pieces.
 from __future__ import annotations
 
 import base64
+import contextlib
 import functools
 import importlib.util
 import inspect
@@ -147,6 +148,9 @@ def _do_pieces(call: dict[str, Any]) -> None:
         notes: dict[str, Any] = {}
         return outcome(lambda: run(item, notes, ends_piece)) | notes
 
+    # Files that modules write on import stay for all pieces only if they are written before the loop.
+    with contextlib.suppress(BaseException):
+        load(call["function"])
     for piece in swarm.pieces():
         items = piece.lines if piece.path is None else [pickling.input_file(piece.path, call["files"][piece.number - 1])]
         ended = [end(item, at == len(items)) for at, item in enumerate(items, 1)]

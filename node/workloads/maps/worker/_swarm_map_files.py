@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import stat
+import time
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
@@ -20,6 +21,8 @@ LAYER = "/changes"
 # As many as the result of a job may have.
 MAX_FILES = 100_000
 MAX_NAMED = 3
+# Longer than a tick of the clock that gives files their times.
+TICK_S = 0.02
 
 
 class Written(NamedTuple):
@@ -40,6 +43,9 @@ class Workspace:
         # The WORKDIR of the job's image. The image's own files stay when they were changed; this has the ctime of those taken.
         self._workdir = os.environ.get("SWARM_WORKDIR", "")
         self._in_image: dict[str, int | None] = {}
+        # What a program wrote before its loop. It stays while the program runs, and only its first piece returns it.
+        self._setup: dict[str, os.stat_result] = {}
+        self._is_setup_returned = False
         # Folders stay for later pieces, since a loop may have made them before it began. These are no news any more.
         self._folders: set[str] = set()
         # Each kind of loss is named once, or it would crowd out other warnings.
@@ -85,6 +91,26 @@ class Workspace:
             files.append(Written(name, path, info))
         return files
 
+    def results(self) -> list[Written]:
+        """The written files that no piece has returned yet."""
+        return [file for file in self.written() if not (self._is_setup_returned and self._is_setup(file.path))]
+
+    def keep_setup(self) -> None:
+        """A loop begins. All its pieces need what the program has prepared, such as an unpacked archive."""
+        # Not `file.info`: a file has another inode in the layer than in the overlay.
+        self._setup = {file.path: os.lstat(file.path) for file in self.written()}
+        self._is_setup_returned = False
+        if self._setup:
+            # Or a quick edit by the first piece would not show.
+            time.sleep(TICK_S)
+
+    def release_setup(self) -> None:
+        """The program has ended, and its next start must find the folders as they were sent."""
+        if self._is_setup_returned:
+            for path in filter(self._is_setup, self._setup):
+                self._reset(path)
+        self._setup = {}
+
     def _in_workdir(self) -> Iterator[Written]:
         if not self._workdir:
             return
@@ -109,7 +135,9 @@ class Workspace:
 
     def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> list[dict[str, Any]]:
         """Moves all results into `folder`. Of `open_logs`, it copies what is new. Raises OSError."""
-        written = self.written()
+        # A file that a piece has changed is that piece's result.
+        self._setup = {path: info for path, info in self._setup.items() if path not in open_logs and self._is_setup(path)}
+        written = self.results()
         files: list[dict[str, Any]] = []
         try:
             self._name_left_behind(warnings)
@@ -129,14 +157,15 @@ class Workspace:
                 else:
                     if not info.st_mode & stat.S_IRUSR:
                         os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
-                    (shutil.copy if path in self._in_image else shutil.move)(path, kept)
+                    (shutil.copy if path in self._in_image or path in self._setup else shutil.move)(path, kept)
                 now = os.stat(kept)
                 files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
         finally:
             # Also after an error, or the next piece would return them as its own.
             for file in written:
-                if file.path not in open_logs:
+                if file.path not in open_logs and file.path not in self._setup:
                     self._reset(file.path)
+            self._is_setup_returned = True
         kept_changes = [file.path for file in written if self._in_image.get(file.path) is not None]
         if kept_changes:
             warnings.append(
@@ -236,11 +265,17 @@ class Workspace:
             os.remove(aside)
 
     def _is_input(self, path: str) -> bool:
-        before = self._inputs.get(path)
-        if before is None or not os.path.lexists(path):
-            return False
-        now = os.lstat(path)
-        return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
+        return _is_unchanged(path, self._inputs.get(path))
+
+    def _is_setup(self, path: str) -> bool:
+        return _is_unchanged(path, self._setup.get(path))
+
+
+def _is_unchanged(path: str, before: os.stat_result | None) -> bool:
+    if before is None or not os.path.lexists(path):
+        return False
+    now = os.lstat(path)
+    return (now.st_ino, now.st_size, now.st_mtime_ns) == (before.st_ino, before.st_size, before.st_mtime_ns)
 
 
 def _is_cache(folder: str) -> bool:

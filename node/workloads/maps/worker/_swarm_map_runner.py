@@ -6,6 +6,7 @@ If it still has a result file open then, its loop is ended: only a file that its
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
@@ -102,7 +103,7 @@ class Runner:
                 f"the program was killed {ENDING_S} s after its loop over swarm.pieces(): "
                 "output from after the loop belongs to no piece and is not returned"
             )
-        files = [file.name for file in self._workspace.written() if file.path not in logs]
+        files = [file.name for file in self._workspace.results() if file.path not in logs]
         log = program.take_log()
         if program.has_printed and not self._has_results:
             warnings.append(ONLY_PRINTED)
@@ -189,6 +190,7 @@ class Runner:
         has_finished = program.close(0 if program.loops else seconds) or program.loops
         with self._changed:
             self._program, self._logs = None, []
+            self._workspace.release_setup()
             self._changed.notify_all()
         return has_finished
 
@@ -202,6 +204,9 @@ class Runner:
                 return None
             if not program.loops:
                 program.begin_loop()
+                # Collecting the piece's files reports the same error.
+                with contextlib.suppress(OSError):
+                    self._workspace.keep_setup()
             turn = self._turn
             if turn is not None and turn.status is not None:
                 turn.has_moved_on, self._logs = True, logs

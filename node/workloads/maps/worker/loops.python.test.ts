@@ -1,5 +1,5 @@
 /** A loop over `swarm.pieces()` gives each piece its own result, or the user is told. */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { setUp } from '../_maps.ts'
@@ -159,4 +159,52 @@ for piece in swarm.pieces():
     isWarned.push(/a piece has no result/.test(String((await ended()).warnings)))
   }
   t.deepEqual(isWarned, [true, true, true, false, false])
+})
+
+test('files from before the loop stay for all pieces, and are returned once', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'sent.txt': 'sent',
+    'main.py': `
+import glob, os, pathlib, swarm
+os.makedirs('refs')
+for name in ('refs/a', 'refs/b', 'sent.txt', 'last'):
+    pathlib.Path(name).write_text('0')
+for piece in swarm.pieces():
+    if piece.word != '1':
+        pathlib.Path('last').write_text(piece.word)
+    piece.done(f"{len(glob.glob('refs/*'))} {pathlib.Path('sent.txt').read_text()}")
+`
+  })
+  await begin(['1..3'], ['python3', 'main.py'])
+  t.is((await ended()).state, 'completed')
+  const read = (name: string) => readFileSync(join(output, name), 'utf8')
+  t.is(read('results.txt'), '2 0\n2 0\n2 0\n')
+  t.deepEqual(['files/refs/a', 'files/last', 'files/piece-2/last', 'files/piece-3/last'].map(read), [
+    '0',
+    '0',
+    '2',
+    '3'
+  ])
+  t.deepEqual(readdirSync(join(output, 'files/piece-3')), ['last'])
+})
+
+test('a program that starts again does not find the files from before its earlier loop', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import pathlib, swarm
+with open('setup', 'a') as file:
+    file.write('x')
+for piece in swarm.pieces():
+    piece.done(pathlib.Path('setup').read_text())
+    if piece.word == '2':
+        break
+`
+  })
+  await begin(['1..4'], ['python3', 'main.py'])
+  t.is((await ended()).state, 'completed')
+  t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'x\nx\nx\nx\n')
 })
