@@ -192,6 +192,9 @@ def _as_bytes(result: Any) -> bytes:
 
 
 def _plain(value: Any) -> Any:
+    # A list would drop the labels of a pandas Series, such as those of `value_counts()`.
+    if hasattr(value, "tolist") and hasattr(value, "keys") and list(value.keys()) != list(range(len(value))):
+        raise TypeError("a result cannot contain a Series with labels: pass its to_dict() or tolist() to done()")
     # Arrays and tensors have this method.
     if hasattr(value, "tolist"):
         return value.tolist()

@@ -46,6 +46,28 @@ for piece in swarm.pieces():
   for (const part of [/\{\} stays its first piece/, /does not pass through the \|/]) t.regex(String(warnings), part)
 })
 
+test('a result that would lose its labels as a list is rejected', async (t) => {
+  const { write, begin, ended, output } = setUp(t)
+  write({
+    'main.py': `
+import swarm
+class Series:
+    def __init__(self, values): self.values = values
+    def __len__(self): return len(self.values)
+    def keys(self): return self.values.keys()
+    def tolist(self): return list(self.values.values())
+for piece in swarm.pieces():
+    try:
+        piece.done(Series({0 if piece.word == 'plain' else 'cat': 7}))
+    except TypeError as error:
+        piece.done(str(error))
+`
+  })
+  await begin(['plain', 'labelled'], ['python3', 'main.py'])
+  t.is((await ended()).state, 'completed')
+  t.regex(readFileSync(join(output, 'results.txt'), 'utf8'), /^\[7\]\n.* Series with labels: .*to_dict/)
+})
+
 test('piece.lines has the rows of a CSV file, as the csv module reads the whole file', async (t) => {
   const { write, begin, ended, output } = setUp(t)
   write({
