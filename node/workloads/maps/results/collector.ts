@@ -31,7 +31,7 @@ export type PieceFiles = ReadonlyMap<string, string>
 export interface Final {
   provider: string
   tries: number
-  answer: Pick<Arrived, 'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles'>
+  answer: Pick<Arrived, 'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'hasSetup'>
 }
 
 export class Collector {
@@ -67,6 +67,7 @@ export class Collector {
     await results.open()
     const outcomes = new Outcomes(dir, list, { isNumbered, namesOf: (owner) => results.namesOf(owner) })
     if (retries) outcomes.retry()
+    outcomes.redoForSetup()
     await results.retain(outcomes.owners)
     await rm(arrivingIn(folder), { recursive: true, force: true })
     await makeFolder(arrivingIn(folder))
@@ -207,7 +208,7 @@ export class Collector {
     if (exit !== 0) await this.#noteFailure({ piece, owner }, exit, log)
     if (outputFile !== undefined) await rm(outputFile, { force: true })
     const outcome = { piece, exit, tookMs, tries, provider, offset, bytes, files: [...placed.values()] }
-    return exit === 0 && placed.size === 0 ? outcome : { ...outcome, owner }
+    return exit === 0 && placed.size === 0 ? outcome : { ...outcome, owner, hasSetup: answer.hasSetup }
   }
 
   async #noteFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {

@@ -21,6 +21,8 @@ export interface Outcome {
   files: string[]
   /** Identifies this answer in the record of written files. Absent if it has left none. */
   owner?: string | undefined
+  /** Whether its files include what the program wrote before its loop over `swarm.pieces()`. */
+  hasSetup?: boolean | undefined
 }
 
 /** A piece has its key, since another list of pieces may have it at another place. */
@@ -33,13 +35,14 @@ type Entry = [
   offset: number,
   bytes: number,
   files?: string[],
-  owner?: string
+  owner?: string,
+  hasSetup?: boolean
 ]
 /**
  * Lines that are no outcomes: pieces that were set aside are tried again, those that had written files are done again (0.3.0), what the
- * map has cost, or whose results were wrong.
+ * map has cost, whose results were wrong, or the key of a piece that is done again.
  */
-type Note = ['retry'] | ['redo-files'] | ['spent', number] | ['redo', string]
+type Note = ['retry'] | ['redo-files'] | ['spent', number] | ['redo', string] | ['redo-piece', string]
 
 /** Spreads the positions of pieces over all keys. */
 const POSITION_STEP = 0x9e37_79b9_7f4a_7c15n
@@ -70,6 +73,8 @@ export class Outcomes {
   readonly #bytes: Float64Array
   #saved = 0
   readonly #owners = new Map<number, string>()
+  /** The answers that have `hasSetup`, also those that no longer count. */
+  readonly #setupOwners = new Set<string>()
   readonly #namesOf: OutcomesOptions['namesOf']
   readonly #providerNames: string[] = []
 
@@ -126,10 +131,12 @@ export class Outcomes {
 
   /** Resolves when they are on the disk. Their phases have changed already. */
   save(outcomes: readonly Outcome[]): void {
-    const entries = outcomes.map(({ piece, exit, tookMs, tries, provider, offset, bytes, files, owner }): Entry => {
+    const entries = outcomes.map((outcome): Entry => {
+      const { piece, exit, tookMs, tries, provider, offset, bytes, files, owner, hasSetup } = outcome
       const key = (this.#keys[piece] ?? 0n).toString(36)
       const entry = [key, exit, tookMs, tries, provider, offset, bytes] as const
-      return owner === undefined ? [...entry] : [...entry, files, owner]
+      if (owner === undefined) return [...entry]
+      return hasSetup === true ? [...entry, files, owner, true] : [...entry, files, owner]
     })
     this.#journal.append(JSON.stringify(entries))
     for (const outcome of outcomes) this.#set(outcome)
@@ -140,6 +147,19 @@ export class Outcomes {
     if (this.pieces.total(PiecePhase.aside) === 0) return
     this.#note(['retry'])
     this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
+  }
+
+  /** Files from before a loop go with the piece that returned them. If its input was removed, another piece has to return them. */
+  redoForSetup(): void {
+    const [key] = this.#keys
+    if (key === undefined || this.#setupOwners.size === 0 || !this.isComplete) return
+    if ([...this.#owners.values()].some((owner) => this.#setupOwners.has(owner))) return
+    this.#note(['redo-piece', key.toString(36)])
+    this.#reopenKey(key)
+  }
+
+  #reopenKey(key: bigint): void {
+    this.#reopen((piece) => this.#keys[piece] === key)
   }
 
   /** All results of a provider are wrong. @returns the pieces that have to be done anew */
@@ -189,10 +209,12 @@ export class Outcomes {
     if (entries[0] === 'retry') return void this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
     if (entries[0] === 'redo-files') return void this.#reopen((piece) => this.#isDoneWithFiles(piece))
     if (entries[0] === 'redo') return void this.#forget(String(entries[1]))
+    if (entries[0] === 'redo-piece') return this.#reopenKey(bigintOf(String(entries[1])))
     if (entries[0] === 'spent') return void (this.#spentMicro = Number(entries[1]))
     for (const [at, entry] of (entries as Entry[]).entries()) {
       const [key, exit, tookMs, tries, provider, offset, bytes, files = []] = entry
       const owner = ownerOf(entry, line, at)
+      if (owner !== undefined && entry[9] === true) this.#setupOwners.add(owner)
       this.outputBytes = Math.max(this.outputBytes, offset + bytes)
       // A result whose files were removed, edited or replaced is done again.
       if (owner !== undefined && this.#namesOf(owner).length !== files.length) continue

@@ -46,6 +46,8 @@ class Workspace:
         # What a program wrote before its loop. It stays while the program runs, and only its first piece returns it.
         self._setup: dict[str, os.stat_result] = {}
         self._is_setup_returned = False
+        # The files of a failed piece are no results, so the next piece returns these again.
+        self._is_setup_in_results = False
         # Folders stay for later pieces, since a loop may have made them before it began. These are no news any more.
         self._folders: set[str] = set()
         # Each kind of loss is named once, or it would crowd out other warnings.
@@ -99,10 +101,16 @@ class Workspace:
         """A loop begins. All its pieces need what the program has prepared, such as an unpacked archive."""
         # Not `file.info`: a file has another inode in the layer than in the overlay.
         self._setup = {file.path: os.lstat(file.path) for file in self.written()}
-        self._is_setup_returned = False
+        self._is_setup_returned = self._is_setup_in_results = False
         if self._setup:
             # Or a quick edit by the first piece would not show.
             time.sleep(TICK_S)
+
+    def note_success(self) -> bool:
+        """The piece that was just collected is done. Returns whether its results include the files from before the loop."""
+        is_first = not self._is_setup_in_results
+        self._is_setup_in_results = True
+        return is_first and bool(self._setup)
 
     def release_setup(self) -> None:
         """The program has ended, and its next start must find the folders as they were sent."""
@@ -137,7 +145,7 @@ class Workspace:
         """Moves all results into `folder`. Of `open_logs`, it copies what is new. Raises OSError."""
         # A file that a piece has changed is that piece's result.
         self._setup = {path: info for path, info in self._setup.items() if path not in open_logs and self._is_setup(path)}
-        written = self.results()
+        written = self.results() if self._is_setup_in_results else self.written()
         files: list[dict[str, Any]] = []
         try:
             self._name_left_behind(warnings)

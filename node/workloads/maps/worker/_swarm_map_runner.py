@@ -79,6 +79,7 @@ class Runner:
         self._has_results = self._has_results or size > 0 or bool(files)
         warnings = turn.warnings[:3]
         result = {"exit": status, "bytes": size, "files": files, "log": log if status else "", "warnings": warnings}
+        result["setup"] = status == 0 and self._workspace.note_success()
         # A loop that is still running may hold back results, which only `end` would show.
         return {**result, "loops": self._program is not None and self._program.loops}
 

@@ -230,3 +230,44 @@ for piece in swarm.pieces():
   t.is((await ended()).state, 'completed')
   t.is(readFileSync(join(output, 'results.txt'), 'utf8'), 'x\nx\nx\nx\n')
 })
+
+test('files from before the loop are returned although the first attempt of a piece fails', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import pathlib, swarm
+pathlib.Path('labels').write_text('cat')
+for at, piece in enumerate(swarm.pieces()):
+    piece.done(piece.word) if at else piece.failed('timeout')
+`
+  })
+  await begin(['1..3'], ['python3', 'main.py'])
+  t.like(await ended(), { state: 'completed', failed: 0 })
+  t.deepEqual(readdirSync(join(output, 'files')), ['labels'])
+})
+
+test('files from before the loop outlast the input of the piece that returned them', async (t) => {
+  const { node, write, begin, ended, output } = setUp(t)
+  node.room = 1
+  write({
+    'main.py': `
+import pathlib, swarm, uuid
+pathlib.Path('labels').write_text('cat')
+for piece in swarm.pieces():
+    piece.done(f'{piece.word} {uuid.uuid4()}')
+`
+  })
+  const run = async (inputs: string): Promise<string[]> => {
+    await begin([inputs], ['python3', 'main.py'])
+    t.is((await ended()).state, 'completed')
+    t.deepEqual(readdirSync(join(output, 'files')), ['labels'])
+    return readFileSync(join(output, 'results.txt'), 'utf8').trimEnd().split('\n')
+  }
+  const first = await run('1..4')
+  const second = await run('2..4')
+  t.regex(second[0] ?? '', /^2 /)
+  t.deepEqual(second.slice(1), first.slice(2))
+  t.deepEqual(await run('2..4'), second)
+  t.deepEqual(await run('2..3'), second.slice(0, 2))
+})

@@ -34,6 +34,8 @@ export interface Answer {
   /** Its standard output. Undefined if that is so long that it is fetched by itself. */
   output: Buffer | undefined
   files: WrittenFile[]
+  /** Whether they include what the program wrote before its loop over `swarm.pieces()`. */
+  hasSetup?: boolean
 }
 
 export interface WorkerState {
@@ -112,7 +114,8 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
       log: typeof result['log'] === 'string' ? result['log'] : '',
       outputBytes,
       output,
-      files: (Array.isArray(result['files']) ? result['files'] : []).map(fileIn)
+      files: (Array.isArray(result['files']) ? result['files'] : []).map(fileIn),
+      ...(result['setup'] === true ? { hasSetup: true } : {})
     }
   })
   const ids = [running, ...waiting, ...(Array.isArray(answered) ? answered : results.map(({ piece }) => piece))]
