@@ -374,6 +374,36 @@ print([pickle.loads(each)["rate"] for each in Items(configs(), os.getcwd()).pick
   t.is((await node.python(['main.py'])).stdout, '[1, 2, 3]')
 })
 
+test('a map warns about an item that would not match the same object in its function', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'tasks.py': `class Task: pass
+FIRST, SECOND = Task(), Task()
+HEADS = {FIRST: "softmax"}
+def head(task):
+    return HEADS.get(task, "linear")
+`,
+    'main.py': `import enum, os, swarm, tasks
+from swarm._client import calls
+class Model: pass
+class Mode(enum.Enum):
+    FAST = 1
+baseline, tuned, words = Model(), Model(), ["a", "b"]
+for function, items in [
+    (lambda model: model is baseline, [tuned, baseline]),
+    (lambda pair: pair[0] == baseline, [(baseline, 1)]),
+    (tasks.head, [tasks.SECOND, tasks.FIRST]),
+    (lambda model: repr(model), [baseline, tuned]),
+    (lambda each: each in (words, Mode.FAST, Model, len, None), [words, "a", Mode.FAST, Model, len, None]),
+]:
+    said = calls.Packed(function, os.getcwd(), calls.Items(items, os.getcwd())).notices({})
+    print([each[:6] for each in said if "arrives as a copy" in each])
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.deepEqual(stdout.split('\n'), ["['item 2']", "['item 1']", "['item 2']", '[]', '[]'], stderr)
+})
+
 test('a map names what only its later items change', async (t) => {
   const node = await callNode(t)
   node.write({

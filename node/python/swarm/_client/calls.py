@@ -38,6 +38,8 @@ class Packed:
         # These stay here, since a short secret can be guessed from its fingerprint.
         self.computed = {".".join(path): fingerprints.portable(value, folder) for path, value in computed.items()}
         self._names, self._functions, self._notices = call.names, call.functions, call.notices
+        if items is not None:
+            self._notices += call.copied(items.given)
         named = call.paths if items is None or items.files else call.paths | items.paths
         self.outside = sorted(path for path in named if _is_outside(path, folder))
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import io
 import os
 import pathlib
@@ -97,6 +98,18 @@ class Call:
         is_sent = self._pickler.referenced.__contains__
         used = self.used().items()
         return {path: value for path, value in used if path not in self._changed and not is_sent(id(value))}
+
+    def copied(self, items: Iterable[Any]) -> Iterator[str]:
+        """The items of a map are pickled apart from its function, so an object that both hold arrives as two."""
+        held = {id(part) for value in self.used().values() for part in _with_members(value)}
+        held.update(self._pickler.memo.copy(), self._pickler.referenced)
+        for number, item in enumerate(items, 1):
+            if any(id(part) in held and _equals_no_copy(part) for part in _with_members(item)):
+                yield (
+                    f"item {number} has an object that the function also uses, and arrives as a copy that `is`, `==` and "
+                    "dict lookups do not match: pass a name or an index, and look the object up in the function"
+                )
+                return
 
     def _texts(self, value: Any) -> dict[str, Any]:
         texts: dict[str, Any] = {f"`{name}`": each for name, each in self._pickler.texts.items()}
@@ -272,6 +285,20 @@ def _wrapped_by(function: Any) -> list[Any]:
         found.append(function)
         function = getattr(function, "__func__", None) or getattr(function, "__wrapped__", None)
     return found
+
+
+def _with_members(value: Any) -> list[Any]:
+    if type(value) is dict:
+        return [*value, *value.values()]
+    return list(value) if type(value) in (list, tuple, set, frozenset) else [value]
+
+
+def _equals_no_copy(value: Any) -> bool:
+    """Enum members, functions, classes and modules are found again by their names."""
+    kind: Any = type(value)
+    if kind.__eq__ is not object.__eq__ or value is None or value is Ellipsis:
+        return False
+    return not isinstance(value, enum.Enum) and not hasattr(value, "__name__")
 
 
 def _unnamed(path: Path) -> str:
