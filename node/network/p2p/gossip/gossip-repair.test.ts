@@ -3,7 +3,10 @@ import test from 'ava'
 import { createGossipRepair, type GossipRepairNode } from './gossip-repair.ts'
 import { PROFILES } from '../profile.ts'
 
-function setUp(protocols: string[], options: { ageMs?: number; hears?: boolean; identifyFails?: boolean } = {}) {
+function setUp(
+  protocols: string[],
+  options: { ageMs?: number; hears?: boolean; identifyFails?: boolean; isUnknown?: boolean } = {}
+) {
   const did: string[] = []
   const connection = {
     id: 'c',
@@ -14,6 +17,9 @@ function setUp(protocols: string[], options: { ageMs?: number; hears?: boolean; 
   } as unknown as Connection
   const node = {
     getConnections: () => [connection],
+    addEventListener: (_: string, listener: (event: unknown) => void) => {
+      if (options.isUnknown !== true) listener({ detail: { connection } })
+    },
     peerStore: { get: async () => ({ protocols }) },
     services: {
       storeErrors: { log: () => undefined },
@@ -34,8 +40,13 @@ const cases: Array<[string, Parameters<typeof setUp>, string[]]> = [
   ['a new connection is left alone', [[], { ageMs: 1000 }], []],
   ['a connection to a gossip peer that cannot be heard is closed', [['/meshsub/1.2.0']], ['close']],
   ['a peer without gossip is left alone', [['/swarm/ping/1.0.0']], []],
-  ['a peer that was never identified is identified', [[]], ['identify']],
-  ['a connection is closed if its peer cannot be identified', [[], { identifyFails: true }], ['identify', 'close']]
+  ['a peer that was never identified is identified', [[], { isUnknown: true }], ['identify']],
+  ['it is identified also if its gossip arrives', [['/meshsub/1.2.0'], { isUnknown: true, hears: true }], ['identify']],
+  [
+    'a connection is closed if its peer cannot be identified',
+    [[], { isUnknown: true, identifyFails: true }],
+    ['identify', 'close']
+  ]
 ]
 for (const [name, given, expected] of cases) {
   test(name, async (t) => {

@@ -1,4 +1,4 @@
-/** Repairs connections on which gossip of the other peer cannot arrive. */
+/** Repairs connections that were never identified, or on which gossip of the other peer cannot arrive. */
 import type { Connection } from '@libp2p/interface'
 import type { Gossip } from './gossip.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
@@ -10,6 +10,7 @@ const IDENTIFY_MS = 10_000
 /** The parts of the libp2p node that are used. */
 export interface GossipRepairNode {
   getConnections: SwarmLibp2p['getConnections']
+  addEventListener: SwarmLibp2p['addEventListener']
   peerStore: Pick<SwarmLibp2p['peerStore'], 'get'>
   services: {
     identify: Pick<SwarmLibp2p['services']['identify'], 'identify'>
@@ -18,28 +19,33 @@ export interface GossipRepairNode {
 }
 
 /**
- * Identify runs once for each connection. If it fails on a busy host, the peer's protocols stay unknown, and neither
- * gossip nor the DHT ever use the connection. It is then repeated. A single frame above the limit ends a peer's gossip
+ * Identify runs once for each connection. If it fails on a busy host, the peer is never used as a relay or for the DHT,
+ * even if its gossip arrives. It is then repeated. A single frame above the limit ends a peer's gossip
  * stream for good, and only a new connection opens another. Such a connection is closed, and the joiner dials again.
  */
 export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 'hasStreamFrom'>, profile: Profile) {
   let timer: NodeJS.Timeout | undefined
   let checking: Promise<void> | undefined
+  const identified = new WeakSet<Connection>()
+  node.addEventListener('peer:identify', ({ detail }) => identified.add(detail.connection))
 
   const close = (connection: Connection): Promise<void> =>
     connection.close({ signal: AbortSignal.timeout(2000) }).catch((error: Error) => connection.abort(error))
   const protocolsOf = async (connection: Connection): Promise<string[]> =>
     (await node.peerStore.get(connection.remotePeer).catch(node.services.storeErrors.log))?.protocols ?? []
+  const hasGossip = ({ remotePeer }: Connection): boolean => gossip.hasStreamFrom(remotePeer.toString())
 
   const repair = async (connection: Connection): Promise<void> => {
-    const protocols = await protocolsOf(connection)
-    if (protocols.some((protocol) => protocol.startsWith('/meshsub/'))) return await close(connection)
-    if (protocols.length > 0) return
+    if (!hasGossip(connection)) {
+      const protocols = await protocolsOf(connection)
+      if (protocols.some((protocol) => protocol.startsWith('/meshsub/'))) return await close(connection)
+    }
+    if (identified.has(connection)) return
     await node.services.identify
       .identify(connection, { signal: AbortSignal.timeout(IDENTIFY_MS) })
       .catch(() => close(connection))
   }
-  /** Connections without gossip at the last check. They are repaired if they still have none. */
+  /** Connections without gossip or identify at the last check. They are repaired if that has not changed. */
   let suspects = new Set<string>()
   const check = async (): Promise<void> => {
     const silent = node
@@ -47,7 +53,7 @@ export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 
       .filter(
         (connection) => connection.status === 'open' && Date.now() - connection.timeline.open > profile.gossipGraceMs
       )
-      .filter((connection) => !gossip.hasStreamFrom(connection.remotePeer.toString()))
+      .filter((connection) => !hasGossip(connection) || !identified.has(connection))
     const twice = silent.filter(({ id }) => suspects.has(id))
     suspects = new Set(silent.map(({ id }) => id))
     await Promise.all(twice.map(repair))
