@@ -104,7 +104,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   }
   const { job, archive, image, apt } = submitted
   // With `--quiet` and `--detach`, nobody sees the lines about packages.
-  const leftOut = [...archive.leftOut, ...unused]
+  const leftOut = [...(archive.leftOut ?? []), ...unused]
   given.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
     printLeftOut(err, leftOut)
