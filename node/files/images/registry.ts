@@ -171,8 +171,8 @@ interface Challenge {
   scope: string
 }
 
-/** A value, with the scheme in front of the first one of each challenge. */
-const VALUE = /(?:([A-Za-z]+)\s+)?([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))/g
+/** A value, with the scheme in front of the first one of each challenge. The lookbehind keeps a long word from taking quadratic time. */
+const VALUE = /(?<![\w-])(?:([A-Za-z]+)\s+)?([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))/g
 const MAX_CHARS = 2048
 
 /** Reads the challenges that Swarm can answer. One with a token comes first. */
