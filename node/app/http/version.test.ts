@@ -1,5 +1,4 @@
 import test from 'ava'
-import { noteOtherVersion } from '../cli/connection/other-version.ts'
 import { swarmVersion, versionLine } from '../../core/installation.ts'
 import { createNodeDouble } from './_node-double.ts'
 import { createApi } from './app.ts'
@@ -16,6 +15,9 @@ test('an error that another version may cause says which versions these are and 
 })
 
 test('a command notes once that the node has another version', async (t) => {
+  // A copy of the module, since the commands of other tests in this worker may have used up the one note.
+  const copy = new URL('../cli/connection/other-version.ts?copy', import.meta.url).href
+  const { noteOtherVersion } = (await import(copy)) as typeof import('../cli/connection/other-version.ts')
   const node = createNodeDouble()
   const absent = undefined as never
   const parts = {
