@@ -29,6 +29,8 @@ const HOPELESS = 10
 const MOST_WORKERS = 1_000
 /** Workers can send any number of warnings. */
 const MAX_WARNINGS = 20
+const NONE_CHECKED =
+  '--check compared no results in this run: it checks only a share of the newly done pieces, and needs a second provider with the same GPU model'
 
 export interface MapRunOptions {
   node: MapNode
@@ -181,6 +183,8 @@ export class MapRun implements Run<MapView> {
     const ended = this.#workers.end()
     await this.#collector.finish()
     for (const warning of await this.#workers.packageWarnings()) this.#resultWarnings.add(warning)
+    for (const warning of this.#checker.disputeWarnings) this.#resultWarnings.add(warning)
+    if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0) this.#warnings.add(NONE_CHECKED)
     const resultWarnings = [...this.#resultWarnings]
     const loopProblem = this.#loopProblem
     const { pieces, done, failed, failures, spentMicro, checked, redone, wrongProviders, warnings } = this.view
@@ -280,7 +284,7 @@ export class MapRun implements Run<MapView> {
     // The next pieces need not wait for the disk.
     this.#workers.keepUp()
     await this.#collector.store(finals)
-    const done = finals.flatMap(({ answer }) => (answer.exit === 0 ? answer.piece : []))
+    const done = finals.flatMap(({ answer }) => (answer.exit === 0 ? answer : []))
     await this.#checker.onDone(done, provider)
     for (const answer of checks) await this.#checker.onChecked(provider, answer)
     this.#comparing -= checks.length

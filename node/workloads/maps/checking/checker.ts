@@ -24,6 +24,10 @@ export class Checker {
   readonly #checks: Checks
   /** What checks have brought so far of pieces on which providers do not agree yet. The first result is that of the map. */
   readonly #others = new Map<number, PieceFiles[]>()
+  /** The names of those files of a stored result that are not compared. */
+  readonly #ofWorker = new Map<number, string[]>()
+  /** Pieces whose stored result another provider has contradicted, and none has confirmed. */
+  readonly #disputed = new Set<number>()
   #comparing = 0
   /** How many results were the same at another provider, or not. */
   compared = 0
@@ -43,6 +47,16 @@ export class Checker {
       : ''
   }
 
+  /** What the user has to know at the end. Without a provider that breaks the tie, the first result stays. */
+  get disputeWarnings(): string[] {
+    const [first] = this.#disputed
+    if (first === undefined) return []
+    const { size } = this.#disputed
+    return [
+      `providers returned different results for ${size} piece${size === 1 ? '' : 's'}, such as piece ${first + 1}, and no other provider broke the tie, so results may be wrong: if the program is not deterministic, use --tolerance or --compare`
+    ]
+  }
+
   /** Whether a comparison is under way, after which pieces may have to be done anew. */
   get isBusy(): boolean {
     return this.#comparing > 0
@@ -57,11 +71,16 @@ export class Checker {
   }
 
   /** Results of a provider are on the disk. */
-  async onDone(pieces: readonly number[], provider: string): Promise<void> {
+  async onDone(answers: ReadonlyArray<Pick<Arrived, 'piece' | 'arrivedFiles'>>, provider: string): Promise<void> {
     if (this.#options.plan === undefined) return
     // They were on their way when others had shown that its results are wrong.
     if (this.isWrong(provider)) return await this.#redo(provider)
-    for (const piece of pieces) this.#checks.begin(piece, provider, Math.random(), this.#alike(provider))
+    for (const { piece, arrivedFiles } of answers) {
+      const names = arrivedFiles.flatMap((file) => (file.isOfWorker === true ? nameAlone(piece, file.path) : []))
+      if (names.length > 0) this.#ofWorker.set(piece, names)
+      else this.#ofWorker.delete(piece)
+      this.#checks.begin(piece, provider, Math.random(), this.#alike(provider))
+    }
   }
 
   /** Another provider has done a piece too. */
@@ -88,7 +107,7 @@ export class Checker {
       const all = [...others, own]
       this.#others.set(piece, all)
       const first = await collector.filesOf(piece)
-      before = first === undefined ? [] : [first, ...others]
+      before = first === undefined ? [] : [without(first, this.#ofWorker.get(piece)), ...others]
       for (const [at, result] of before.entries()) if (await areSame(result, own, plan)) same.push(at)
       // Its output is a copy, unlike its files.
       const copy = first?.get('')
@@ -100,6 +119,8 @@ export class Checker {
       return this.cancel(check)
     }
     this.compared += 1
+    if (same.length === 0) this.#disputed.add(piece)
+    else this.#disputed.delete(piece)
     const wrong = this.#checks.answered(check, provider, same)
     if (same.length > 0 || before.length + 1 >= MAX_OPINIONS) await this.#forget(piece)
     for (const one of wrong) await this.#redo(one)
@@ -125,6 +146,7 @@ export class Checker {
     onWrong(provider)
     for (const piece of await collector.redo(provider)) {
       this.#checks.reopen(piece)
+      this.#disputed.delete(piece)
       await this.#forget(piece)
       this.redone += 1
     }
@@ -150,11 +172,16 @@ export class Checker {
   }
 }
 
-/** The output becomes a file too. */
+function without(files: PieceFiles, names: readonly string[] = []): PieceFiles {
+  const rest = new Map(files)
+  for (const name of names) rest.delete(name)
+  return rest
+}
+
+/** The output becomes a file too. Files that belong to the worker are removed. */
 async function filesOf({ output, outputFile, arrivedFiles }: Arrived, piece: number, at: string): Promise<PieceFiles> {
   if (outputFile === undefined) await writeFile(at, output ?? '')
-  return new Map([
-    ['', outputFile ?? at],
-    ...arrivedFiles.map((file) => [nameAlone(piece, file.path), file.at] as const)
-  ])
+  for (const file of arrivedFiles) if (file.isOfWorker === true) await rm(file.at, { force: true })
+  const compared = arrivedFiles.filter((file) => file.isOfWorker !== true)
+  return new Map([['', outputFile ?? at], ...compared.map((file) => [nameAlone(piece, file.path), file.at] as const)])
 }

@@ -154,12 +154,13 @@ class Workspace:
             # Links go first, while their targets are still there.
             for name, path, info in sorted(written, key=lambda file: not stat.S_ISLNK(file.info.st_mode)):
                 kept = os.path.join(folder, f"out-{len(files)}")
+                is_log = path in open_logs or path in self._taken
                 if stat.S_ISLNK(info.st_mode) and os.path.isfile(path) and os.access(path, os.W_OK):
                     shutil.copy(path, kept)
                 elif not stat.S_ISREG(info.st_mode):
                     warnings.append(f"{name} is not returned: it is neither a file nor a link to a file of the program")
                     continue
-                elif path in open_logs or path in self._taken:
+                elif is_log:
                     if not self._copy_new_part(path, info, kept):
                         continue
                 else:
@@ -168,6 +169,8 @@ class Workspace:
                     (shutil.copy if path in self._in_image or path in self._setup else shutil.move)(path, kept)
                 now = os.stat(kept)
                 files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
+                if is_log or path in self._setup:
+                    files[-1]["ofWorker"] = True
         finally:
             # Also after an error, or the next piece would return them as its own.
             for file in written:

@@ -17,6 +17,8 @@ export interface WrittenFile {
   path: string
   bytes: number
   isProgram: boolean
+  /** A file from before a loop, or a part of an open log. It depends on which pieces its worker did earlier. */
+  isOfWorker?: boolean
 }
 
 /** A piece that a program has answered. */
@@ -124,12 +126,13 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
   return { worker, has: ids.flatMap((id) => (id === null ? [] : pieceIn(id))), answers, warnings, loops }
 }
 
-function fileIn({ path, bytes, mode }: Record<string, unknown>): WrittenFile {
+function fileIn({ path, bytes, mode, ofWorker }: Record<string, unknown>): WrittenFile {
   // Written as it is, a name that is not UTF-8 would lose bytes, and could replace another file.
   const name = String(path).isWellFormed() ? String(path) : plainPath(String(path))
   const problem = pathProblem(name)
   if (problem !== undefined) throw new Error(`the worker sent a file with an invalid name: ${problem}`)
-  return { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }
+  const file = { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }
+  return ofWorker === true ? { ...file, isOfWorker: true } : file
 }
 
 function numberIn(value: unknown): number {

@@ -1,0 +1,46 @@
+/** `--check` blames no honest provider, and says what it could not confirm. */
+import test from 'ava'
+import { setUp } from '../_maps.ts'
+
+const check = { share: 1 }
+
+test('files and log lines from before a loop make no provider wrong', async (t) => {
+  const { node, write, begin, ended } = setUp(t)
+  node.room = 3
+  write({
+    'main.py': `
+import logging, pathlib, swarm, time
+logging.basicConfig(filename='run.log')
+logging.warning('loaded')
+pathlib.Path('labels').write_text('cat')
+for piece in swarm.pieces():
+    time.sleep(0.1)
+    logging.warning(piece.word)
+    pathlib.Path(f'out-{piece.word}').write_text(piece.word)
+    piece.done(piece.word)
+`
+  })
+  await begin(['1..30'], ['python3', 'main.py'], { check })
+  const view = await ended()
+  t.like(view, { state: 'completed', done: 30, wrongProviders: [], redone: 0 })
+  t.notRegex(String(view.warnings), /different results/)
+})
+
+test('a difference that no third provider settles is reported, also by a re-run', async (t) => {
+  const { begin, ended } = setUp(t)
+  // Each provider has a working directory of its own.
+  const command = ['sh', '-c', 'sleep 0.1; echo "$PWD"']
+  await begin(['1..30'], command, { check })
+  const { checked, warnings } = await ended()
+  const expected = checked > 0 ? /different results for \d+ pieces?, such as piece \d+/ : /compared no results/
+  t.regex(String(warnings), expected)
+  await begin(['1..30'], command, { check })
+  t.regex(String((await ended()).warnings), expected)
+})
+
+test('a map with one provider says that nothing was checked', async (t) => {
+  const { node, begin, ended } = setUp(t)
+  node.room = 1
+  await begin(['1..2'], ['echo', '{}'], { check })
+  t.regex(String((await ended()).warnings), /--check compared no results/)
+})
