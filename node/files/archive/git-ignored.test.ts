@@ -30,6 +30,18 @@ test('what .swarmignore decides, and what travels by itself, is not reported', a
   t.deepEqual(await reported(t, PROJECT, ['data/a.csv', 'best.pt', '.env']), ['a/last.pt'])
 })
 
+test('an ignored folder is reported if it holds more than what travels by itself', async (t) => {
+  const files = { '.gitignore': 'data/\n', 'data/images/1.jpg': '', 'data/.DS_Store': '' }
+  for (const apart of [['data/images/1.jpg'], ['data/images']]) {
+    t.deepEqual(await reported(t, files, apart), [])
+    const labelled = { ...files, 'data/labels/1.txt': '' }
+    t.deepEqual(await reported(t, labelled, apart), ['the rest of data/'])
+    t.deepEqual(await reported(t, { ...labelled, '.swarmignore': '!data/\n' }, apart), [])
+    t.deepEqual(await reported(t, { ...labelled, '.swarmignore': 'data/\n' }, apart), [])
+  }
+  t.deepEqual(await reported(t, { ...files, 'data/images/1.txt': '' }, ['data/images/1.jpg']), ['the rest of data/'])
+})
+
 test('caches, environments and earlier results are not reported', async (t) => {
   const files = {
     '.gitignore': '__pycache__/\nvenv/\n.idea/\n',

@@ -2,7 +2,7 @@
  * Reports what only `.gitignore` keeps out of an upload. That is often data or weights, and a program that looks for them with
  * `glob` or `exists` succeeds without them.
  */
-import { stat } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
@@ -18,23 +18,29 @@ export class GitIgnored {
   readonly credentials: string[] = []
   readonly #paths: string[] = []
   readonly #top: string
-  readonly #handled: ReadonlySet<string>
+  readonly #apart: ReadonlySet<string>
+  /** The folders above the paths in `#apart`. */
+  readonly #above: ReadonlySet<string>
 
-  /** @param apart absolute paths that travel by themselves, such as a map's inputs. Their folders are not reported */
+  /** @param apart absolute paths that travel by themselves, such as a map's inputs */
   constructor(top: string, apart: ReadonlySet<string>) {
-    const handled = new Set<string>()
-    for (const path of apart) for (let at = dirname(path); !handled.has(at); at = dirname(at)) handled.add(at)
+    const above = new Set<string>()
+    for (const path of apart) for (let at = dirname(path); !above.has(at); at = dirname(at)) above.add(at)
     this.#top = top
-    this.#handled = handled
+    this.#apart = apart
+    this.#above = above
   }
 
   /** Takes an ignored entry. @param rules those of the folder that it lies in */
   async add(path: string, isFolder: boolean, rules: IgnoreRules): Promise<void> {
     const slash = isFolder ? '/' : ''
     const whole = join(this.#top, path)
-    if (rules.isIgnoredForSwarm(basename(path) + slash) || this.#handled.has(whole)) return
+    if (rules.isIgnoredForSwarm(basename(path) + slash)) return
+    const isPartly = this.#above.has(whole)
+    if (isPartly && !(await this.#holdsMore(whole))) return
     if (!isFolder && (await isCredentialFile(whole))) this.credentials.push(path)
-    else if (!(await this.isOfTool(path, isFolder))) this.#paths.push(path + slash)
+    else if (!(await this.isOfTool(path, isFolder)))
+      this.#paths.push(`${isPartly ? 'the rest of ' : ''}${path}${slash}`)
   }
 
   /** Whether nobody misses an entry: it is hidden, a cache or a virtual environment. */
@@ -50,6 +56,16 @@ export class GitIgnored {
     return [
       `${someNames(names, MAX_NAMES)}: listed in .gitignore; if the program needs one, add !NAME to .swarmignore, or use --data`
     ]
+  }
+
+  /** Whether a folder holds more than what travels by itself, such as the labels beside a map's images. */
+  async #holdsMore(folder: string): Promise<boolean> {
+    for (const name of await readdir(folder).catch((): string[] => [])) {
+      const path = join(folder, name)
+      if (this.#apart.has(path) || OF_TOOLS.test(name)) continue
+      if (!this.#above.has(path) || (await this.#holdsMore(path))) return true
+    }
+    return false
   }
 
   async #isEnvironment(path: string): Promise<boolean> {
