@@ -1,6 +1,5 @@
 /** Unpacks an archive into a new folder, after all of its entries have been checked. */
-import { chmod, lutimes, mkdir, rm } from 'node:fs/promises'
-import { pathIn } from './byte-names.ts'
+import { chmod, mkdir, rm } from 'node:fs/promises'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { type ArchiveContents, beginScan, type InspectOptions, inspectArchive } from './inspect.ts'
 import { ARCHIVE_LIMITS, formatMib } from './limits.ts'
@@ -23,10 +22,10 @@ export interface UnpackOptions extends InspectOptions {
 
 /**
  * Unpacks into `dest`, which must not exist, in a folder that does. Folders and programs get mode 0755 and files 0644,
- * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. If it fails, nothing is left.
+ * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. Entries keep their
+ * modification times. If it fails, nothing is left.
  *
  * With `leaveOut` each entry is checked just before it is written: to read a result of many GB twice would take minutes.
- * Without it, entries get their modification times.
  * @throws ArchiveError digest, tooLarge, damaged, unsafe (before anything is written), destination
  */
 export async function unpackArchive(
@@ -55,11 +54,11 @@ export async function unpackArchive(
       const mode = (entry.mode & 0o755) | 0o400
       if (!contents.positions.has(position++)) return
       await writer.add({ ...entry, mode }).catch(fail)
-      if (scan === undefined && entry.mtime !== undefined) times.set(trimPath(entry.path), entry.mtime)
+      if (entry.mtime !== undefined) times.set(trimPath(entry.path), entry.mtime)
       if (writer.dataBytes > maxDataBytes) throw tooMuchData(maxDataBytes)
     })
     // Last, because each new entry changes the time of its folder.
-    for (const [path, time] of times) await lutimes(pathIn(dest, path), time, time)
+    for (const [path, time] of times) await writer.setTime(path, time)
   } catch (error) {
     await rm(dest, { recursive: true, force: true })
     return fail(error)

@@ -1,5 +1,5 @@
 /** Writes the checked entries of an archive into a new folder, on whatever file system that lies. */
-import { chmod, copyFile, type FileHandle, link, mkdir, open, symlink } from 'node:fs/promises'
+import { chmod, copyFile, type FileHandle, link, lutimes, mkdir, open, symlink } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { writeAll } from '../../core/disk/file-bytes.ts'
 import { bytesOf, pathIn, plainPath, shownName } from './byte-names.ts'
@@ -54,6 +54,14 @@ export class EntryWriter {
     else if (type === 'file') await this.#file(raw, path)
     else if (type === 'link') await this.#link(path, target)
     else await this.#make(path, async (place) => await this.#hardLink(this.#placeOf(trimPath(target)), place))
+  }
+
+  /** Sets the modification time of an entry that was added, in seconds. */
+  async setTime(path: string, time: number): Promise<void> {
+    await lutimes(pathIn(this.#dest, this.#placeOf(path)), time, time).catch((error: unknown) => {
+      // A file system that refuses a time, or has refused the entry, must not cost the result.
+      if (!this.#adapts) throw error
+    })
   }
 
   async #folder(path: string, mode = 0o755): Promise<void> {

@@ -169,7 +169,12 @@ export async function unpackFresh(
 /** Copies an output that was unpacked, to a folder as `unpackFresh` chooses it. Resolves with its path. */
 export async function copyFresh(folder: string, parent: string, name: string, first: number): Promise<string> {
   const copy = async (partial: string): Promise<object> => {
-    await cp(folder, partial, { recursive: true, verbatimSymlinks: true, mode: constants.COPYFILE_FICLONE })
+    await cp(folder, partial, {
+      recursive: true,
+      verbatimSymlinks: true,
+      preserveTimestamps: true,
+      mode: constants.COPYFILE_FICLONE
+    })
     return {}
   }
   return (await fillFresh(parent, name, first, copy)).folder

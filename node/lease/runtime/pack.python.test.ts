@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { zstdCompressSync } from 'node:zlib'
@@ -48,6 +48,7 @@ os.chdir(out)
   return {
     files: names.filter((name) => !name.startsWith('swarm-')).sort(),
     read,
+    timeOf: (name: string): number => lstatSync(join(dest, name)).mtimeMs,
     tarBytes: tar.length,
     leftOut: note('swarm-left-out.txt'),
     lost: note('swarm-lost.txt'),
@@ -69,6 +70,16 @@ test('files come back under the bytes of their names', async (t) => {
   const { files, leftOut, lost } = await outputOf(t, script)
   t.deepEqual(files, names.sort())
   t.is(leftOut + lost, '')
+})
+
+test('files, folders and links keep their modification times, also within a second', async (t) => {
+  const script = `
+write("z/old", "1"); write("a/new", "2"); write("two\\nlines", ""); os.symlink("a/new", "link"); write(work + "/model", "3")
+for at, name in enumerate(["z/old", "z", "a/new", "a", "two\\nlines", "link", work + "/model"]):
+    os.utime(name, (0, 1_700_000_000 + at / 8), follow_symlinks=False)`
+  const { timeOf } = await outputOf(t, script)
+  for (const [at, name] of ['z/old', 'z', 'a/new', 'a', 'two\nlines', 'link', 'model'].entries())
+    t.is(timeOf(name), 1_700_000_000_000 + at * 125, name)
 })
 
 test('hard links stay one file, also if the first name is not UTF-8', async (t) => {

@@ -21,6 +21,8 @@ BLOCK = 512
 _ZEROS = bytes(CHUNK)
 # Holes become zeros in the stream, and requesters unpack eight times what they accept.
 _STREAM_FACTOR = 7
+# The extended header with an entry's time compresses to almost nothing, so it does not count towards the result limit.
+_TIME_BYTES = 2 * BLOCK
 
 
 class TooMuch(Exception):
@@ -89,10 +91,13 @@ class ResultTar:
         entry.type = kind
         entry.mode = info.st_mode & 0o777
         entry.mtime = max(0, int(info.st_mtime))
+        # Whole seconds would not tell which of two files is newer.
+        seconds, nanoseconds = divmod(max(0, info.st_mtime_ns), 10**9)
+        entry.pax_headers = {"mtime": f"{seconds}.{nanoseconds:09d}"}
         raw = os.fsencode(name)
         if b"\n" in raw or raw.decode("utf-8", "replace").encode() != raw:
             # Requesters of older versions cannot read such a name, and take the plain one.
-            entry.pax_headers = {"path": name}
+            entry.pax_headers = {**entry.pax_headers, "path": name}
             plain = re.sub(rb"[^A-Za-z0-9._/ +=@~-]", lambda match: b"%%%02X" % match[0][0], raw).decode()
             entry.name = plain if len(plain) < 100 else f"{plain[:80]}~{self._entries}"
         return entry
@@ -101,15 +106,16 @@ class ResultTar:
         """Sends the header of an entry whose content takes `room` bytes of a disk."""
         header = entry.tobuf(tarfile.PAX_FORMAT, "utf-8", "surrogateescape")
         size = len(header) + entry.size + -entry.size % BLOCK
+        counted = len(header) - _TIME_BYTES
         max_stream_bytes = _STREAM_FACTOR * self._max_bytes
         if self._entries == self._max_entries:
             raise TooMuch(f"there are more than {self._max_entries} files and directories")
-        if self._bytes + len(header) + room + BLOCK > self._max_bytes:
+        if self._bytes + counted + room + BLOCK > self._max_bytes:
             raise TooMuch(f"{room >> 20 or 'less than 1'} MiB, and this provider's result limit is {self._max_bytes >> 20} MiB")
         if self._stream_bytes + size + BLOCK > max_stream_bytes:
             raise TooMuch(f"{entry.size >> 20} MiB including sparse holes, and the transfer limit is {max_stream_bytes >> 20} MiB")
         self._entries += 1
-        self._bytes += len(header) + room + -entry.size % BLOCK
+        self._bytes += counted + room + -entry.size % BLOCK
         self._stream_bytes += size
         self.names[name] = entry.isdir()
         self._out.write(header)
