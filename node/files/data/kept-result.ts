@@ -9,6 +9,8 @@ import { fetchBlob } from '../blob/fetch.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { checkPaths } from './scan.ts'
 
+export const MAX_NOTE_LENGTH = 1000
+
 const COUNT = z.int().min(0)
 const KEPT = z.object({
   /** The list of its files. Whoever knows its digest may fetch them from the provider. */
@@ -18,7 +20,9 @@ const KEPT = z.object({
   /** Until when it is kept, wall clock in ms. */
   untilAt: COUNT,
   /** Where its provider can be reached. */
-  addrs: z.array(z.string().max(512)).max(64)
+  addrs: z.array(z.string().max(512)).max(64),
+  /** What its list cannot hold, see `leftOutOfResult`. Providers of 0.3.0 do not say. */
+  leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
 })
 export type KeptResult = z.infer<typeof KEPT>
 

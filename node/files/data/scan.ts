@@ -13,7 +13,7 @@ import { DataError, DataErrorCode } from './errors.ts'
 export const COMPLETE_MARK = '.complete'
 /** Most files of one set. The manifest, of at most 4 MiB, could not list more; this notices it early. */
 const MAX_FILES = 100_000
-/** Most empty directories that a note names. */
+/** Most paths that a note names. */
 const MAX_NAMED = 3
 
 /** Tells a file from a changed one without reading it. All fields but the size are whole numbers, written as text. */
@@ -147,11 +147,14 @@ export async function leftOutOfSet(root: string): Promise<string[]> {
 }
 
 /** A program that numbers its classes by their directories gets other labels without the empty ones. */
-function emptyNotes(paths: readonly string[]): string[] {
+export function emptyNotes(paths: readonly string[]): string[] {
   if (paths.length === 0) return []
+  return [`${someNames(paths)}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
+}
+
+export function someNames(paths: readonly string[]): string {
   const named = paths.toSorted().slice(0, MAX_NAMED).join(', ')
-  const more = paths.length > MAX_NAMED ? ` and ${paths.length - MAX_NAMED} more` : ''
-  return [`${named}${more}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
+  return paths.length > MAX_NAMED ? `${named} and ${paths.length - MAX_NAMED} more` : named
 }
 
 async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {

@@ -12,7 +12,8 @@ import { Queue } from '../../core/turns.ts'
 import { within } from '../../core/waiting.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import { buildManifest, type SourceFile } from '../blob/chunker.ts'
-import { checkKept, type KeptResult } from '../data/kept-result.ts'
+import { checkKept, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
+import { leftOutOfResult } from '../data/result-notes.ts'
 import { scan } from '../data/scan.ts'
 import { askUntilReady } from './ask.ts'
 import type { BlobStore } from './blobs.ts'
@@ -71,10 +72,17 @@ export class KeptResults {
       await unpackArchive(blobs.path(sha256), folder, limits)
       // Whoever knows the digest of the list may fetch the files. So it has a secret, or strangers could guess at the content.
       const sealed = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
+      const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
       const untilAt = clock.wallMs() + keepMs
       await cache.keep(sealed, folder, untilAt)
       const manifest = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
-      return { manifest, sizeBytes: sealed.sizeBytes, untilAt, addrs: addrs() }
+      return {
+        manifest,
+        sizeBytes: sealed.sizeBytes,
+        untilAt,
+        addrs: addrs(),
+        ...(leftOut.length === 0 ? {} : { leftOut })
+      }
     } catch (cause) {
       // The requester learns the reason.
       throw new TransferError(TransferErrorCode.failed, (cause as Error).message, { cause })

@@ -231,7 +231,9 @@ export class StepRun implements Run<StepsView> {
     const submission = submissionOf(step, this.setup.steps, this.#options.archive(step.archive))
     const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
     if (own === undefined) await this.#makeRoom(step)
-    const jobId = own?.job ?? (await node.submit(submission, this.#leaving.signal)).job
+    const { job: jobId, archive } =
+      own === undefined ? await node.submit(submission, this.#leaving.signal) : { job: own.job, archive: undefined }
+    await this.#warn((archive?.leftOut ?? []).map((note) => `${name}: left out ${note}`))
     await this.#checkContents(step)
     await this.#change(name, (current) => ({ ...current, jobId, isOnlyAtProvider: submission.result === 'provider' }))
     // It was given up in the meantime.

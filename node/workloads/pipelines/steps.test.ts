@@ -105,6 +105,19 @@ test('a step reads the result of the job before, and the same steps again repeat
   t.is(submitted(), 'prepare apart train train tell train')
 })
 
+test('a pipeline warns of what a step does not get of the result that it reads', async (t) => {
+  const { node, begin, until, end } = setUp(t)
+  await begin('prepare', 'train < prepare')
+  await until('running waiting')
+  const submit = node.submit.bind(node)
+  node.submit = async (job) => {
+    const made = await submit(job)
+    return Object.assign(made, { archive: { ...made.archive, leftOut: ['of the dataset input: val/bee/'] } })
+  }
+  end('prepare')
+  t.deepEqual((await until('done running')).warnings, ['train: left out of the dataset input: val/bee/'])
+})
+
 test('steps in many layers, each of which needs both steps of the one before, begin as quickly as others', async (t) => {
   const { begin, until } = setUp(t)
   const layers = Array.from({ length: 30 }, (_, at) =>

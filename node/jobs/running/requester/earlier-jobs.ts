@@ -5,6 +5,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
+import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
@@ -17,6 +18,17 @@ export interface EarlierJobsOptions {
   ended: (job: JobId, signal?: AbortSignal) => Promise<JobView>
   /** Called with the name of a job that is waited for. */
   onWait: (name: string) => void
+}
+
+/** One sentence for each thing that these data sets lack of the results that they are made of. */
+export async function leftOutOfResults(data: readonly RequestedData[] = []): Promise<string[]> {
+  const notes: string[] = []
+  for (const { name, path, from, isResult, kept } of data) {
+    if (from === undefined && isResult !== true) continue
+    const found = path === undefined ? (kept?.leftOut ?? []) : await leftOutOfResult(path)
+    notes.push(...found.map((note) => `of the dataset ${name}: ${note}`))
+  }
+  return notes
 }
 
 export class EarlierJobs {

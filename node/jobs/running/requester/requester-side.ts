@@ -17,7 +17,7 @@ import { openNotebook } from './notebook.ts'
 import type { NodeParts } from '../parts.ts'
 import { attachTo, JobPorts } from './ports.ts'
 import { memberToReplace } from './replacement.ts'
-import { EarlierJobs } from './earlier-jobs.ts'
+import { EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
 import { findProviders, type ProviderSearch } from './provider-search.ts'
 import { jobResult } from './results.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
@@ -72,6 +72,7 @@ export class RequesterSide {
     await this.parts.measured.beforeJob(submission.needs, signal)
     await this.#reportFailures()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
+    const lacking = await leftOutOfResults(submission.data)
     const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib } }
     const { job, trace, spec, ...packed } = await packJob(submission, packing, signal)
     this.parts.stopping.signal.throwIfAborted()
@@ -91,7 +92,7 @@ export class RequesterSide {
       signal.throwIfAborted()
     }
     interpreter.emit({ event: 'span', step: 'offer', job, attempt: 1, startMono, ms: clock.monoMs() - startMono })
-    return { job, ...packed }
+    return { job, ...packed, archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...lacking] } }
   }
 
   async forecast(intended: Job.IntendedRun): Promise<Job.Forecast> {
