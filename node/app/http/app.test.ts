@@ -83,13 +83,13 @@ function setUp() {
         closeNetwork: async () => {}
       },
       maker: {
-        again: async (_earlier, _view, flags) => ({ ...SUBMISSION, note: String(flags['note']) }),
-        described: async () => SUBMISSION,
+        again: async (_earlier, _view, flags) => ({ body: { ...SUBMISSION, note: String(flags['note']) }, notes: [] }),
+        described: async () => ({ body: SUBMISSION, notes: [] }),
         study: async () => await Promise.reject(new Error('not here')),
         service: async () => await Promise.reject(new Error('not here')),
         explain: async ({ job }) => [`${job} was unlucky`],
-        run: async () => SUBMISSION,
-        notebook: async () => SUBMISSION
+        run: async () => ({ body: SUBMISSION, notes: [] }),
+        notebook: async () => ({ body: SUBMISSION, notes: [] })
       },
       uploads: new Uploads('/nowhere'),
       maps,

@@ -17,8 +17,11 @@ import type { RunServiceSchema } from './schema/run.ts'
 import type { ServiceSubmitSchema } from './schema/services.ts'
 import type { StudySubmitSchema } from './schema/studies.ts'
 
-/** Told of each file of a project whose packages the job does not get. */
-type OnLeftOut = (reason: string) => void
+/** A submission, with a sentence for each file of its project whose packages it does not get. */
+export interface Made<Body> {
+  body: Body
+  notes: string[]
+}
 
 /** Makes jobs of the flags of `swarm run`. */
 export interface JobMaker {
@@ -27,7 +30,7 @@ export interface JobMaker {
     earlier: EarlierSubmission,
     view: JobView,
     change: Readonly<Record<string, string | boolean | null>>
-  ) => Promise<z.input<typeof SubmitSchema>>
+  ) => Promise<Made<z.input<typeof SubmitSchema>>>
   /**
    * The job that these fields describe. Paths in it are relative to `folder`. `imports` are modules that the program needs, if
    * its files do not tell.
@@ -35,26 +38,22 @@ export interface JobMaker {
   described: (
     job: JobFile,
     folder: string,
-    imports: readonly string[] | undefined,
-    onLeftOut: OnLeftOut
-  ) => Promise<z.input<typeof SubmitSchema>>
+    imports: readonly string[] | undefined
+  ) => Promise<Made<z.input<typeof SubmitSchema>>>
   /** The study that a study file in `folder` would describe. */
-  study: (study: StudyFileContent, folder: string, onLeftOut: OnLeftOut) => Promise<z.input<typeof StudySubmitSchema>>
+  study: (study: StudyFileContent, folder: string) => Promise<Made<z.input<typeof StudySubmitSchema>>>
   /** The service that these fields describe. */
-  service: (
-    asked: z.output<typeof RunServiceSchema>,
-    onLeftOut: OnLeftOut
-  ) => Promise<z.input<typeof ServiceSubmitSchema>>
+  service: (asked: z.output<typeof RunServiceSchema>) => Promise<Made<z.input<typeof ServiceSubmitSchema>>>
   /** Why a job has not succeeded and what helps, line by line, as `swarm run` says it to this requester. */
   explain: (view: JobView, self: string) => Promise<string[]>
   /** JupyterLab, in an empty folder that is gone afterwards. `gpus` as the flag has it, or empty. */
-  notebook: (dir: string, gpus: string) => Promise<z.input<typeof SubmitSchema>>
+  notebook: (dir: string, gpus: string) => Promise<Made<z.input<typeof SubmitSchema>>>
   /** A program in a folder that is gone afterwards. */
   run: (
     dir: string,
     command: string[],
     flags: Readonly<Record<string, string | boolean | null>>
-  ) => Promise<z.input<typeof SubmitSchema>>
+  ) => Promise<Made<z.input<typeof SubmitSchema>>>
 }
 
 /** Given to `createApi` once, for all requests. */

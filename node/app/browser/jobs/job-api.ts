@@ -1,12 +1,21 @@
 /** What several parts of a job's view ask of the node. */
-import type { JobEventHistory } from '../../../jobs/job.ts'
+import type { JobEventHistory, SubmittedJob } from '../../../jobs/job.ts'
 import { ask } from '../api.tsx'
 
 /** What happened to a job, without messages, reports and receipts. */
 export type TimelineView = Omit<JobEventHistory, 'receipts'>
 
+/** What was left out of the jobs that this page has submitted, by job. The node says it only once. */
+export const leftOutOf: Map<string, string[]> = new Map()
+
+/** Submits a job and shows it. */
+export async function submitAndShow(path: string, body: object): Promise<void> {
+  const { job, archive } = await ask<SubmittedJob>('POST', path, body)
+  leftOutOf.set(job, archive.leftOut)
+  location.hash = `#/jobs/${job}`
+}
+
 /** Submits the job once more and shows the new one. Null leaves a flag out. */
 export async function runAgain(job: string, flags: Record<string, string | boolean | null> = {}): Promise<void> {
-  const submitted = await ask<{ job: string }>('POST', `jobs/${job}/again`, { flags })
-  location.hash = `#/jobs/${submitted.job}`
+  await submitAndShow(`jobs/${job}/again`, { flags })
 }

@@ -11,7 +11,7 @@ import { Ask, Button, Confirm, Field, flagsIn } from '../parts/controls.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, Failed, Theirs, OnlyHere } from '../parts/layout.tsx'
 import { Files } from './files.tsx'
-import { type TimelineView, runAgain } from './job-api.ts'
+import { leftOutOf, type TimelineView, runAgain } from './job-api.ts'
 import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { Nobody } from './nobody.tsx'
@@ -32,6 +32,9 @@ export function Job({ job }: { job: string }): JSX.Element {
     <>
       <Head view={view} />
       <Failed failure={failure} />
+      {leftOutOf.get(job)?.map((note) => (
+        <p class="notice warn">Left out {note}</p>
+      ))}
       {road?.idle !== undefined && <p class="notice warn">{idleText(road.idle, (peer) => nameOf(view, peer))}</p>}
       <Nobody view={view} />
       {road !== undefined && <Timeline road={road} view={view} />}

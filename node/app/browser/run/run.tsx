@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { count } from '../../cli/format/units.ts'
 import { commandWords } from '../../cli/run/command-words.ts'
-import { ask } from '../api.tsx'
+import { submitAndShow } from '../jobs/job-api.ts'
 import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
 import { Card, Empty, Failed } from '../parts/layout.tsx'
 import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
@@ -26,8 +26,7 @@ export function Run(): JSX.Element {
     run(async () => {
       const command = commandWords(textIn(form, 'command'), 'command')
       const id = await upload(chosen?.files ?? [], setSent)
-      const { job } = await ask<{ job: string }>('POST', `uploads/${id}/run`, { command, flags })
-      location.hash = `#/jobs/${job}`
+      await submitAndShow(`uploads/${id}/run`, { command, flags })
     })
   }
   const usual = commandFor(chosen?.files ?? [])
@@ -80,10 +79,7 @@ function Notebook(): JSX.Element {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const gpus = textIn(new FormData(event.currentTarget as HTMLFormElement), 'gpus')
-    run(async () => {
-      const { job } = await ask<{ job: string }>('POST', 'notebooks', { gpus })
-      location.hash = `#/jobs/${job}`
-    })
+    run(async () => await submitAndShow('notebooks', { gpus }))
   }
   return (
     <Card title="Notebook" about="JupyterLab on a provider's machine. It stops after 30 minutes of inactivity.">

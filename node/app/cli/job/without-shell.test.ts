@@ -2,24 +2,27 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { jobDescribed } from './without-shell.ts'
+import { jobDescribed, jobIn } from './without-shell.ts'
 
 test('paths of a described job are relative to its folder, which also gets the results', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'train.py'), '')
   writeFileSync(join(folder, 'keys'), 'TOKEN=secret')
-  const made = await jobDescribed({ command: 'python train.py', env: { LEVEL: '1' }, envFile: 'keys' }, folder)
+  const { body: made } = await jobDescribed(
+    { command: 'python train.py', env: { LEVEL: '1' }, envFile: 'keys' },
+    folder
+  )
   t.like(made, { command: ['python', 'train.py'], env: { LEVEL: '1', TOKEN: 'secret' } })
   t.deepEqual(made.source, { dir: folder, without: [join(folder, 'keys')] })
   t.true(made.output.startsWith(join(folder, 'swarm-results', 'train-')))
   t.is(readFileSync(join(folder, 'swarm-results', '.gitignore'), 'utf8'), '*\n')
-  t.is((await jobDescribed({ command: 'true', output: 'out' }, folder)).output, join(folder, 'out'))
+  t.is((await jobDescribed({ command: 'true', output: 'out' }, folder)).body.output, join(folder, 'out'))
   writeFileSync(join(folder, 'requirements.txt'), 'pandas')
-  const imports = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['pandas'])
+  const { body: imports } = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['pandas'])
   t.deepEqual(imports.command, ['python', '-m', 'other'])
   t.regex(imports.packages?.text ?? '', /^pandas$/m)
-  t.is((await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['os'])).packages, undefined)
+  t.is((await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['os'])).body.packages, undefined)
   await t.throwsAsync(jobDescribed({}, folder), { message: /command: the program to run is missing/ })
   await t.throwsAsync(jobDescribed({ command: 'true', env: { NOT_GIVEN: null } }, folder), {
     message: /env\.NOT_GIVEN/
@@ -30,7 +33,8 @@ test('a client is told of a file whose packages its job does not get', async (t)
   const folder = mkdtempSync(join(tmpdir(), 'swarm-described-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'setup.py'), 'setup(install_requires=["numpy<2"])')
-  const notes: string[] = []
-  await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['numpy'], (note) => notes.push(note))
+  const { notes } = await jobDescribed({ command: ['python', '-m', 'other'] }, folder, ['numpy'])
   t.regex(notes.join(), /^setup\.py: Swarm does not read its dependencies/)
+  writeFileSync(join(folder, 'train.py'), 'import numpy')
+  t.deepEqual((await jobIn(folder, ['python', 'train.py'], {})).notes, notes, 'also the dashboard')
 })

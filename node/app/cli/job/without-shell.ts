@@ -4,9 +4,10 @@ import { basename, dirname, join } from 'node:path'
 import picocolors from 'picocolors'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { EarlierSubmission, JobView } from '../../../jobs/job.ts'
+import type { Made } from '../../http/context.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagsAgain, lostVariables, variablesAgain } from './again.ts'
-import { type OnLeftOut, withProject } from '../run/submission/packages.ts'
+import { withProject } from '../run/submission/packages.ts'
 import { recipeOf } from '../run/submission/recipe.ts'
 import { jobParts } from '../run/job-file.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
@@ -22,7 +23,7 @@ export async function jobAgain(
   earlier: EarlierSubmission,
   { output, name }: Pick<JobView, 'output' | 'name'>,
   change: FlagChange
-): Promise<Submission> {
+): Promise<Made<Submission>> {
   const { job, jobFile, command } = earlier
   const variables = variablesAgain(earlier, {}, process.env)
   const { env, envFile, fromJobFile, missing } = variables
@@ -44,13 +45,13 @@ export async function jobIn(
   command: string[],
   change: FlagChange,
   given: Given = {}
-): Promise<Submission> {
+): Promise<Made<Submission>> {
   const flags = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== null)) as RunFlags
-  const made = await jobOf({ ...flags, workingDir: dir }, command, given)
+  const { body: made, notes } = await jobOf({ ...flags, workingDir: dir }, command, given)
   const output = join(homedir(), 'swarm-results', basename(made.output))
   // The folder is gone when the job runs, so the same flags could not run it again.
   const { recipe: _, ...job } = made
-  return { ...job, output }
+  return { body: { ...job, output }, notes }
 }
 
 /**
@@ -60,18 +61,17 @@ export async function jobIn(
 export async function jobDescribed(
   job: JobFile,
   folder: string,
-  imports?: readonly string[],
-  onLeftOut?: OnLeftOut
-): Promise<Submission> {
+  imports?: readonly string[]
+): Promise<Made<Submission>> {
   if (job.command === undefined && job.image === undefined)
     throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
   const { command, env, secretFiles, label, flags } = jobParts(job, join(folder, 'job'), (path) => path.join('.'), {})
   // The first one is the job file, and here is none.
   const [, ...envFiles] = secretFiles
-  const made = await jobOf(flags, command, { label, variables: env, secretFiles: envFiles }, imports, onLeftOut)
+  const { body: made, notes } = await jobOf(flags, command, { label, variables: env, secretFiles: envFiles }, imports)
   const output = flags.output ?? outputFolder(undefined, made.name, new Date(), 'output', folder)
   if ('dir' in made.source && made.source.dir !== '') await keepOutOfArchives(output, made.source.dir, folder)
-  return { ...made, output }
+  return { body: { ...made, output }, notes }
 }
 
 /** Why a job has not succeeded, and what helps. Empty if it has. @param self this requester's peer id */
@@ -84,13 +84,12 @@ export async function jobOf(
   flags: RunFlags,
   command: string[],
   given: Given = {},
-  imports?: readonly string[],
-  onLeftOut?: OnLeftOut
-): Promise<Submission> {
+  imports?: readonly string[]
+): Promise<Made<Submission>> {
   const read = readSubmission(flags, command, process.env, false, given)
   const code = imports?.map((name) => `import ${name}`).join('\n')
   const seen = code === undefined ? read : { ...read, command: ['python', '-c', code] }
-  const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined, false, onLeftOut)
+  const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined)
   const job = code === undefined ? found.job : { ...found.job, command: read.command }
-  return { ...job, recipe: recipeOf(flags, read, given.jobFile) }
+  return { body: { ...job, recipe: recipeOf(flags, read, given.jobFile) }, notes: found.notes }
 }

@@ -80,8 +80,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
     label: labelOf
   })
   const output = join(folder, 'swarm-results', basename(made.output))
-  const unused: string[] = []
-  const { job: read } = await withProject({ ...made, output }, folder, false, (reason) => unused.push(reason))
+  const { job: read, notes } = await withProject({ ...made, output }, folder)
   const client = await session.client()
   await waitForProviders(client, place, read.needs, invocation.output.err)
   await keepOutOfArchives(output, folder)
@@ -98,7 +97,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   })
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
   const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
-  const leftOut = [...archive.leftOut, ...unused].map((reason) => `left out ${plain(reason)}`)
+  const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   return [await jobText(client, job, 10), sent, ...leftOut].join('\n')
 }
 

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
+import type { Made } from '../../http/context.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
@@ -39,7 +40,7 @@ function variablesFor(idleMs: number): Record<string, string> {
 }
 
 /** A notebook that somebody begins on the page, in a folder that is empty and gone afterwards. */
-export async function notebookIn(dir: string, gpus: string): Promise<Submission> {
+export async function notebookIn(dir: string, gpus: string): Promise<Made<Submission>> {
   const requirements = join(dir, 'requirements.txt')
   writeFileSync(requirements, `${JUPYTERLAB}\n`)
   const flags = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...(gpus === '' ? {} : { gpus }) }

@@ -79,8 +79,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const read = readSubmission(flags, args, env, asks, given)
   const dir = 'dir' in read.source ? read.source.dir : ''
-  const unused: string[] = []
-  const { job: asked, project } = await withProject(read, dir, given.isOpen, (reason) => unused.push(reason))
+  const { job: asked, project, notes } = await withProject(read, dir, given.isOpen)
   const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const submission = { ...asked, ...marks, recipe: recipeOf(flags, read, given.jobFile) }
   const place = await findNode(flags, env)
@@ -104,7 +103,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   }
   const { job, archive, image, apt } = submitted
   // With `--quiet` and `--detach`, nobody sees the lines about packages.
-  const leftOut = [...(archive.leftOut ?? []), ...unused]
+  const leftOut = [...(archive.leftOut ?? []), ...notes]
   given.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
     printLeftOut(err, leftOut)

@@ -143,8 +143,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
         explain: async (...asked) => (await import('../job/without-shell.ts')).explain(...asked),
         described: async (...asked) => await (await import('../job/without-shell.ts')).jobDescribed(...asked),
         study: async (...asked) => await (await import('../tune/described.ts')).studyDescribed(...asked),
-        service: async (asked, onLeftOut) =>
-          await (await import('../serve/described.ts')).serviceDescribed(asked, config, onLeftOut),
+        service: async (asked) => await (await import('../serve/described.ts')).serviceDescribed(asked, config),
         run: async (...asked) => await (await import('../job/without-shell.ts')).jobIn(...asked),
         notebook: async (...asked) => await (await import('../notebook/notebook.ts')).notebookIn(...asked)
       },

@@ -1,21 +1,18 @@
 /** Studies that programs describe over the API. */
 import { join } from 'node:path'
 import type { StudyFileContent } from '../../../jobs/fields/study-file.ts'
-import { type OnLeftOut, withProject } from '../run/submission/packages.ts'
+import type { Made } from '../../http/context.ts'
+import { withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives, outputFolder } from '../run/submission/result-folder.ts'
 import { type StudyBody, studyBody } from './study-file.ts'
 
 /** The study that a file in `folder` would describe. Results go where `swarm tune` puts them. @throws UsageError */
-export async function studyDescribed(
-  value: StudyFileContent,
-  folder: string,
-  onLeftOut: OnLeftOut
-): Promise<StudyBody> {
+export async function studyDescribed(value: StudyFileContent, folder: string): Promise<Made<StudyBody>> {
   const read = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
   const body = studyBody(read, join(folder, 'study'), {}, {})
-  const { job } = await withProject(body.job, body.dir, false, onLeftOut)
+  const { job, notes } = await withProject(body.job, body.dir)
   const output =
     value.output === undefined ? outputFolder(undefined, value.name, new Date(), 'output', folder) : body.output
   await keepOutOfArchives(output, body.dir, folder)
-  return { ...body, job, output }
+  return { body: { ...body, job, output }, notes }
 }

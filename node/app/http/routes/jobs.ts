@@ -84,8 +84,8 @@ export function jobRoutes(context: ApiContext) {
     .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
       const { job } = c.req.valid('param')
       const [earlier, view] = await Promise.all([node.submission(job), node.findJob(job)])
-      const again = check(SubmitSchema, await maker.again(earlier, view, c.req.valid('json').flags))
-      return c.json(await submitJob(node, again), 201)
+      const { body, notes } = await maker.again(earlier, view, c.req.valid('json').flags)
+      return c.json(await submitJob(node, check(SubmitSchema, body), undefined, notes), 201)
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
       await node.confirm(c.req.valid('param').job, c.req.valid('json').accept)

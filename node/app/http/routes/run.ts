@@ -14,23 +14,22 @@ import { StudySubmitSchema } from '../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
-  const describe = async ({ job, folder, alsoFrom, imports }: z.output<typeof RunJobSchema>, notes: string[]) => {
-    const made = check(SubmitSchema, await maker.described(job, folder, imports, (note) => notes.push(note)))
-    if (alsoFrom.length === 0 || !('dir' in made.source)) return made
+  const describe = async ({ job, folder, alsoFrom, imports }: z.output<typeof RunJobSchema>) => {
+    const { body, notes } = await maker.described(job, folder, imports)
+    const made = check(SubmitSchema, body)
+    if (alsoFrom.length === 0 || !('dir' in made.source)) return { made, notes }
     // The same fields could not run it again, once these folders are gone.
     const { recipe: _, ...once } = made
-    return { ...once, source: { ...made.source, alsoFrom } }
+    return { made: { ...once, source: { ...made.source, alsoFrom } }, notes }
   }
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
-      const notes: string[] = []
-      const made = await describe(c.req.valid('json'), notes)
+      const { made, notes } = await describe(c.req.valid('json'))
       return c.json({ ...(await submitJob(node, made, c.req.raw.signal, notes)), output: made.output }, 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { inputs, chunk, header, ...asked } = c.req.valid('json')
-      const notes: string[] = []
-      const made = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } }, notes)
+      const { made, notes } = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } })
       const { doneBy, env, source, ...job } = made
       const name = plainName.read?.(made.name) ?? 'map'
       // As with `swarm map`, the same map again goes on where it was.
@@ -42,13 +41,11 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
     })
     .post('/study', accept('json', RunStudySchema), async (c) => {
       const { folder, ...study } = c.req.valid('json')
-      const notes: string[] = []
-      const made = check(StudySubmitSchema, await maker.study(study, folder, (note) => notes.push(note)))
-      return c.json(await beginWorkload(node, studies, made, notes), 201)
+      const { body, notes } = await maker.study(study, folder)
+      return c.json(await beginWorkload(node, studies, check(StudySubmitSchema, body), notes), 201)
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
-      const notes: string[] = []
-      const made = check(ServiceSubmitSchema, await maker.service(c.req.valid('json'), (note) => notes.push(note)))
-      return c.json(await beginWorkload(node, services, made, notes), 201)
+      const { body, notes } = await maker.service(c.req.valid('json'))
+      return c.json(await beginWorkload(node, services, check(ServiceSubmitSchema, body), notes), 201)
     })
 }

@@ -2,7 +2,8 @@
 import { Hono } from 'hono'
 import * as z from 'zod'
 import type { Uploads } from '../../../files/uploads.ts'
-import type { ApiContext } from '../context.ts'
+import type { ApiContext, Made } from '../context.ts'
+import { submitJob } from '../left-out.ts'
 import { AgainSchema, SubmitSchema } from '../schema/jobs.ts'
 import { accept, acceptBytes, check } from '../validate.ts'
 
@@ -20,10 +21,11 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
   /** Packs the folder for a job that `make` describes, and removes it. */
   const submit = async (
     id: string,
-    make: (dir: string) => Promise<z.input<typeof SubmitSchema>>,
+    make: (dir: string) => Promise<Made<z.input<typeof SubmitSchema>>>,
     signal: AbortSignal
   ) => {
-    const submitted = await node.submit(check(SubmitSchema, await make(uploads.folder(id))), signal)
+    const { body, notes } = await make(uploads.folder(id))
+    const submitted = await submitJob(node, check(SubmitSchema, body), signal, notes)
     await uploads.remove(id)
     return submitted
   }

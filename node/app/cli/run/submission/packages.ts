@@ -20,22 +20,19 @@ const OTHER_WAYS =
 type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
   Partial<Pick<Submission, 'env'>> & { data?: ReadonlyArray<{ path?: string | undefined }> | undefined }
 
-export type OnLeftOut = (reason: string) => void
-
 /**
  * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
  * image has its own.
  * @param isOpen whether anything may be imported later, as in a notebook
- * @param onLeftOut told of each file whose packages the job does not get, for clients that print no `packageLines`
+ * @returns `notes` name the file whose packages the job does not get, for clients that print no `packageLines`
  * @throws UsageError if the program needs a package that providers cannot install from its own source
  */
 export async function withProject<T extends ProjectFields>(
   job: T,
   dir: string | undefined,
-  isOpen = false,
-  onLeftOut?: OnLeftOut
-): Promise<{ job: T; project: FoundProject }> {
-  if (dir === undefined || dir === '') return { job, project: { leftOut: [] } }
+  isOpen = false
+): Promise<{ job: T; project: FoundProject; notes: string[] }> {
+  if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
   const { findProject, NOT_NEEDED } = await import('../../../../lease/environment/project/packages.ts')
   const { sets } = (job.packages as Extras['packages']) ?? {}
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
@@ -51,13 +48,13 @@ export async function withProject<T extends ProjectFields>(
     throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
   })
   const { packages, usesSrc, command, unused } = project
-  if (unused !== undefined && unused.why !== NOT_NEEDED) onLeftOut?.(`${unused.from}: ${unused.why}`)
+  const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
   const found = given({
     packages: packages === undefined ? sets && { text: '' } : given({ text: packages.text, python: packages.python }),
     modulesIn: usesSrc && ['src'],
     command
   })
-  return { job: { ...job, ...found }, project }
+  return { job: { ...job, ...found }, project, notes }
 }
 
 /** What a person should know of them, line by line. */
