@@ -110,6 +110,18 @@ test(`${NEEDS_BROWSER} before a run, the form says how long it will take and wha
   t.deepEqual(faults, [])
 })
 
+test(`${NEEDS_BROWSER} after a run from the form, the job's page names what was left out`, async (t) => {
+  const { page } = await open(t)
+  const archive = { leftOut: ['setup.py: Swarm does not read its dependencies'] }
+  const json = { upload: 'u', job: 'j-0000000000000000', archive }
+  await page.route(/\/uploads/, async (route) => await route.fulfill({ status: 201, json }))
+  await go(page, 'run')
+  const file = { name: 'train.py', mimeType: 'text/plain', buffer: Buffer.from('import numpy') }
+  await page.locator('input[type=file]').last().setInputFiles(file)
+  await page.getByRole('button', { name: 'Run', exact: true }).click()
+  t.is(await page.getByText(/^Left out/).innerText(), 'Left out setup.py: Swarm does not read its dependencies')
+})
+
 test(`${NEEDS_BROWSER} what peers write is text`, async (t) => {
   const { page, faults } = await open(t, createShownNode({ theirText: HOSTILE }))
   for (const [view, places] of [

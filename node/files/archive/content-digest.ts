@@ -1,13 +1,18 @@
 /** Compares archives by their files, so that a new modification time alone repeats no work. */
 import { createHash } from 'node:crypto'
+import { trimPath } from './names.ts'
 import { readTar } from './read-tar.ts'
 
 const LIMITS = { maxUnpackedBytes: Infinity }
 
-/** The SHA-256 of the names, modes, link targets and contents in an archive that this node has packed. */
-export async function digestOfContent(file: string): Promise<string> {
+/**
+ * The SHA-256 of the names, modes, link targets and contents in an archive that this node has packed.
+ * @param without paths of entries that count as if they had not been packed
+ */
+export async function digestOfContent(file: string, without: ReadonlySet<string> = new Set()): Promise<string> {
   const hash = createHash('sha256')
   await readTar(file, LIMITS, async ({ flag, path, target, mode, sizeBytes, content }) => {
+    if (without.has(trimPath(path))) return
     hash.update(JSON.stringify([flag, path, target, mode, sizeBytes]))
     for await (const piece of content()) hash.update(piece)
   })

@@ -11,7 +11,7 @@ import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
-import { digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
+import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
 import { contentsOf, type IdentityNode, identityOf, pinJob } from '../base/reruns/identity.ts'
 import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
@@ -99,11 +99,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, env)]
       }
       const notes = await outputNote(dir, output)
-      const leftOut = await folder.pack(dir, limits, async ({ file: archive, sha256 }) => {
+      const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
         const texts = [...Object.values(env), ...plan.inputs]
         const program = { dir, command: job.command, given: texts, inputs: inputFiles(sources) }
-        const code =
-          step?.code ?? (await digestOfCode(program, { file: archive, sha256 }, { ...limits, into: dirname(archive) }))
+        const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
         const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))
         const isNumbered = await readsPieceNumber(job.command, [dir, ...alsoFrom], limits.without)
         const setup = { ...plan, sources, warnings, identity, contents, isNumbered, openedAt: Date.now() }
@@ -111,8 +110,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
         if (isRunning && isSame && asText(known) === asText(setup)) return
-        if (isSame && step === undefined)
-          warnings.push(...(await reuseWarnings('the map', [folder.archive, archive], [], `swarm map remove ${name}`)))
+        if (isSame && step === undefined) {
+          const changed = await changesBetween(folder.archive, archive)
+          warnings.push(...reuseWarnings('the map', changed, [], `swarm map remove ${name}`))
+        }
         await makeResultFolder(output)
         // Its jobs have the earlier program, or other pieces.
         if (isRunning) await current.end(MapState.stopped, 'the command was run again')

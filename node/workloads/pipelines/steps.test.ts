@@ -88,8 +88,10 @@ test('a step reads the result of the job before, and the same steps again repeat
   end('prepare')
   end('apart')
   await until('done running waiting done')
-  t.like(node.submitted[2], { name: 'train', result: 'here', data: [{ name: 'input', path: 'job:j-1' }] })
-  t.is(node.submitted[0]?.result, 'provider')
+  // The first two steps start at once, in any order.
+  const path = `job:${node.jobs().find(({ name }) => name === 'prepare')?.job}`
+  t.like(node.submitted[2], { name: 'train', result: 'here', data: [{ name: 'input', path }] })
+  t.is(node.submitted.find(({ name }) => name === 'prepare')?.result, 'provider')
   end('train', 'failed')
   const failed = await until('done failed skipped done')
   t.deepEqual([failed.state, failed.steps[2]?.reason], ['failed', 'train did not succeed'])
@@ -99,10 +101,10 @@ test('a step reads the result of the job before, and the same steps again repeat
   await until('done done running done')
   end('tell')
   t.is((await until('done done done done')).state, 'completed')
-  t.is(submitted(), 'prepare apart train train tell')
+  t.regex(submitted(), /^(prepare apart|apart prepare) train train tell$/)
   await begin('prepare', 'train: other.py < prepare', 'tell, train', 'apart')
   await until('done running waiting done')
-  t.is(submitted(), 'prepare apart train train tell train')
+  t.regex(submitted(), /^(prepare apart|apart prepare) train train tell train$/)
 })
 
 test('a pipeline warns of what a step does not get of the result that it reads', async (t) => {

@@ -10,7 +10,7 @@ import { Runs } from '../base/runs.ts'
 import { filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
-import { digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
+import { changesBetween, digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
 import { contentsOf, digestOf, identityOf, pinJob } from '../base/reruns/identity.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { checkOrder, isNeededHere, isWanted, sourcesOf, stepsBefore } from './order.ts'
@@ -138,14 +138,20 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
 
   async #reuseWarnings({ name, steps }: StepsSetup, known: StepsSetup | undefined): Promise<string[]> {
     const commands = steps.map(({ job }) => job.command)
+    // Steps in one directory have the same archives.
+    const changes = new Map<string, string[]>()
     const warnings: string[] = []
     for (const step of steps) {
       const before = known?.steps.find((one) => one.name === step.name)
       // A map that waits again still keeps the pieces that are done.
       const isRepeated = step.phase === StepPhase.waiting && step.map === undefined
       if (before === undefined || before.code !== step.code || isRepeated) continue
-      const archives = [this.#archive(name, before.archive), this.#archive(name, step.archive)] as const
-      warnings.push(...(await reuseWarnings(`step ${step.name}`, archives, commands, `swarm pipeline remove ${name}`)))
+      const pair = `${before.archive} ${step.archive}`
+      const changed =
+        changes.get(pair) ??
+        (await changesBetween(this.#archive(name, before.archive), this.#archive(name, step.archive)))
+      changes.set(pair, changed)
+      warnings.push(...reuseWarnings(`step ${step.name}`, changed, commands, `swarm pipeline remove ${name}`))
     }
     return warnings
   }
@@ -200,11 +206,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)
         const program = { dir, command: job.command, given, inputs: inputFiles(sources), pipelineFile, otherCommands }
-        const code = await digestOfCode(
-          program,
-          { file: this.#archive(name, archive), sha256: archive },
-          { ...limits, into }
-        )
+        const code = await digestOfCode(program, this.#archive(name, archive), limits.without)
         const contents = await contentsOf(node, job, names)
         const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
         packed.push({ ...step, job, archive, code, contents, key })

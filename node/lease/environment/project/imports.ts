@@ -76,10 +76,11 @@ export async function programNeeds(
   const roots = folders.map((each) => resolve(dir, each.replace(/^\/work(\/|$)/, '')))
   const search = new Search(dir, roots)
   search.command(command)
-  if (search.elsewhere.size > 0) search.findElsewhere(await listFiles())
+  const listed = search.elsewhere.size > 0 || search.loadsMore ? await listFiles() : []
+  search.findElsewhere(listed)
   if (search.loadsMore) {
     search.reach = 'beside'
-    const files = (await listFiles()).filter((file) => extname(file) === '.py')
+    const files = listed.filter((file) => extname(file) === '.py')
     for (const file of files.slice(0, MAX_FILES)) search.file(join(dir, file))
   }
   return search

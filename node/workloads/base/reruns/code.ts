@@ -1,8 +1,8 @@
 /** What the files of a working directory contribute to the identity of a run. */
-import { readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
+import { dirname, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import type { PackedArchive, PackOptions } from '../../../files/archive/pack.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
 
@@ -15,44 +15,43 @@ const NUMBER = /\.number\b|['"]number['"]/
 
 /**
  * The digest of the files that a program can use, without their modification times.
- * @param archive all files, packed with `options`
+ * @param archive all files, packed `without` these absolute paths
  */
 export async function digestOfCode(
   program: Omit<Program, 'entries'>,
-  archive: Pick<PackedArchive, 'file' | 'sha256'>,
-  options: PackOptions
+  archive: string,
+  without: readonly string[]
 ): Promise<string> {
   const { dir } = program
   const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
-  if (dir === '') return await digestOfContent(archive.file)
-  const { without = [] } = options
+  if (dir === '') return await digestOfContent(archive)
   const { entries } = await selectEntries(dir, { maxEntries, without })
-  const unused = await unusedFiles({ ...program, entries })
-  if (unused.length === 0) return await digestOfContent(archive.file)
-  const { packDirectory } = await import('../../../files/archive/pack.ts')
-  const { file, sha256 } = await packDirectory(dir, { ...options, without: [...without, ...unused] })
-  const digest = await digestOfContent(file)
-  if (sha256 !== archive.sha256) await rm(file)
-  return digest
+  const unused = new Set((await unusedFiles({ ...program, entries })).map((path) => relative(dir, path)))
+  // A folder comes before its entries, which are unused with it.
+  for (const { path } of entries) if (unused.has(dirname(path))) unused.add(path)
+  return await digestOfContent(archive, unused)
+}
+
+/** The paths that differ between the archive of a reused run and that of this one. */
+export async function changesBetween(before: string, after: string): Promise<string[]> {
+  if (before === after) return []
+  const { changedFiles } = await import('../../../files/archive/content-digest.ts')
+  return await changedFiles(before, after)
 }
 
 /**
  * `unusedFiles` cannot see every way to load a file, so the user is told which edits did not repeat the work.
- * @param archives those of the reused run and of this one
+ * @param changed see `changesBetween`
  * @param commands the scripts of these are known to be programs of their own
  * @param removal the command that makes all work run again
  */
-export async function reuseWarnings(
+export function reuseWarnings(
   work: string,
-  archives: readonly [before: string, after: string],
+  changed: readonly string[],
   commands: ReadonlyArray<readonly string[]>,
   removal: string
-): Promise<string[]> {
-  if (archives[0] === archives[1]) return []
-  const { changedFiles } = await import('../../../files/archive/content-digest.ts')
-  const paths = (await changedFiles(...archives)).filter(
-    (path) => path.endsWith('.py') && !commands.some((command) => command.includes(path))
-  )
+): string[] {
+  const paths = changed.filter((path) => path.endsWith('.py') && !commands.some((command) => command.includes(path)))
   if (paths.length === 0) return []
   const more = paths.length > MAX_NAMES ? ` and ${paths.length - MAX_NAMES} more` : ''
   return [
