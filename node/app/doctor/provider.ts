@@ -1,5 +1,5 @@
 /** Checks for providers: root, system programs, WireGuard, cgroups, Python with Ray, and GPUs. */
-import { environmentOfNode, isCurrent } from '../../lease/environment/environment.ts'
+import { environmentOfNode, isCurrent, otherPythonWarning } from '../../lease/environment/environment.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { RAY_VERSION } from '../../lease/environment/versions.ts'
@@ -44,6 +44,8 @@ export const python = checkOf('python-environment', 'Python with Ray', 'provider
       `the packages installed with Ray do not match this version of Swarm, so jobs start more slowly`,
       TYPED.setup
     )
+  const other = found === undefined || config.python !== undefined ? undefined : otherPythonWarning(found)
+  if (other !== undefined) return warn(other, TYPED.setup)
   if (found !== undefined) return fine(`Ray ${found.rayVersion}, Python ${found.pythonVersion} in ${found.path}`)
   try {
     const { version } = await findPython(config.python)

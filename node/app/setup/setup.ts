@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { removeCopies } from '../../core/code/copies.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
-import { ensureEnvironment } from '../../lease/environment/environment.ts'
+import { ensureEnvironment, type EnvironmentOptions, otherPythonWarning } from '../../lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { installSshPackage } from '../../lease/environment/install.ts'
@@ -36,10 +36,12 @@ const installedPackages = (): string[] => readLists(noteFile(), { packages: [] a
 
 /**
  * Installs what is missing. Progress goes to stderr.
- * @param python the Python for the managed environment; default: the first suitable one
  * @throws SetupError with every part that could not be installed, and what to type for it
  */
-export async function setUp(python?: string): Promise<SetUp> {
+export async function setUp({
+  python,
+  condaMirror
+}: Pick<EnvironmentOptions, 'python' | 'condaMirror'> = {}): Promise<SetUp> {
   if (process.platform !== 'linux')
     throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
   const problems: string[] = []
@@ -54,8 +56,11 @@ export async function setUp(python?: string): Promise<SetUp> {
     saveLists(noteFile(), { packages })
   }
   const onProgress = (line: string): void => say(`  ${line}`)
-  const environment = await ensureEnvironment({ ...(python === undefined ? {} : { python }), onProgress }).catch(note)
+  const environment = await ensureEnvironment({ python, condaMirror, onProgress }).catch(note)
   if (environment === undefined || problems.length > 0) throw new SetupError(problems.join('\n\n'))
+  const warning = python === undefined ? otherPythonWarning(environment) : undefined
+  if (warning !== undefined)
+    say(`Warning: ${warning}. To use a mirror of conda-forge: SWARM_CONDA_MIRROR=URL ${TYPED.setup}`)
   await installSshPackage(environment, onProgress).catch((error: unknown) => {
     if (!(error instanceof EnvironmentError)) throw error
     // Everything else works without it, and a mirror of packages may lack it.

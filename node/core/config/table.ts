@@ -374,9 +374,15 @@ const provider = {
   }),
   python: optional<string>({
     kind: kinds.text(/^[^\0]{1,4096}$/, 'the version, name or path of a Python 3.11 or newer', 'PYTHON'),
-    defaultText: 'the first suitable one found',
+    defaultText: '3.11',
     topic: 'environment',
-    description: 'Interpreter used to create the managed Python environment'
+    description: 'Version, name or path of the Python for jobs that request no version'
+  }),
+  condaMirror: optional<string>({
+    kind: kinds.text(/^(https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?|none)$/, 'the address of a conda channel, or none', 'URL'),
+    defaultText: 'conda-forge itself',
+    topic: 'environment',
+    description: 'Mirror of conda-forge from which this machine downloads the Python versions that it lacks, or none'
   }),
   build: setting<boolean>({
     kind: kinds.boolean,

@@ -5,11 +5,14 @@
 import { mkdir, readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../core/config/paths.ts'
-import { install, type Progress, relocate } from './install.ts'
+import { command, type Progress, type Work } from './command.ts'
+import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
+import { install, relocate } from './install.ts'
 import { isAlive, withFileLock } from '../../core/disk/file-lock.ts'
-import { findPython, minorOf, type PythonEnvironment, type PythonInfo } from './python.ts'
-import { lockTag } from './python-lock.ts'
-import { environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
+import { findOwnPython, findPython, minorOf, type PythonEnvironment, type PythonInfo } from './python.ts'
+import { LOCKED_PYTHONS, lockTag } from './python-lock.ts'
+import { standalonePython } from './standalone.ts'
+import { DEFAULT_PYTHON, environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
 
 /** Describes an environment, and shows that it is complete. */
 const STAMP_FILE = 'swarm-environment.json'
@@ -20,14 +23,18 @@ export interface EnvironmentOptions {
   dataDir?: string
   /** Called with a line for each step of a build. */
   onProgress?: Progress
-  /** The path, name or version of the Python to use. By default the first suitable one of the machine. */
+  /** The path, name or version of the Python to use. By default `DEFAULT_PYTHON`. */
   python?: string | undefined
+  /** Where a Python is downloaded that the machine lacks: the setting of this name. */
+  condaMirror?: string | undefined
+  /** Cancels a build. */
+  signal?: AbortSignal
 }
 
 /**
  * Finds an existing environment in about a millisecond. Undefined if there is none. If `options.python` is set, the
  * environment has its minor version. That Python is started only if its name does not contain the version, as in `3.12`
- * or `/opt/bin/python3.12`.
+ * or `/opt/bin/python3.12`. Otherwise one of `DEFAULT_PYTHON` is preferred.
  */
 export async function findEnvironment(options: EnvironmentOptions = {}): Promise<PythonEnvironment | undefined> {
   const root = environmentsDir(options)
@@ -37,7 +44,8 @@ export async function findEnvironment(options: EnvironmentOptions = {}): Promise
   const names = (await readdir(root).catch(() => [])).filter((name) => name.startsWith(prefix)).sort()
   // An environment of another lock works too, but its packages differ from those of other providers.
   const tag = lockTag()
-  for (const name of [...names.filter((each) => each.endsWith(tag)), ...names]) {
+  const byLock = [...names.filter((each) => each.endsWith(tag)), ...names]
+  for (const name of [...byLock.filter((each) => each.includes(`-py${DEFAULT_PYTHON}-`)), ...byLock]) {
     const found = await readStamp(join(root, name))
     if (found !== undefined) return found
   }
@@ -53,21 +61,44 @@ export async function environmentOfNode(
 
 /**
  * Finds an environment, or builds one in about 20 s. Several processes can call it at the same time. An interrupted
- * build never counts as an environment.
- * @throws EnvironmentError noPython, noVenv, pipFailed, broken
+ * build never counts as an environment. If no Python is named and `DEFAULT_PYTHON` cannot be had, the machine's own is
+ * used, and `onProgress` is told why.
+ * @throws EnvironmentError noPython, noVenv, noStandalone, pipFailed, broken
  */
 export async function ensureEnvironment(options: EnvironmentOptions = {}): Promise<PythonEnvironment> {
-  const ready = await findCurrent(options)
+  if (options.python !== undefined) return await ensureFor(options.python, options)
+  try {
+    return await ensureFor(DEFAULT_PYTHON, options)
+  } catch (error) {
+    if (!(error instanceof EnvironmentError) || error.code !== EnvironmentErrorCode.noStandalone) throw error
+    options.onProgress?.(error.message)
+    return (await findCurrent(options)) ?? (await ensureFor((await findPython()).executable, options))
+  }
+}
+
+async function ensureFor(named: string, options: EnvironmentOptions): Promise<PythonEnvironment> {
+  const find = (): Promise<PythonEnvironment | undefined> => findCurrent({ ...options, python: named })
+  const ready = await find()
   if (ready !== undefined) return ready
-  const python = await findPython(options.python)
+  const { onProgress = () => {}, signal, condaMirror } = options
   const root = environmentsDir(options)
+  await removeAbandoned(root)
+  const python = LOCKED_PYTHONS.includes(named)
+    ? ((await findOwnPython(named)) ?? (await standalonePython(named, { root, condaMirror, onProgress, signal })))
+    : await findPython(named)
   const key = `${environmentKey(python.minor, python.arch)}-${lockTag()}`
-  const onProgress = options.onProgress ?? (() => {})
   return await withFileLock(
     join(root, `${key}.lock`),
-    async () => (await findCurrent(options)) ?? (await build(root, key, python, onProgress)),
-    (pid) => onProgress(`waiting for another process (${pid}) that is building the same environment`)
+    async () => (await find()) ?? (await build(root, key, python, { onProgress, signal })),
+    (pid) => onProgress(`waiting for another process (${pid}) that is building the same environment`),
+    signal
   )
+}
+
+/** What it costs that a machine was set up with another Python than the default. Undefined if it was not. */
+export function otherPythonWarning({ pythonMinor }: PythonEnvironment): string | undefined {
+  if (pythonMinor === DEFAULT_PYTHON) return undefined
+  return `this machine has Python ${pythonMinor} and not the default ${DEFAULT_PYTHON}, so it can share a job only with providers that can run ${pythonMinor}`
 }
 
 /** Finds an environment that was made from the current lock. */
@@ -85,14 +116,13 @@ function environmentsDir(options: EnvironmentOptions): string {
   return join(options.dataDir ?? defaultDataDir(), 'environments')
 }
 
-async function build(root: string, key: string, python: PythonInfo, onProgress: Progress): Promise<PythonEnvironment> {
-  await removeAbandoned(root)
+async function build(root: string, key: string, python: PythonInfo, work: Work): Promise<PythonEnvironment> {
   const target = join(root, key)
   const temporary = join(root, `.building-${process.pid}-${key}`)
   try {
     await rm(temporary, { recursive: true, force: true })
     await mkdir(root, { recursive: true })
-    await install(python, temporary, onProgress)
+    await install(python, temporary, work)
     await relocate(temporary, temporary, target)
     const environment = {
       key,
@@ -105,6 +135,8 @@ async function build(root: string, key: string, python: PythonInfo, onProgress: 
       numpyVersion: NUMPY_VERSION
     }
     await writeFile(join(temporary, STAMP_FILE), `${JSON.stringify(environment, undefined, 2)}\n`)
+    // Otherwise a power cut could leave an environment that counts as complete and has empty files.
+    await command('sync', ['-f', temporary], { signal: work.signal })
     await rm(target, { recursive: true, force: true })
     await rename(temporary, target)
     return environment

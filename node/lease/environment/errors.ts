@@ -7,6 +7,8 @@ export const EnvironmentErrorCode = {
   noPython: 'ERR_NO_PYTHON',
   /** Python has no venv module. On Debian that is a package of its own. */
   noVenv: 'ERR_NO_VENV',
+  /** A Python that this machine lacks could not be downloaded. */
+  noStandalone: 'ERR_NO_STANDALONE_PYTHON',
   /** pip ended with an error. The message has its last lines. */
   pipFailed: 'ERR_PIP_FAILED',
   /** The installed packages cannot be imported, or have other versions than expected. */

@@ -2,12 +2,9 @@
  * Builds the managed environment: makes a venv, installs the locked packages, and checks that they can be imported. pip
  * installs uv first, and uv the others.
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { lstat, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Readable } from 'node:stream'
+import { command, type Progress, type Work } from './command.ts'
 import type { PythonEnvironment, PythonInfo } from './python.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { buildPhase } from './packages/pip.ts'
@@ -17,33 +14,24 @@ import { hasSshPackage, SSH_REQUIREMENT, sshPackageFolder } from './ssh-package.
 import { uvEnvironment } from './packages/uv.ts'
 import { NUMPY_VERSION, RAY_VERSION, REQUIREMENTS } from './versions.ts'
 
-/** Called with a line for a person, such as `downloading ray 2.60.0 (78.3 MB)`. */
-export type Progress = (line: string) => void
-
-/** How many of pip's last lines an error message has. */
-const LAST_LINES = 15
-
-/** Variables that could make pip or venv install to another place. */
-const MISLEADING = /^(PYTHON(HOME|PATH|STARTUP)|VIRTUAL_ENV|PIP_(TARGET|PREFIX|ROOT|USER))$/
-
 /**
  * Makes a complete environment in `folder`, which must not exist yet.
  * @throws EnvironmentError pipFailed or broken
  */
-export async function install(python: PythonInfo, folder: string, onProgress: Progress): Promise<void> {
+export async function install(python: PythonInfo, folder: string, { onProgress, signal }: Work): Promise<void> {
   onProgress(`making a Python ${python.version} environment`)
-  await command(python.executable, ['-I', '-m', 'venv', folder])
+  await command(python.executable, ['-I', '-m', 'venv', folder], { signal })
   const inside = join(folder, 'bin', 'python')
   const onLine = (line: string): void => {
     const phase = buildPhase(line)
     if (phase !== undefined) onProgress(phase)
   }
   const why = isLocked(python.minor, python.arch)
-    ? await installLocked(folder, inside, onLine)
+    ? await installLocked(folder, inside, { onLine, signal })
     : `the lock has no wheels for Python ${python.minor} on ${python.arch}`
   if (why !== undefined) {
     onProgress(`installing the newest packages instead of the locked ones: ${why}`)
-    await command(inside, [...PIP_INSTALL, ...REQUIREMENTS], onLine)
+    await command(inside, [...PIP_INSTALL, ...REQUIREMENTS], { onLine, signal })
   }
   onProgress('checking that Ray imports')
   await check(inside)
@@ -75,26 +63,36 @@ export async function installSshPackage(environment: PythonEnvironment, onProgre
 }
 
 /** Arguments for pip. It uses the host's own index settings, and never asks questions. */
-const PIP_INSTALL = ['-m', 'pip', 'install', '--no-input', '--disable-pip-version-check', '--progress-bar', 'off']
-const LOCKED = ['--no-deps', '--require-hashes', '--only-binary=:all:', '-r']
+export const PIP_INSTALL = [
+  '-m',
+  'pip',
+  'install',
+  '--no-input',
+  '--disable-pip-version-check',
+  '--progress-bar',
+  'off'
+]
+export const LOCKED = ['--no-deps', '--require-hashes', '--only-binary=:all:', '-r']
+
+type Follow = Pick<Work, 'signal'> & { onLine: Progress }
 
 /**
  * Installs exactly what the lock names. Returns the reason if this host's index does not have all of it, as a mirror
  * that is behind. @throws EnvironmentError pipFailed, for any other reason
  */
-async function installLocked(folder: string, inside: string, onLine: Progress): Promise<string | undefined> {
+async function installLocked(folder: string, inside: string, follow: Follow): Promise<string | undefined> {
   const first = join(folder, 'uv.txt')
   const cache = join(folder, '.uv-cache')
   try {
     const lines = (await readFile(LOCK_FILE, 'utf8')).split('\n')
     await writeFile(first, `${lines.find((line) => line.startsWith('uv==')) ?? ''}\n`)
-    await command(inside, [...PIP_INSTALL, ...LOCKED, first])
+    await command(inside, [...PIP_INSTALL, ...LOCKED, first], { signal: follow.signal })
     const { env } = await pipSettings({ python: inside }, process.env)
     const uv = ['pip', 'install', '--python', inside, '--cache-dir', cache, '--compile-bytecode', ...LOCKED, LOCK_FILE]
-    await command(join(folder, 'bin', 'uv'), uv, onLine, uvEnvironment(env))
+    await command(join(folder, 'bin', 'uv'), uv, { ...follow, env: uvEnvironment(env) })
     return undefined
   } catch {
-    return await installLockedWithPip(inside, onLine)
+    return await installLockedWithPip(inside, follow)
   } finally {
     await rm(first, { force: true })
     await rm(cache, { recursive: true, force: true })
@@ -102,9 +100,9 @@ async function installLocked(folder: string, inside: string, onLine: Progress): 
 }
 
 /** pip has the last word if uv fails, and its message is the one that people know. */
-async function installLockedWithPip(inside: string, onLine: Progress): Promise<string | undefined> {
+async function installLockedWithPip(inside: string, follow: Follow): Promise<string | undefined> {
   try {
-    await command(inside, [...PIP_INSTALL, ...LOCKED, LOCK_FILE], onLine)
+    await command(inside, [...PIP_INSTALL, ...LOCKED, LOCK_FILE], follow)
     return undefined
   } catch (error) {
     const [, missing] = /No matching distribution found for (\S+)/.exec((error as Error).message) ?? []
@@ -122,38 +120,6 @@ async function check(python: string): Promise<void> {
       `the new environment reports "${lastLine}" instead of "${RAY_VERSION} ${NUMPY_VERSION}"; remove other Python settings of this account and try again`
     )
   }
-}
-
-/**
- * Runs a program, and returns its last line. Its umask is 022, because the users of sandboxes have to read the files that it
- * makes.
- */
-async function command(
-  file: string,
-  args: readonly string[],
-  onLine: (line: string) => void = () => {},
-  more: Record<string, string> = {}
-): Promise<string> {
-  const kept = Object.entries(process.env).filter(([name]) => !MISLEADING.test(name))
-  const env = { ...Object.fromEntries(kept), PYTHONUNBUFFERED: '1', ...more }
-  const child = spawn('/bin/sh', ['-c', 'umask 022; exec "$0" "$@"', file, ...args], {
-    env,
-    stdio: ['ignore', 'pipe', 'pipe']
-  })
-  const tail: string[] = []
-  const follow = async (stream: Readable): Promise<void> => {
-    for await (const line of createInterface({ input: stream })) {
-      tail.push(line)
-      if (tail.length > LAST_LINES) tail.shift()
-      onLine(line)
-    }
-  }
-  const [[status]] = await Promise.all([once(child, 'close'), follow(child.stdout), follow(child.stderr)])
-  if (status === 0) return tail.at(-1) ?? ''
-  throw new EnvironmentError(
-    EnvironmentErrorCode.pipFailed,
-    `${file} ${args.slice(0, 4).join(' ')} … exited with ${status}. Check network, disk space and pip's index settings. Its last lines:\n${tail.join('\n')}`
-  )
 }
 
 /**

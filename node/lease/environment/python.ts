@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
+import { LOCKED_PYTHONS } from './python-lock.ts'
 import { OLDEST_PYTHON } from './versions.ts'
 
 const run = promisify(execFile)
@@ -39,13 +40,19 @@ export interface PythonInfo {
   arch: string
   /** Whether it has `venv` and `ensurepip`. On Debian they are packages of their own. */
   venv: boolean
+  /** Whether it is a final release of CPython with the GIL and TLS. Ubuntu 22.04's 3.11 is a release candidate. */
+  isStandard?: boolean
 }
 
 /** The commands that are tried, in this order. The user's own `python3` comes first. */
-const CANDIDATES: readonly string[] = ['python3', '/usr/bin/python3', 'python3.11', 'python3.12', 'python3.13']
+const CANDIDATES: readonly string[] = [
+  'python3',
+  '/usr/bin/python3',
+  ...LOCKED_PYTHONS.map((minor) => `python${minor}`)
+]
 
 const PROBE = `
-import json, os, platform, sys
+import json, os, platform, sys, sysconfig
 from importlib.util import find_spec
 print(json.dumps({
   'executable': os.path.realpath(getattr(sys, '_base_executable', sys.executable)),
@@ -53,7 +60,9 @@ print(json.dumps({
   'version': platform.python_version(),
   'minor': '%d.%d' % sys.version_info[:2],
   'arch': platform.machine(),
-  'venv': bool(find_spec('venv') and find_spec('ensurepip'))
+  'venv': bool(find_spec('venv') and find_spec('ensurepip')),
+  'isStandard': sys.implementation.name == 'cpython' and sys.version_info.releaselevel == 'final'
+    and bool(find_spec('_ssl')) and not sysconfig.get_config_var('Py_GIL_DISABLED')
 }))`
 
 /** Runs a script, which prints JSON, with the packages of this Python. */
@@ -79,8 +88,12 @@ export async function minorOf(python: string): Promise<string | undefined> {
 
 /** Whether a version such as `3.11.7` is at least `OLDEST_PYTHON` and still a Python 3. */
 export function isAccepted(version: string): boolean {
+  return isAtLeast(version, OLDEST_PYTHON[1])
+}
+
+function isAtLeast(version: string, oldestMinor: number): boolean {
   const [major, minor] = version.split('.').map(Number)
-  return major === OLDEST_PYTHON[0] && (minor ?? 0) >= OLDEST_PYTHON[1]
+  return major === OLDEST_PYTHON[0] && (minor ?? 0) >= oldestMinor
 }
 
 /**
@@ -88,16 +101,25 @@ export function isAccepted(version: string): boolean {
  * @param preferred a path, name or version such as `3.12` to try instead of the usual commands
  * @throws EnvironmentError noPython or noVenv, with the command that helps
  */
-export async function findPython(preferred?: string): Promise<PythonInfo> {
+export async function findPython(preferred?: string, oldestMinor: number = OLDEST_PYTHON[1]): Promise<PythonInfo> {
   const candidates = preferred === undefined ? CANDIDATES : commandsOf(preferred)
   const seen: PythonInfo[] = []
   for (const candidate of candidates) {
     const info = await probePython(candidate)
     if (info === undefined) continue
-    if (isAccepted(info.version) && info.venv) return info
+    if (isAtLeast(info.version, oldestMinor) && info.venv) return info
     seen.push(info)
   }
   throw explain(seen, candidates)
+}
+
+/** The machine's own Python of a minor version, if it has one that runs jobs as those of other providers do. */
+export async function findOwnPython(minor: string): Promise<PythonInfo | undefined> {
+  for (const candidate of ['python3', '/usr/bin/python3', ...commandsOf(minor)]) {
+    const info = await probePython(candidate)
+    if (info?.minor === minor && info.venv && info.isStandard === true) return info
+  }
+  return undefined
 }
 
 function commandsOf(preferred: string): string[] {

@@ -13,6 +13,9 @@ export const RAY_VERSION = '2.60.0'
  */
 export const NUMPY_VERSION = '2.4.6'
 
+/** The Python that set-up installs on every distribution, so that all providers can share a job. */
+export const DEFAULT_PYTHON = '3.11'
+
 /** The oldest Python that is accepted, as [major, minor]. */
 export const OLDEST_PYTHON: readonly [number, number] = [3, 11]
 

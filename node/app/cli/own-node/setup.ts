@@ -20,7 +20,7 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   if (flags.remove === true) return await remove(invocation)
   if (flags.data === true) throw new UsageError('--data requires --remove', 'swarm setup --remove --data')
   const { config } = await findNode(flags, env)
-  const { installed, python } = await setUp(config.python)
+  const { installed, python } = await setUp(config)
   if (output.json) return printJson(output, { installed, python })
   if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)
   const what = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`

@@ -1,0 +1,120 @@
+/** Installs a Python from conda-forge beside the managed environments, for machines that lack that version. */
+import { existsSync } from 'node:fs'
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { machine } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { withFileLock } from '../../core/disk/file-lock.ts'
+import { command, lastLineOf, type Work } from './command.ts'
+import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
+import { LOCKED, PIP_INSTALL } from './install.ts'
+import { pipSettings } from './packages/pip-settings.ts'
+import { findPython, probePython, type PythonInfo } from './python.ts'
+
+/** The value of the setting `condaMirror` with which no Python is downloaded. */
+export const NO_MIRROR = 'none'
+
+/** The library of conda's tools pixi and rattler-build. One wheel for each architecture fits all Pythons from 3.10. */
+const RATTLER = `py-rattler==0.30.0 --hash=sha256:01f325df4a174af9f7ebdc286f2c8dcda71f9719d2c3a96c8d6768aa76714a6d --hash=sha256:30b3a85d4b722cf4337834ccc6d614484de10ae95cb84e00582531f09147ed0a`
+const OLDEST_FOR_RATTLER = 10
+
+const PROGRAM = fileURLToPath(new URL('conda_install.py', import.meta.url))
+
+/** The download is about 80 MB with rattler. */
+const LIMIT_MS = 30 * 60_000
+
+/** Where distributions keep the certificates that the system trusts. Sandboxes have these files too. */
+const CA_BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt']
+
+export interface StandaloneOptions extends Work {
+  /** The folder of the managed environments. */
+  root: string
+  /** The URL of a mirror of conda-forge, or `NO_MIRROR`. */
+  condaMirror?: string | undefined
+}
+
+/**
+ * Finds or installs the standalone Python of a minor version such as `3.11`.
+ * @throws EnvironmentError noStandalone
+ */
+export async function standalonePython(minor: string, options: StandaloneOptions): Promise<PythonInfo> {
+  const { root, condaMirror, onProgress, signal } = options
+  const name = `python-${minor}-${machine()}`
+  const find = (): Promise<PythonInfo | undefined> => probePython(join(root, name, 'bin', `python${minor}`))
+  const limit = AbortSignal.timeout(LIMIT_MS)
+  const work = async (): Promise<PythonInfo> => {
+    const ready = await find()
+    if (ready !== undefined) return ready
+    if (condaMirror === NO_MIRROR) throw new Error(`the setting condaMirror is ${NO_MIRROR}`)
+    await download(minor, name, { ...options, signal: AbortSignal.any([limit, ...(signal ? [signal] : [])]) })
+    const installed = await find()
+    if (installed === undefined) throw new Error('it does not start on this machine')
+    return installed
+  }
+  try {
+    const onWait = (pid: number): void => onProgress(`waiting for another process (${pid}) that installs this Python`)
+    return await withFileLock(join(root, `${name}.lock`), work, onWait, signal)
+  } catch (error) {
+    signal?.throwIfAborted()
+    const source = condaMirror === undefined || condaMirror === NO_MIRROR ? 'conda-forge' : condaMirror
+    const why = limit.aborted ? `it took more than ${LIMIT_MS / 60_000} minutes` : lastLineOf(error)
+    throw new EnvironmentError(
+      EnvironmentErrorCode.noStandalone,
+      `Python ${minor} could not be installed from ${source}: ${why}`,
+      { cause: error }
+    )
+  }
+}
+
+async function download(minor: string, name: string, options: StandaloneOptions): Promise<void> {
+  const { root, condaMirror = 'conda-forge', onProgress, signal } = options
+  // The next build of an environment removes such a folder if its process was killed.
+  const scratch = join(root, `.building-${process.pid}-${name}`)
+  const [folder, target] = [join(scratch, 'python'), join(root, name)]
+  try {
+    await rm(scratch, { recursive: true, force: true })
+    await mkdir(scratch, { recursive: true })
+    onProgress(`installing rattler, which downloads Python ${minor}`)
+    const python = await installRattler(scratch, signal)
+    // An owner who needs a proxy may have told only pip about it.
+    const proxy = (await pipSettings({ python }, process.env)).env['PIP_PROXY']
+    const env = proxy === undefined ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }
+    onProgress(`looking up Python ${minor} in ${condaMirror}`)
+    // From 3.13 the channel also has builds without the GIL, for which Ray has no wheels.
+    const specs = [
+      `python ${minor}.* ${Number(minor.split('.')[1]) < 13 ? '*_cpython' : `*_cp${minor.replace('.', '')}`}`
+    ]
+    const onLine = (line: string): void => {
+      if (line.startsWith('downloading ')) onProgress(line)
+    }
+    const args = ['-I', '-u', PROGRAM, condaMirror, folder, target, join(scratch, 'cache'), ...specs]
+    await command(python, args, { onLine, env, signal })
+    await trustSystemCertificates(folder)
+    await command('sync', ['-f', folder], { signal })
+    await rm(target, { recursive: true, force: true })
+    await rename(folder, target)
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
+/** Returns a Python that has rattler. */
+async function installRattler(scratch: string, signal: AbortSignal | undefined): Promise<string> {
+  const { executable } = await findPython(undefined, OLDEST_FOR_RATTLER)
+  const [venv, list] = [join(scratch, 'rattler'), join(scratch, 'rattler.txt')]
+  const python = join(venv, 'bin', 'python')
+  await writeFile(list, RATTLER)
+  await command(executable, ['-I', '-m', 'venv', venv], { signal })
+  await command(python, [...PIP_INSTALL, '--no-compile', ...LOCKED, list], { signal })
+  return python
+}
+
+/** conda's own list of authorities is never updated, and lacks those that the owner added to the system. */
+async function trustSystemCertificates(folder: string): Promise<void> {
+  const bundle = CA_BUNDLES.find((path) => existsSync(path))
+  if (bundle === undefined) return
+  const own = join(folder, 'ssl', 'cert.pem')
+  await mkdir(join(folder, 'ssl'), { recursive: true, mode: 0o755 })
+  await rm(own, { force: true })
+  await symlink(bundle, own)
+}
