@@ -1,11 +1,13 @@
 /** The certificate with which other machines open the page. Nobody has signed it, so a browser asks once whether it is right. */
 import { X509Certificate } from 'node:crypto'
 import { execFile } from 'node:child_process'
-import { mkdir, readFile, rm } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { SwarmError } from '../../../protocol/errors.ts'
+import { syncTree } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 const DAYS = 365
 /** With less time left, a new one is made. */
@@ -22,7 +24,7 @@ export async function certificateFor(host: string, folder: string): Promise<Cert
   const known = await read(folder).catch(() => undefined)
   if (known !== undefined && fits(known.cert, host)) return known
   await rm(folder, { recursive: true, force: true })
-  await mkdir(folder, { recursive: true, mode: 0o700 })
+  await makeFolder(folder, 0o700)
   const name = `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`
   const words = [
     'req',
@@ -45,6 +47,7 @@ export async function certificateFor(host: string, folder: string): Promise<Cert
       `subjectAltName=${name}`,
       ...files
     ])
+    await syncTree(folder)
     return await read(folder)
   } catch (cause) {
     const message = 'openssl is needed to create a certificate: install it, for example with `apt-get install openssl`'

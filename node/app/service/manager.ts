@@ -1,12 +1,15 @@
 /** Installs and removes the service of a node with what this machine has for that: systemd, or launchd on macOS. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { launchdAgent, type ServiceOptions, systemdUnit } from './files.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
+import { replaceFileSync } from '../../core/disk/replace-file.ts'
+import { syncTree } from '../../core/disk/sync.ts'
 
 /** A service could not be installed or removed. The message says what to do instead. */
 export class ServiceError extends SwarmError {
@@ -110,8 +113,8 @@ export class Service {
    */
   async install(options: ServiceOptions, start: boolean): Promise<void> {
     this.#throwWithoutManager(options)
-    mkdirSync(dirname(this.file), { recursive: true })
-    writeFileSync(this.file, this.text(options), { mode: 0o644 })
+    makeFolderSync(dirname(this.file), 0o777)
+    replaceFileSync(this.file, this.text(options), { mode: 0o644 })
     if (this.#isMac) {
       await this.#machine.run('launchctl', ['enable', this.#target])
       if (!start) return
@@ -126,6 +129,8 @@ export class Service {
     }
     await this.#systemctl('daemon-reload')
     await this.#systemctl('enable', this.name)
+    // Systemd does not sync the link that enables the unit.
+    await syncTree(dirname(this.file))
     // Without this, a user's services end at the logout and begin at the login.
     if (!this.#isSystem) await this.#machine.run('loginctl', ['enable-linger'])
     if (start) await this.#systemctl('start', this.name)

@@ -46,5 +46,5 @@ export function writeNote(folder: string, note: CopyNote): void {
 
 /** Other processes may read the file at this moment. */
 export function writeStamps(folder: string, stamps: Stamps): void {
-  replaceFileSync(join(folder, STAMPS), JSON.stringify(stamps), { mode: 0o644 })
+  replaceFileSync(join(folder, STAMPS), JSON.stringify(stamps), { mode: 0o644, isDurable: false })
 }

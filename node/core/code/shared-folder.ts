@@ -14,6 +14,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isAlive as isPidAlive, withFileLock } from '../disk/file-lock.ts'
 import { identify, isAlive } from '../../machine/privileged/host/process-table.ts'
+import { moveIntoPlace } from '../disk/sync.ts'
 
 /** What is kept in the folders of one place. */
 export interface Content {
@@ -63,7 +64,7 @@ async function make(place: string, content: Content): Promise<string> {
   for (let number = 0; ; number++) {
     const folder = join(place, String(number))
     try {
-      renameSync(next, folder)
+      await moveIntoPlace(next, folder)
       return folder
     } catch (error) {
       if (!['ENOTEMPTY', 'EEXIST'].includes(codeOf(error))) throw error

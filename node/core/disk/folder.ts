@@ -1,8 +1,9 @@
-/** Makes folders on this machine. */
+/** Makes folders on this machine. They are there after a power cut, like the files that are synced in them. */
 import { mkdirSync, statSync } from 'node:fs'
 import { access, constants, mkdir, rmdir, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { NodeError, NodeErrorCode } from '../errors.ts'
+import { syncToDisk, syncToDiskSync } from './sync.ts'
 
 /** How often a folder is tried that vanishes each time, or whose parent does. */
 const MAX_TRIES = 20
@@ -18,6 +19,7 @@ export async function makeFolder(path: string, mode?: number): Promise<void> {
     if (dirname(path) !== path) await makeFolder(dirname(path), mode)
     try {
       await mkdir(path, { mode })
+      await syncToDisk(dirname(path))
     } catch (error) {
       // Another process may have made it in the meantime. Or `checkResultFolder` has removed the parent again, for
       // another job whose results come there too, and a third job may have made that parent anew since.
@@ -34,6 +36,7 @@ export function makeFolderSync(path: string, mode: number): void {
   if (dirname(path) !== path) makeFolderSync(dirname(path), mode)
   try {
     mkdirSync(path, { mode })
+    syncToDiskSync(dirname(path))
   } catch (error) {
     if (!isThere()) throw error
   }

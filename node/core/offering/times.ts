@@ -3,10 +3,12 @@
  * already are no concern of this file.
  */
 import { readFileSync, rmSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { NodeError, NodeErrorCode } from '../errors.ts'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { type HourRange, hoursAt, parseHours } from './hours.ts'
 import { momentText } from './moment.ts'
+import { syncToDiskSync } from '../disk/sync.ts'
 
 /** Why the machine takes no jobs for now, as its owner wants it. Without `untilAt` this ends when the owner says so. */
 export interface Closed {
@@ -58,8 +60,11 @@ export class OfferTimes {
   }
 
   resume(): void {
+    if (this.#pause === undefined) return
+    const { file } = this.#options
     this.#pause = undefined
-    rmSync(this.#options.file, { force: true })
+    rmSync(file, { force: true })
+    syncToDiskSync(dirname(file))
   }
 
   /** Undefined if jobs are taken now. */

@@ -49,6 +49,9 @@ export function createDatabase(location: string): Database {
   return new Level<string, Uint8Array>(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
 }
 
+/** Options for a write to one section that has to be on the disk when it resolves. */
+export const SYNCED = { keyEncoding: 'utf8', sync: true } as const
+
 export type Change = BatchOperation<Database, string, Uint8Array>
 
 /**

@@ -121,7 +121,7 @@ export function readSeries(file: string, sinceAt: number, now: number): Map<stri
 
 export function saveSeries(file: string, series: ReadonlyMap<string, UsageSeries>): void {
   try {
-    replaceFileSync(file, `${JSON.stringify(Object.fromEntries(series))}\n`)
+    replaceFileSync(file, `${JSON.stringify(Object.fromEntries(series))}\n`, { isDurable: false })
   } catch {
     // On a full disk, only the curves would be lost.
   }

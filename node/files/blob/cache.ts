@@ -4,7 +4,7 @@
  * bitfield `have`, and its files by index. Files are written in place, so a complete one can be linked into a lease and
  * served without a copy.
  */
-import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
+import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
@@ -12,6 +12,9 @@ import { CachedBlob, diskBytesOf } from './cached-blob.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, openManifest } from './manifest.ts'
 import { Queue } from '../../core/turns.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { syncToDisk, syncTree } from '../../core/disk/sync.ts'
 
 const MIB = 1024 * 1024
 /** Jobs need room for their own data sets. */
@@ -60,7 +63,7 @@ export class BlobCache {
 
   /** Finds the blobs from before a restart, deletes everything else, and shrinks to the limit. */
   async open(): Promise<void> {
-    await mkdir(this.dir, { recursive: true, mode: 0o700 })
+    await makeFolder(this.dir, 0o700)
     for (const name of await readdir(this.dir)) {
       const [, digest = '', diskBytes = ''] = FOLDER.exec(name) ?? []
       const found = digest === '' ? undefined : await stat(join(this.dir, name, 'manifest')).catch(() => undefined)
@@ -159,12 +162,15 @@ export class BlobCache {
       for (const [file, { path }] of manifest.files.entries())
         if (!blob.hasFile(file)) await blob.takeFile(file, join(folder, path))
       await blob.save()
+      // This may be the only copy from now on.
+      await syncTree(this.#folder(digest, diskBytesOf(manifest)))
+      await syncToDisk(this.dir)
       await this.#changes.run(async () => {
         const entry = this.#entries.get(digest)!
         const keptBytes = this.#keptBytes() - (isKept(entry) ? entry.diskBytes : 0)
         if (keptBytes + entry.diskBytes > MAX_KEPT_SHARE * this.maxBytes)
           throw full(entry.diskBytes, keptBytes, MAX_KEPT_SHARE * this.maxBytes, 'results that later jobs need')
-        await writeFile(join(this.#folder(digest, entry.diskBytes), KEPT), String(untilAt), { mode: 0o600 })
+        await replaceFile(join(this.#folder(digest, entry.diskBytes), KEPT), String(untilAt))
         entry.keptUntilAt = untilAt
       })
     } finally {

@@ -257,7 +257,7 @@ export class CachedBlob implements Holding, ChunkTarget {
 
   async #save(): Promise<void> {
     const { bytes } = this.have.copy()
-    await replaceFile(join(this.#folder, 'have'), Buffer.concat([await thisBoot(), bytes]))
+    await replaceFile(join(this.#folder, 'have'), Buffer.concat([await thisBoot(), bytes]), { isDurable: false })
   }
 
   /** Refuses new reads and writes, waits for running ones, and records the chunks. */

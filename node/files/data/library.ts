@@ -16,7 +16,7 @@ import {
   openManifest,
   sealManifest
 } from '../blob/manifest.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, SYNCED } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
 import { type FileStamp, type FoundFile, sameStamp, scan } from './scan.ts'
@@ -63,7 +63,7 @@ export class DataLibrary {
       )
     await this.hash(path)
     const named = { name, path, addedAt: wallMs }
-    await this.#section.put(`name ${name}`, Buffer.from(JSON.stringify(named)))
+    await this.#section.put(`name ${name}`, Buffer.from(JSON.stringify(named)), SYNCED)
     this.#names.set(name, named)
     return named
   }
@@ -94,7 +94,10 @@ export class DataLibrary {
     const keys: string[] = [`name ${name}`]
     for (const file of await this.#filesBelow(root))
       if (!kept.some((other) => isBelow(file, other))) keys.push(`file ${file}`)
-    await this.#section.batch(keys.map((key) => ({ type: 'del' as const, key })))
+    await this.#section.batch(
+      keys.map((key) => ({ type: 'del' as const, key })),
+      SYNCED
+    )
   }
 
   /**

@@ -2,11 +2,12 @@
  * The registry logins that commands have given to this node, by repository. Those from a file such as Docker's `config.json`
  * are stored, since services go on after a restart. Those from a credential helper stay in memory.
  */
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { StoredTokens } from '../web/stored-tokens.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 import { type Login, parseLogin } from './login.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
 
 /** Version 0.3.0 stored all logins in it, without saying which came from a helper. */
 const EARLIER_FILE = 'logins.json'
@@ -40,7 +41,7 @@ export class GivenLogins {
       this.#inMemory.set(repository, text)
       this.#stored.delete(repository)
     } else {
-      mkdirSync(this.#dir, { recursive: true, mode: 0o700 })
+      makeFolderSync(this.#dir, 0o700)
       this.#stored.set(repository, text)
       this.#inMemory.delete(repository)
     }

@@ -3,7 +3,7 @@
  * files where on the disk these lie. Tar archives that it has unpacked or built stay here too until no job needs them.
  */
 import { randomUUID } from 'node:crypto'
-import { mkdir, readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises'
+import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -12,6 +12,8 @@ import { readJson } from '../../core/text/json.ts'
 import { type Manifest, openManifest } from '../blob/manifest.ts'
 import type { PlacedFile } from '../data/in-place.ts'
 import type { ImageConfig } from './image-manifest.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 const LIST = '.list'
 const PLACES = '.json'
@@ -90,7 +92,7 @@ export class StoredImages {
     try {
       const { list, placed } = await work(fresh)
       const file = this.#path(list.digest, TAR)
-      await rename(fresh, file)
+      await moveIntoPlace(fresh, file)
       const stored = {
         list,
         placed: { ...placed, files: placed.files.map((each) => ({ ...each, file })) }
@@ -131,7 +133,7 @@ export class StoredImages {
   }
 
   async #make(): Promise<void> {
-    await mkdir(this.#dir, { recursive: true, mode: 0o700 })
+    await makeFolder(this.#dir, 0o700)
   }
 
   #path(digest: Digest, ending: string): string {

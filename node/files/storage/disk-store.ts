@@ -5,7 +5,7 @@
  * stays in the index and is reported as missing.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { JobApiRefusal } from '../job-api/route.ts'
@@ -13,6 +13,8 @@ import { keysOf, type StorageEntry, type StorageOp, type StorageVersion } from '
 import { spareDisk, storageClosed, writeBody } from './object-writer.ts'
 import { IndexFile } from './index-file.ts'
 import { Queue } from '../../core/turns.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /** Most entries in one storage. A checkpoint of a sharded model has some hundreds of files. */
 export const MAX_ENTRIES = 20_000
@@ -69,7 +71,7 @@ export class DiskStore {
    */
   static async open(dir: string): Promise<DiskStore> {
     const store = new DiskStore(dir)
-    await mkdir(join(dir, 'objects'), { recursive: true, mode: 0o700 })
+    await makeFolder(join(dir, 'objects'), 0o700)
     await rm(join(dir, 'tmp'), { recursive: true, force: true })
     await mkdir(join(dir, 'tmp'), { mode: 0o700 })
     await store.#load()
@@ -204,7 +206,7 @@ export class DiskStore {
       if (sha256 !== undefined && written.sha256 !== sha256)
         throw new JobApiRefusal(400, `these bytes are not ${sha256}`)
       return await this.#moves.run(async () => {
-        if (!this.has(written.sha256)) await rename(file, this.path(written.sha256))
+        if (!this.has(written.sha256)) await moveIntoPlace(file, this.path(written.sha256))
         return this.#hold(written)
       })
     } finally {

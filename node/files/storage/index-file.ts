@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { syncToDisk } from '../../core/disk/replace-file.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
 import { isEntry, isOp, isVersion, keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 
 const NAME = 'index.ndjson'

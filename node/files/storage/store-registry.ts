@@ -2,13 +2,15 @@
  * The stores on this node's disk, one for each job. They are in use while a lease of the job runs. Afterwards they stay
  * for as long as the job's result is kept, so that a later attempt of the job can continue from them.
  */
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { DiskStore } from './disk-store.ts'
 import { readJson } from '../../core/text/json.ts'
 import { Turns } from '../../core/turns.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /** What is recorded about a store beside its content, in `note.json`. */
 export interface StoreNote {
@@ -132,13 +134,13 @@ export class StoreRegistry {
   async #begin(job: JobId, about: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
     // A store that could not be closed or deleted cleanly is opened as it is: it finds out itself which objects are
     // missing.
-    await mkdir(join(this.#dir, job), { recursive: true, mode: 0o700 })
+    await makeFolder(join(this.#dir, job), 0o700)
     await this.#write(job, { ...about, usedAt: this.#clock.wallMs() })
     return await DiskStore.open(join(this.#dir, job))
   }
 
   async #write(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreNote): Promise<void> {
     const note = JSON.stringify({ requester, retentionMs, usedAt, bytes })
-    await writeFile(join(this.#dir, job, 'note.json'), note, { mode: 0o600 })
+    await replaceFile(join(this.#dir, job, 'note.json'), note)
   }
 }

@@ -2,12 +2,14 @@
  * Files named by their SHA-256: archives, outputs and logs. Each is owned by one or more attempts of jobs, and deleted
  * with its last owner. A download is written to `NAME.part`, so that it can be continued, after a restart too.
  */
-import { copyFile, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { copyFile, link, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Turns } from '../../core/turns.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
+import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /** Parts of downloads that nobody has continued for this long are deleted. */
 const PART_RETENTION_MS = 86_400_000
@@ -38,7 +40,7 @@ export class BlobStore {
    * bytes that were not on the disk yet.
    */
   async open(wallMs: number): Promise<void> {
-    await mkdir(this.dir, { recursive: true, mode: 0o700 })
+    await makeFolder(this.dir, 0o700)
     for await (const [key, value] of this.#section.iterator()) {
       const [sha256 = '', owner = ''] = key.split(' ')
       const owned = JSON.parse(Buffer.from(value).toString()) as Owned
@@ -69,7 +71,7 @@ export class BlobStore {
   /** Moves a file into the store. The caller knows its digest. */
   async adopt(file: string, blob: Blob, owner: string, wallMs: number): Promise<void> {
     await this.#turns.take(blob.sha256, async () => {
-      await rename(file, this.path(blob.sha256))
+      await moveIntoPlace(file, this.path(blob.sha256))
       await this.#own(blob, owner, wallMs)
     })
   }
@@ -84,7 +86,6 @@ export class BlobStore {
       if (this.sizeOf(blob.sha256, owner) !== undefined) return
       const part = join(this.dir, `${blob.sha256}.${owner.replaceAll('/', '.')}.part`)
       await fetch(part)
-      await syncFile(part)
       await this.adopt(part, blob, owner, wallMs)
     })
   }
@@ -97,6 +98,7 @@ export class BlobStore {
       await link(file, path).catch(async (error: NodeJS.ErrnoException) => {
         if (error.code !== 'EEXIST') await copyFile(file, path)
       })
+      await syncAll(this.dir, [path, this.dir])
       await this.#own(blob, owner, wallMs)
     })
     return blob
@@ -105,7 +107,7 @@ export class BlobStore {
   async #own(blob: Blob, owner: string, wallMs: number): Promise<void> {
     const owned = { sizeBytes: blob.sizeBytes, sinceAt: wallMs }
     this.#setOwner(blob.sha256, owner, owned)
-    await this.#section.put(`${blob.sha256} ${owner}`, Buffer.from(JSON.stringify(owned)))
+    await this.#section.put(`${blob.sha256} ${owner}`, Buffer.from(JSON.stringify(owned)), SYNCED)
   }
 
   /** Drops one file that this owner has. */
@@ -143,9 +145,4 @@ export class BlobStore {
       await this.#section.del(`${sha256} ${owner}`)
     })
   }
-}
-
-async function syncFile(file: string): Promise<void> {
-  await using handle = await open(file, 'r+')
-  await handle.datasync()
 }

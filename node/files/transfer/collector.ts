@@ -4,7 +4,7 @@
  */
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../protocol/limits.ts'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { appendFile, mkdir, rm, stat, truncate } from 'node:fs/promises'
+import { appendFile, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -15,6 +15,8 @@ import type { JobRecord, LogPart } from './job-files.ts'
 import { copyLogFile } from './log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog } from './output-folder.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -177,8 +179,12 @@ export class Collector {
   /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */
   async #copyLog(file: string, record: JobRecord, outputs: readonly Output[]): Promise<void> {
     const { output, logName, hasLogMarks = false } = record
-    await mkdir(output, { recursive: true })
-    if (logName !== undefined) return await copyLogFile(file, join(output, logName), hasLogMarks)
+    await makeFolder(output)
+    await syncToDisk(file)
+    if (logName !== undefined) {
+      await copyLogFile(file, join(output, logName), hasLogMarks)
+      return await syncToDisk(join(output, logName))
+    }
     const folders = outputs.map((each) => outputFolderName(each, outputs))
     await this.#options.files.save({ ...record, logName: await placeLog(file, output, folders, hasLogMarks) })
   }

@@ -2,16 +2,18 @@
  * What a requester stores of its jobs: what the user asked for (section `jobs` of the store), the program's variables
  * (a file with mode 0600 that is deleted at the job's end), and its log. The store contains no secrets.
  */
-import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { JobData } from '../data/own-sets.ts'
 import type { JobImage } from '../images/own-images.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, SYNCED } from '../../core/store/database.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
 import { LiveLog } from './live-log.ts'
 import { unmarkedSize } from './log-marks.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /** How the command line was asked for a job, without the values of variables. It is kept, so that `job again` can repeat it. */
 export interface JobRecipe {
@@ -111,17 +113,17 @@ export class JobFiles {
 
   /** Stores what the job's state machine does not know, before the job is submitted. */
   async create(record: JobRecord, env: Record<string, string>, notify?: readonly string[]): Promise<void> {
-    await mkdir(join(this.#dir, record.job), { recursive: true, mode: 0o700 })
-    await writeFile(this.#file(record.job, ENV), JSON.stringify(env), { mode: 0o600 })
-    // Web addresses often hold a secret, so they are kept as the variables are.
-    if (notify !== undefined) await writeFile(this.#file(record.job, NOTIFY), JSON.stringify(notify), { mode: 0o600 })
+    await makeFolder(join(this.#dir, record.job), 0o700)
     await writeFile(this.logFile(record.job), '', { flag: 'a', mode: 0o600 })
+    await replaceFile(this.#file(record.job, ENV), JSON.stringify(env))
+    // Web addresses often hold a secret, so they are kept as the variables are.
+    if (notify !== undefined) await replaceFile(this.#file(record.job, NOTIFY), JSON.stringify(notify))
     await this.save(record)
   }
 
   async save(record: JobRecord): Promise<void> {
     this.#records.set(record.job, record)
-    await this.#section.put(record.job, Buffer.from(JSON.stringify(record)))
+    await this.#section.put(record.job, Buffer.from(JSON.stringify(record)), SYNCED)
   }
 
   get(job: JobId): JobRecord | undefined {

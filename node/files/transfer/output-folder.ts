@@ -1,10 +1,12 @@
 /** The folder that a provider's output is unpacked into, on the requester's disk. */
-import { constants, cp, lstat, mkdir, open, rename, rm } from 'node:fs/promises'
+import { constants, cp, lstat, open, rm } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { Turns } from '../../core/turns.ts'
 import { LOG_NAME } from './job-files.ts'
 import { copyLogFile } from './log-marks.ts'
+import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /**
  * Files in a result that name what is missing from it. The packer (`pack.py`) writes them, or the provider if packing
@@ -120,6 +122,7 @@ export async function placeLog(
     const logName = nthName(number, name, ext)
     try {
       await copyLogFile(file, join(parent, logName), hasMarks, true)
+      await syncAll(parent, [join(parent, logName), parent])
       return logName
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
@@ -189,12 +192,13 @@ export async function fillFresh<T extends object>(
 ): Promise<T & { folder: string }> {
   const partial = join(parent, `.${name}.unpacking`)
   return await turns.take(partial, async () => {
-    await mkdir(parent, { recursive: true })
+    await makeFolder(parent)
     let folder = join(parent, nthName(first, name))
     for (let next = first + 1; await exists(folder); next++) folder = join(parent, nthName(next, name))
     await rm(partial, { recursive: true, force: true })
     const filled = await fill(partial)
-    await rename(partial, folder)
+    // Its providers delete their copies once it is here.
+    await moveIntoPlace(partial, folder)
     return { ...filled, folder }
   })
 }

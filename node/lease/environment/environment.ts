@@ -2,10 +2,10 @@
  * Finds or builds the managed Python environment: a folder with exact versions of `ray[default]` and numpy. It is built
  * once in the user's data folder. Every sandbox of every node of this user then sees it, read-only.
  */
-import { mkdir, readFile, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../core/config/paths.ts'
-import { command, type Progress, type Work } from './command.ts'
+import { type Progress, type Work } from './command.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { install, relocate } from './install.ts'
 import { isAlive, withFileLock } from '../../core/disk/file-lock.ts'
@@ -13,6 +13,7 @@ import { findOwnPython, findPython, minorOf, type PythonEnvironment, type Python
 import { LOCKED_PYTHONS, lockTag } from './python-lock.ts'
 import { standalonePython } from './standalone.ts'
 import { DEFAULT_PYTHON, environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /** Describes an environment, and shows that it is complete. */
 const STAMP_FILE = 'swarm-environment.json'
@@ -135,10 +136,8 @@ async function build(root: string, key: string, python: PythonInfo, work: Work):
       numpyVersion: NUMPY_VERSION
     }
     await writeFile(join(temporary, STAMP_FILE), `${JSON.stringify(environment, undefined, 2)}\n`)
-    // Otherwise a power cut could leave an environment that counts as complete and has empty files.
-    await command('sync', ['-f', temporary], { signal: work.signal })
     await rm(target, { recursive: true, force: true })
-    await rename(temporary, target)
+    await moveIntoPlace(temporary, target)
     return environment
   } finally {
     await rm(temporary, { recursive: true, force: true })

@@ -2,7 +2,7 @@
  * Builds the managed environment: makes a venv, installs the locked packages, and checks that they can be imported. pip
  * installs uv first, and uv the others.
  */
-import { lstat, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { command, type Progress, type Work } from './command.ts'
 import type { PythonEnvironment, PythonInfo } from './python.ts'
@@ -13,6 +13,7 @@ import { isLocked, LOCK_FILE } from './python-lock.ts'
 import { hasSshPackage, SSH_REQUIREMENT, sshPackageFolder } from './ssh-package.ts'
 import { uvEnvironment } from './packages/uv.ts'
 import { NUMPY_VERSION, RAY_VERSION, REQUIREMENTS } from './versions.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /**
  * Makes a complete environment in `folder`, which must not exist yet.
@@ -53,7 +54,7 @@ export async function installSshPackage(environment: PythonEnvironment, onProgre
     await writeFile(list, SSH_REQUIREMENT)
     await command(environment.python, [...PIP_INSTALL, '--target', building, ...LOCKED, list])
     await rm(list)
-    await rename(building, folder)
+    await moveIntoPlace(building, folder)
   } catch (error) {
     // Another process may have been faster.
     if (!hasSshPackage(environment)) throw error

@@ -1,6 +1,6 @@
 /** Installs a Python from conda-forge beside the managed environments, for machines that lack that version. */
 import { existsSync } from 'node:fs'
-import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { machine } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +10,7 @@ import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { LOCKED, PIP_INSTALL } from './install.ts'
 import { pipSettings } from './packages/pip-settings.ts'
 import { findPython, probePython, type PythonInfo } from './python.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /** The value of the setting `condaMirror` with which no Python is downloaded. */
 export const NO_MIRROR = 'none'
@@ -90,9 +91,8 @@ async function download(minor: string, name: string, options: StandaloneOptions)
     const args = ['-I', '-u', PROGRAM, condaMirror, folder, target, join(scratch, 'cache'), ...specs]
     await command(python, args, { onLine, env, signal })
     await trustSystemCertificates(folder)
-    await command('sync', ['-f', folder], { signal })
     await rm(target, { recursive: true, force: true })
-    await rename(folder, target)
+    await moveIntoPlace(folder, target)
   } finally {
     await rm(scratch, { recursive: true, force: true })
   }

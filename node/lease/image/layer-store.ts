@@ -7,7 +7,7 @@
  *     sizes/KEY         the size of a layer in bytes; its modification time is that of the last use
  */
 import { createHash, randomUUID } from 'node:crypto'
-import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
@@ -197,7 +197,7 @@ export class LayerStore {
       this.#reservedBytes -= maxBytes
     }
     await this.#changes.run(async () => {
-      await writeFile(join(dir, 'sizes', key), String(sizeBytes))
+      await replaceFile(join(dir, 'sizes', key), String(sizeBytes))
       this.#layers.set(key, { sizeBytes, usedAt: Date.now(), holders: new Set() })
     })
   }

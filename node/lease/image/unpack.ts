@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
 import { createReadStream, readFileSync } from 'node:fs'
-import { lstat, mkdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import { lstat, mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Duplex, PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -10,6 +10,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 const OF_LAYER = readFileSync(new URL('unpack.py', import.meta.url), 'utf8')
 const OF_PACKAGES = readFileSync(new URL('unpack_packages.py', import.meta.url), 'utf8')
@@ -98,7 +99,7 @@ export async function unpackLayer(
     if (!(await lstat(made)).isDirectory())
       throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it produced no directory`)
     await privileged.adopt(made)
-    await rename(made, target)
+    await moveIntoPlace(made, target)
     return sizeOf(output)
   } finally {
     await privileged.destroy(build)

@@ -7,17 +7,7 @@ import {
   sign as signData,
   verify as verifyData
 } from 'node:crypto'
-import {
-  chmodSync,
-  closeSync,
-  fsyncSync,
-  linkSync,
-  openSync,
-  readFileSync,
-  statSync,
-  unlinkSync,
-  writeFileSync
-} from 'node:fs'
+import { chmodSync, linkSync, readFileSync, statSync, unlinkSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { privateKeyFromProtobuf, privateKeyFromRaw, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
@@ -27,6 +17,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { IdentityError, reasonOf } from './errors.ts'
+import { syncToDiskSync } from '../../core/disk/sync.ts'
 
 /** `privateKey` is in the form of libp2p. */
 export interface Identity {
@@ -118,9 +109,7 @@ function writeOnce(file: string, bytes: Uint8Array): void {
   } finally {
     unlinkSync(beside)
   }
-  const folder = openSync(dirname(file), 'r')
-  fsyncSync(folder)
-  closeSync(folder)
+  syncToDiskSync(dirname(file))
 }
 
 /** Most public keys that stay parsed. Each takes about 1 KiB. */

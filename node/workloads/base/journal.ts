@@ -9,7 +9,9 @@ import {
   openSync,
   readFileSync
 } from 'node:fs'
+import { dirname } from 'node:path'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
+import { syncToDiskSync } from '../../core/disk/sync.ts'
 
 export class Journal {
   readonly file: string
@@ -44,6 +46,7 @@ export class Journal {
       try {
         appendFileSync(open, `${line}\n`)
         fdatasyncSync(open)
+        if (size === 0) syncToDiskSync(dirname(this.file))
       } catch (error) {
         // An incomplete line would make the next one unreadable.
         ftruncateSync(open, size)

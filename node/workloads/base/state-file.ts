@@ -33,7 +33,7 @@ export class StateFile<State> {
   async save(state: State): Promise<void> {
     try {
       await makeFolder(dirname(this.file), 0o700)
-      await replaceFile(this.file, `${JSON.stringify(state, undefined, 2)}\n`, { isDurable: true })
+      await replaceFile(this.file, `${JSON.stringify(state, undefined, 2)}\n`)
     } catch (error) {
       throw inWords(this.file, error as Error)
     }

@@ -5,7 +5,7 @@
 import { rmSync } from 'node:fs'
 import { readdir, readFile, rename, rm, rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { syncToDisk } from '../../core/disk/replace-file.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
 import type { PackedArchive, PackOptions } from '../../files/archive/pack.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'

@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { linesOf } from './lines.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
 
 /** How soon it is tried again on a full disk. */
 const RETRY_MS = 1000
@@ -80,6 +81,7 @@ export class ResultFile {
       if ((await file.stat()).size > this.#size) await file.truncate(this.#size)
       await file.writeFile(bytes)
       await file.datasync()
+      if (this.#size === 0) await syncToDisk(dirname(this.path))
       this.#size += bytes.length
       return true
     } catch {

@@ -3,13 +3,14 @@
  * `file.json` and the content in `data.jsonl`. Fine-tuning jobs read the content as a data set, and batches line by line.
  */
 import { randomBytes } from 'node:crypto'
-import { readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDiskFull, usableBytes } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { readJson } from '../../core/text/json.ts'
 import { RefusedError } from '../base/api-errors.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 const GIB = 1024 * 1024 * 1024
 /** All files of the programs of this machine together, and those of each other key. */
@@ -118,7 +119,7 @@ export class ClientFiles {
       ...(owner === '' ? {} : { owner })
     }
     await writeFile(join(draft, 'file.json'), JSON.stringify(record), { mode: 0o600 })
-    await rename(draft, join(this.#root, id))
+    await moveIntoPlace(draft, join(this.#root, id))
     return shown(record)
   }
 

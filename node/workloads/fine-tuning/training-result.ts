@@ -3,6 +3,7 @@ import { copyFile, lstat, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { syncTree } from '../../core/disk/sync.ts'
 
 const Loss = z.number().nullable()
 const ResultSchema = z.object({
@@ -47,6 +48,7 @@ export async function takeAdapter(from: string, into: string): Promise<boolean> 
   if (!files.some(({ name }) => WEIGHTS.test(name))) return false
   await makeFolder(into, 0o700)
   for (const { name } of files) await copyFile(join(from, name), join(into, name))
+  await syncTree(into)
   return true
 }
 

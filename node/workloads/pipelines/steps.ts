@@ -1,5 +1,5 @@
 /** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
-import { readdir, rename, rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
@@ -19,6 +19,7 @@ import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { viewOf } from './view.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 export interface StepsOptions {
   node: StepRunOptions['node']
@@ -200,7 +201,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         }
         const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
         await makeFolder(join(this.root, name, 'programs'), 0o700)
-        await rename(file, this.#archive(name, archive))
+        await moveIntoPlace(file, this.#archive(name, archive))
         for (const one of [...left, ...(await outputNote(dir, output))]) leftOut.add(one)
         const { env, map } = step
         const given = [...Object.values(env), ...(map?.inputs ?? [])]

@@ -2,7 +2,7 @@
  * Makes the Python environment with Optuna for searchers when a study first needs it. It lies beside the managed environment
  * of jobs, and all nodes of a user share it.
  */
-import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { execa, type ExecaError } from 'execa'
 import { defaultDataDir } from '../../core/config/paths.ts'
@@ -11,6 +11,7 @@ import { EnvironmentError, EnvironmentErrorCode } from '../../lease/environment/
 import { withFileLock } from '../../core/disk/file-lock.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { NUMPY_VERSION } from '../../lease/environment/versions.ts'
+import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /** The version for which `npm run bench:tune` was measured. */
 export const OPTUNA_VERSION = '5.0.0'
@@ -86,7 +87,7 @@ async function build(
     const flags = '--no-input --disable-pip-version-check --retries 2 --progress-bar off --only-binary=:all:'.split(' ')
     await run(interpreter, ['-I', '-m', 'pip', 'install', ...flags, ...PACKAGES], signal)
     await rm(join(root, key), { recursive: true, force: true })
-    await rename(folder, join(root, key))
+    await moveIntoPlace(folder, join(root, key))
     return join(root, key, 'bin', 'python')
   } finally {
     // Processes that pip had started may still write for a moment.

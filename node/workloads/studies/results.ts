@@ -1,10 +1,11 @@
 /** Writes the results of a study: its picture, its tables and its best trial. */
-import { mkdir, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { studyPicture } from './plot.ts'
 import { studyCsv, studyMarkdown } from './tables.ts'
 import type { StudyView } from './view.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
 
 /** A disk notes times by a clock that can be so much behind. */
 const TICK_MS = 10
@@ -26,6 +27,6 @@ export async function writeResults(view: StudyView): Promise<void> {
     ['study.md', studyMarkdown(view)],
     ['best.json', `${JSON.stringify(best ?? null, undefined, 2)}\n`]
   ]
-  await mkdir(view.output, { recursive: true })
+  await makeFolder(view.output)
   for (const [name, text] of files) await replaceFile(join(view.output, name), text, { mode: 0o644 })
 }

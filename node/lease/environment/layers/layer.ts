@@ -3,7 +3,7 @@
  * Everything is byte-compiled.
  */
 import { execFile } from 'node:child_process'
-import { chmod, mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -20,6 +20,7 @@ import { unlessSilent } from '../packages/silent-index.ts'
 import { UV, type UvEnd, withUv } from '../packages/uv.ts'
 import type { StoredWheel } from './wheel-store.ts'
 import { gatherWheels, type WheelMembers, type WheelWant } from './wheels.ts'
+import { moveIntoPlace } from '../../../core/disk/sync.ts'
 
 const run = promisify(execFile)
 
@@ -95,7 +96,7 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<numb
     if (sizeBytes > maxBytes) throw tooLarge(sizeBytes, maxBytes)
     await chmod(layer, 0o755)
     await rm(target, { recursive: true, force: true })
-    await rename(layer, target)
+    await moveIntoPlace(layer, target)
     return sizeBytes
   })
 }

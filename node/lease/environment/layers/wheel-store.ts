@@ -5,10 +5,11 @@
  *
  *     wheels/<SHA-256>/<file name of the wheel>
  */
-import { chmod, chown, lstat, mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
+import { chmod, chown, lstat, mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { moveIntoPlace } from '../../../core/disk/sync.ts'
 
 /** A wheel in the store. */
 export interface StoredWheel extends Blob {
@@ -62,7 +63,7 @@ export class WheelStore {
     if ((await this.find(sha256, sizeBytes)) !== undefined) return true
     await rm(folder, { recursive: true, force: true })
     await mkdir(folder, { recursive: true, mode: 0o755 })
-    await rename(file, join(folder, name))
+    await moveIntoPlace(file, join(folder, name))
     return true
   }
 

@@ -1,4 +1,7 @@
-/** Replaces a small file that only its owner can read. A crash leaves the old or the new one. */
+/**
+ * Replaces a note about the state of the kernel or a driver. A crash leaves the old or the new one. It is not synced, because a
+ * power cut ends that state too. All other files use `core/disk/replace-file.ts`.
+ */
 import { rename, writeFile } from 'node:fs/promises'
 
 /** Calls for one file have to come one after the other. */

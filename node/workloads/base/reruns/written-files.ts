@@ -7,6 +7,7 @@ import { rename, rm, rmdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { syncAll } from '../../../core/disk/sync.ts'
 
 export interface WrittenFile {
   /** Its size and modification time. */
@@ -86,6 +87,16 @@ export class WrittenFiles {
       appendFileSync(this.#place.record, `\n${JSON.stringify([name, now])}`, { mode: 0o600 })
   }
 
+  /** Waits until these files of the folder, the folders on their way and the record are on the disk. */
+  async sync(names: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    const all = new Set(['.'])
+    for (const name of names) for (let at = name; !all.has(at); at = dirname(at)) all.add(at)
+    const paths = [...all].map((name) => this.pathOf(name))
+    await syncAll(this.pathOf('.'), paths)
+    await syncAll(dirname(this.#place.record), [this.#place.record])
+  }
+
   /** Removes a recorded file from the folder. */
   async discard(name: string): Promise<void> {
     if (!this.isIntact(name) || this.files.get(name)?.keep !== undefined) return await this.moveAside(name)
@@ -115,9 +126,7 @@ export class WrittenFiles {
 
   async save(): Promise<void> {
     await makeFolder(dirname(this.#place.record), 0o700)
-    await replaceFile(this.#place.record, [...this.files].map((entry) => JSON.stringify(entry)).join('\n'), {
-      isDurable: true
-    })
+    await replaceFile(this.#place.record, [...this.files].map((entry) => JSON.stringify(entry)).join('\n'))
   }
 }
 

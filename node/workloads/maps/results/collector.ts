@@ -105,6 +105,7 @@ export class Collector {
       }
       await this.#insist(async () => {
         await this.#outputs.sync()
+        await this.#results.written.sync(outcomes.flatMap(({ files }) => files))
         this.outcomes.save(outcomes)
       })
       await this.#insist(async () => await this.#writeResults(async () => await this.#outputs.arrange()))
@@ -158,6 +159,7 @@ export class Collector {
         await written.discard(TABLE_FILE)
         await writeTable(this.#folder, this.#list, this.outcomes)
         written.adopt(TABLE_FILE)
+        await written.sync([...written.files.keys()])
         await written.save()
       })
       // A later step reads the folder as soon as the map has ended, and parts of late answers are no results.

@@ -6,6 +6,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import type { Outcome, Outcomes } from './outcomes.ts'
+import { syncToDisk } from '../../../core/disk/sync.ts'
 
 const CHUNK_BYTES = 1024 * 1024
 export const RESULTS_FILE = 'results.txt'
@@ -33,6 +34,7 @@ export class Outputs {
     await makeFolder(results)
     const arrived = await open(join(dir, 'outputs'), 'a+', 0o600)
     try {
+      await syncToDisk(dir)
       const { size } = await arrived.stat()
       return new Outputs(outcomes, arrived, await open(join(results, RESULTS_FILE), 'ax'), size)
     } catch (error) {
