@@ -7,6 +7,7 @@
 import http, { type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import https from 'node:https'
 import { isIP, type LookupFunction } from 'node:net'
+import { tmpdir } from 'node:os'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { ByteReader } from '../blob/byte-reader.ts'
 import { BusyServers } from './busy.ts'
@@ -18,6 +19,13 @@ const SILENT_MS = 30_000
 /** More connections would not be faster, and servers limit them. */
 const MAX_CONNECTIONS = 8
 const REDIRECTS = [301, 302, 303, 307, 308]
+
+/** The code of the error for a server that is silent, or nearly so. */
+export const STALLED = 'ERR_WEB_STALLED'
+
+function stalled(message: string): Error {
+  return Object.assign(new Error(message), { code: STALLED })
+}
 
 /** An answer that is no redirect. Its body has to be read or destroyed. */
 export interface WebAnswer {
@@ -34,8 +42,14 @@ export interface WebContent {
   bytes: Buffer
 }
 
-/** Reads an answer to its end. Rejects if its content is larger than `maxBytes`. */
-export async function contentOf({ status, body }: WebAnswer, maxBytes: number): Promise<WebContent> {
+/** Reads an answer to its end. Rejects if its content is larger than `maxBytes`, or takes longer than `withinMs`. */
+export async function contentOf(
+  { status, body }: WebAnswer,
+  maxBytes: number,
+  withinMs = Infinity
+): Promise<WebContent> {
+  const reason = `its answer did not end within ${withinMs / 1000} s`
+  using _ = withinMs === Infinity ? undefined : setTimeout(() => body.destroy(stalled(reason)), withinMs)
   try {
     const bytes = Buffer.from(status === 200 ? await new ByteReader(body).all(maxBytes) : '')
     return { status, headers: body.headers, bytes }
@@ -71,6 +85,8 @@ export interface WebOptions {
   chosen?: string | undefined
   /** For how long a connection may be silent. */
   silentMs?: number
+  /** Where a file is kept for a while if the server ignores `Range`. */
+  spoolDir?: string
   /** Certificates that are trusted instead of the usual ones. */
   ca?: string[]
   /** Variables that name proxies. A proxy finds the hosts itself. */
@@ -92,6 +108,7 @@ function trusting(ca: string[]): SecureContext {
 export class WebClient {
   /** For messages. */
   readonly name: string
+  readonly spoolDir: string
   readonly #chosen: string | undefined
   readonly #lookup: LookupFunction | undefined
   readonly #silentMs: number
@@ -100,8 +117,12 @@ export class WebClient {
   #isPrivate = false
   readonly #busy: BusyServers
 
-  constructor(name: string, { chosen, silentMs = SILENT_MS, ca, proxyEnv, onWait }: WebOptions = {}) {
+  constructor(
+    name: string,
+    { chosen, silentMs = SILENT_MS, spoolDir = tmpdir(), ca, proxyEnv, onWait }: WebOptions = {}
+  ) {
     this.name = name
+    this.spoolDir = spoolDir
     this.#chosen = chosen
     this.#busy = new BusyServers(onWait)
     this.#lookup = proxyEnv === undefined ? publicLookup() : undefined
@@ -174,7 +195,10 @@ export class WebClient {
     for (;;) {
       const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
       const request = (protocol === 'https:' ? https : http).request(url, options, resolve).end(content)
-      request.on('timeout', () => request.destroy(new Error(`no data received for ${this.#silentMs / 1000} s`)))
+      // Once the answer has begun, its reader would only be told `aborted`.
+      let stream: { destroy: (error: Error) => unknown } = request
+      request.on('response', (body) => (stream = body.on('error', () => {})))
+      request.on('timeout', () => stream.destroy(stalled(`no data received for ${this.#silentMs / 1000} s`)))
       request.on('error', reject)
       try {
         return await promise

@@ -2,6 +2,8 @@
  * A server on the web as a source of the chunks of a blob, beside the other members of a job: a model hub, or a registry of
  * container images.
  */
+import { addAbortListener } from 'node:events'
+import { addAbortSignal } from 'node:stream'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from '../blob/bitfield.ts'
 import { ByteReader } from '../blob/byte-reader.ts'
@@ -15,7 +17,8 @@ import {
   sealManifest
 } from '../blob/manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from '../blob/source.ts'
-import type { WebAnswer, WebClient, WebRequest } from './web-client.ts'
+import { Spool } from './spool.ts'
+import type { WebAnswer, WebClient } from './web-client.ts'
 
 /** Chunks that follow each other in one file, and so take one request. */
 interface Run {
@@ -36,6 +39,8 @@ export class WebSource implements BlobSource {
    * Undefined if the request that asks for it fails.
    */
   readonly #places = new Map<number, Promise<URL | undefined>>()
+  /** Files that the server sent whole although a range was asked for. */
+  readonly #spools = new Map<number, Spool>()
 
   /** @param urlOf the address of a file on the server itself */
   constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string) {
@@ -59,16 +64,14 @@ export class WebSource implements BlobSource {
 
   async *read(_: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
     for (const run of this.#runs(chunks)) {
-      const body = await this.#open(run, signal)
       try {
-        const reader = new ByteReader(body)
-        for (const { index, length } of run.chunks) yield { index, bytes: await reader.bytes(length) }
-        // Read to its end, the connection can be used again.
-        await reader.end()
+        const from = await this.#open(run, signal)
+        if (!(from instanceof Spool)) yield* chunksOf(addAbortSignal(signal, from), run)
+        else
+          for (const { index, length } of run.chunks)
+            yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at, length, signal) }
       } catch (error) {
         throw sourceError(error, this.id, signal)
-      } finally {
-        if (!body.complete) body.destroy()
       }
     }
   }
@@ -86,45 +89,86 @@ export class WebSource implements BlobSource {
     return runs
   }
 
-  async #open({ file, start, end }: Run, signal: AbortSignal): Promise<WebAnswer['body']> {
-    const listed = this.#manifest.files[file]!
-    const { path, sizeBytes } = listed
-    const range = start === 0 && end === sizeBytes ? undefined : { start, end }
-    try {
-      const { status, body, url } = await this.#get(file, { range, signal })
-      const [, sent, total] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
-      const isWhole = range === undefined && status === 200
-      const isRange = range !== undefined && status === 206 && sent === `${start}-${end - 1}`
-      const isSize = total === undefined || total === '*' || Number(total) === sizeBytes
-      if (isWhole || (isRange && isSize)) return body
-      body.destroy()
-      if (isRange)
-        throw new BlobError(BlobErrorCode.refused, `${this.id} has ${total} bytes for ${path}, and lists ${sizeBytes}`)
-      throw refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
-    } catch (error) {
-      throw sourceError(error, this.id, signal)
-    }
-  }
-
   /** Asks where the file was last, until that fails. Then one request asks the server anew, and the others wait for it. */
-  async #get(file: number, request: WebRequest): Promise<WebAnswer> {
+  async #open(run: Run, signal: AbortSignal): Promise<WebAnswer['body'] | Spool> {
+    const { file } = run
     for (let known = this.#places.get(file); known !== undefined; known = this.#places.get(file)) {
       const place = await known
-      const answer = place && (await this.#server.get(place, request).catch(() => undefined))
-      request.signal.throwIfAborted()
-      if (answer !== undefined && answer.status < 400) return answer
+      const spool = this.#spools.get(file)
+      if (spool !== undefined) return spool
+      const answer = place && (await this.#get(place, run, signal).catch(() => undefined))
+      if (answer !== undefined && answer.status < 400) return this.#accept(answer, run)
       answer?.body.destroy()
+      signal.throwIfAborted()
       if (this.#places.get(file) === known) this.#places.delete(file)
     }
     const { promise, resolve } = Promise.withResolvers<URL | undefined>()
     this.#places.set(file, promise)
     try {
-      const answer = await this.#server.get(this.#urlOf(this.#manifest.files[file]!), request)
+      const answer = await this.#get(this.#urlOf(this.#manifest.files[file]!), run, signal)
       resolve(answer.status < 400 ? answer.url : undefined)
-      return answer
+      return this.#accept(answer, run)
     } finally {
       resolve(undefined)
     }
+  }
+
+  /** The signal counts until the answer begins. A whole file goes on arriving for the other readers. */
+  async #get(url: string | URL, run: Run, signal: AbortSignal): Promise<WebAnswer> {
+    signal.throwIfAborted()
+    const asking = new AbortController()
+    using _ = addAbortListener(signal, () => asking.abort(signal.reason))
+    const range = this.#isWhole(run) ? undefined : { start: run.start, end: run.end }
+    return await this.#server.get(url, { range, signal: asking.signal })
+  }
+
+  #isWhole({ file, start, end }: Run): boolean {
+    return start === 0 && end === this.#manifest.files[file]!.sizeBytes
+  }
+
+  /** What the chunks are read from. Throws if the answer does not have them. */
+  #accept({ status, body, url }: WebAnswer, run: Run): WebAnswer['body'] | Spool {
+    const listed = this.#manifest.files[run.file]!
+    const { path, sizeBytes } = listed
+    const [, sent, ofAll = '*'] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
+    const isRange = status === 206 && sent === `${run.start}-${run.end - 1}`
+    if (!isRange && status !== 200) {
+      body.destroy()
+      throw refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
+    }
+    if (this.#isWhole(run)) return body
+    const total = isRange ? ofAll : (body.headers['content-length'] ?? '*')
+    if (total === '*' || Number(total) === sizeBytes) return isRange ? body : this.#spool(run.file, body)
+    body.destroy()
+    throw new BlobError(BlobErrorCode.refused, `${this.id} has ${total} bytes for ${path}, and lists ${sizeBytes}`)
+  }
+
+  #spool(file: number, body: WebAnswer['body']): Spool {
+    const known = this.#spools.get(file)
+    if (known !== undefined) {
+      body.destroy()
+      return known
+    }
+    const { sizeBytes } = this.#manifest.files[file]!
+    const onClosed = (): void => {
+      this.#spools.delete(file)
+      // So that only one request asks for the whole file again.
+      this.#places.delete(file)
+    }
+    const spool = new Spool(body, { dir: this.#server.spoolDir, sizeBytes, onClosed })
+    this.#spools.set(file, spool)
+    return spool
+  }
+}
+
+async function* chunksOf(body: WebAnswer['body'], { chunks }: Run): AsyncGenerator<ReceivedChunk> {
+  try {
+    const reader = new ByteReader(body)
+    for (const { index, length } of chunks) yield { index, bytes: await reader.bytes(length) }
+    // Read to its end, the connection can be used again.
+    await reader.end()
+  } finally {
+    if (!body.complete) body.destroy()
   }
 }
 
@@ -133,7 +177,6 @@ function refusal(server: string, path: string, status: number, isFinal: boolean)
   const what = `${server} answers ${status} for ${path}`
   if (isFinal && (status === 401 || status === 403 || status === 404))
     return new BlobError(BlobErrorCode.refused, `${what}: this provider cannot download it`)
-  if (status === 200) return new BlobError(BlobErrorCode.refused, `${server} does not support range requests`)
   return new BlobError(BlobErrorCode.busy, what)
 }
 

@@ -1,0 +1,92 @@
+/**
+ * A temporary copy of a file from a server that ignores `Range`, as pull-through caches do for what they do not have yet.
+ * The file is downloaded once, and its chunks can be read in any order as soon as they are here.
+ */
+import { randomUUID } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
+import { type FileHandle, mkdir, open, statfs, unlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Readable } from 'node:stream'
+import { takeBuffer } from '../blob/buffer-pool.ts'
+import { BlobError, BlobErrorCode } from '../blob/errors.ts'
+
+/** A copy that nobody has read for this long is removed. */
+const IDLE_MS = 60_000
+/** A copy does not take the last of a disk. */
+const RESERVE_BYTES = 2 ** 28
+
+export interface SpoolOptions {
+  /** The copy is on the disk of this folder. It has no name there, so a crash leaves nothing behind. */
+  dir: string
+  sizeBytes: number
+  /** Called once, when it can no longer be read: it was idle, or its download failed. */
+  onClosed: () => void
+}
+
+/** It owns the body, and closes itself. */
+export class Spool {
+  readonly #body: Readable
+  readonly #options: SpoolOptions
+  readonly #changes = new EventEmitter().setMaxListeners(0)
+  readonly #idle: NodeJS.Timeout
+  #file: FileHandle | undefined
+  #haveBytes = 0
+  #readers = 0
+  #failure: Error | undefined
+
+  constructor(body: Readable, options: SpoolOptions) {
+    this.#body = body
+    this.#options = options
+    const onIdle = (): void => (this.#readers === 0 ? this.#close(new Error('it was not read')) : undefined)
+    this.#idle = setTimeout(onIdle, IDLE_MS).unref()
+    this.#download().catch((error: Error) => this.#close(error))
+  }
+
+  /** Waits for these bytes. Rejects with the reason if the download fails. */
+  async read(at: number, length: number, signal: AbortSignal): Promise<Uint8Array<ArrayBuffer>> {
+    this.#readers += 1
+    try {
+      while (this.#failure === undefined && this.#haveBytes < at + length)
+        await once(this.#changes, 'change', { signal })
+      if (this.#failure !== undefined) throw this.#failure
+      const bytes = takeBuffer(length)
+      const { bytesRead } = await this.#file!.read(bytes, 0, length, at)
+      if (bytesRead !== length) throw new Error('its temporary copy cannot be read')
+      return bytes
+    } finally {
+      this.#readers -= 1
+      this.#idle.refresh()
+    }
+  }
+
+  async #download(): Promise<void> {
+    const { dir, sizeBytes } = this.#options
+    await mkdir(dir, { recursive: true, mode: 0o700 })
+    const { bavail, bsize } = await statfs(dir)
+    if (bavail * bsize < sizeBytes + RESERVE_BYTES)
+      throw new Error(`it sends only whole files, and ${dir} has no room for ${sizeBytes} bytes: free some disk space`)
+    const path = join(dir, `spool-${randomUUID()}`)
+    const file = await open(path, 'wx+', 0o600)
+    if (this.#failure === undefined) this.#file = file
+    else await file.close()
+    await unlink(path)
+    for await (const piece of this.#body as AsyncIterable<Buffer>) {
+      if (this.#haveBytes + piece.length > sizeBytes)
+        throw new BlobError(BlobErrorCode.malformed, `the answer has more than ${sizeBytes} bytes`)
+      await file.appendFile(piece)
+      this.#haveBytes += piece.length
+      this.#changes.emit('change')
+    }
+    if (this.#haveBytes < sizeBytes) throw new Error('the answer ended early')
+  }
+
+  #close(reason: Error): void {
+    if (this.#failure !== undefined) return
+    this.#failure = reason
+    clearTimeout(this.#idle)
+    this.#body.destroy()
+    this.#file?.close().catch(() => {})
+    this.#changes.emit('change')
+    this.#options.onClosed()
+  }
+}
