@@ -4,7 +4,7 @@ import { editDistance } from '../../core/config/errors.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { type ListedFile, sealListed } from '../web/web-source.ts'
-import { contentOf, type WebContent } from '../web/web-client.ts'
+import { contentOf, STALLED, type WebContent } from '../web/web-client.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 import {
   bad,
@@ -20,7 +20,7 @@ import {
   readManifest
 } from './image-manifest.ts'
 import { type ImageName, imageNameText, pinnedAddress } from './name.ts'
-import type { Registry } from './registry.ts'
+import { type Registry, SMALL_FILE_MS } from './registry.ts'
 
 /** A hint must not keep the user waiting. */
 const TAGS_MS = 5000
@@ -87,16 +87,16 @@ export class ImageReader {
   }
 
   async #ask(url: string, headers: Record<string, string>, signal: AbortSignal): Promise<WebContent> {
-    return await contentOf(await this.#registry.get(url, { headers, signal }), MAX_MANIFEST_BYTES)
+    return await contentOf(await this.#registry.get(url, { headers, signal }), MAX_MANIFEST_BYTES, SMALL_FILE_MS)
   }
 
   async #refusal(status: number): Promise<ImageError> {
     const { name, waitsFor } = this.#registry
     const unknown = (what: string): ImageError => new ImageError(ImageErrorCode.unknown, `${this.#name} ${what}`)
     if (status === 404) return unknown(`does not exist: ${await this.#nearTags()}`)
-    if ((status === 401 || status === 403) && (await this.#registry.usesLogin(this.#asked.repository)))
+    if ((status === 401 || status === 403) && this.#registry.hasLogin(this.#asked.repository))
       return unknown(
-        `does not exist, or your account has no access to it: check its name, or log in with another account with \`docker login ${name}\``
+        `does not exist, or your login has expired or has no access to it: check its name, or log in again with \`docker login ${name}\``
       )
     if (status === 401 || status === 403)
       return unknown(
@@ -136,6 +136,7 @@ export class ImageReader {
 
 /** What to do about a server that cannot be reached, by Node's code for the problem. */
 function adviceFor(code: string, host: string): string {
+  if (code === STALLED) return 'try again later, or save the image with `docker save` and pass the file'
   if (PLAIN_CODES.includes(code))
     return `if it does not support TLS, allow plain HTTP with \`swarm provider set --images on,http://${host}\``
   if (/CERT|VERIFY/.test(code)) return `to trust it, put its certificate into /etc/docker/certs.d/${host}/ca.crt`

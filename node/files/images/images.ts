@@ -165,8 +165,8 @@ export class Images {
 
   #foreignRegistry(host: string): Registry {
     const isChosen = this.#allowed.isNamed(host)
-    const registry =
-      this.#foreign.get(host) ?? new Registry(host, { isChosen, isPlain: isChosen && this.#allowed.isPlain(host) })
+    const isPlain = isChosen && this.#allowed.isPlain(host)
+    const registry = this.#foreign.get(host) ?? new Registry(host, { isChosen, isPlain, spoolDir: this.#options.dir })
     // A lease may still use the one that is forgotten for it. Its connections end with their last answer.
     this.#foreign.set(host, registry)
     return registry

@@ -11,12 +11,12 @@ import type { WebOptions } from '../web/web-client.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 import { GivenLogins } from './given-logins.ts'
 import { MANIFEST_TYPES } from './image-manifest.ts'
-import { findLogin, type Login } from './login.ts'
+import { findLogin, type Login, loginText } from './login.ts'
 import type { ImageName } from './name.ts'
-import { Registry } from './registry.ts'
+import { Registry, type RegistryOptions } from './registry.ts'
 
 export interface OwnRegistriesOptions {
-  /** The folder for `GivenLogins`. */
+  /** The folder for `GivenLogins`, and for temporary copies of layers. */
   dir: string
   env: NodeJS.ProcessEnv
   /** Whether a registry is asked without encryption. */
@@ -41,7 +41,7 @@ export class OwnRegistries {
 
   /** @throws ImageError registry */
   get(host: string): Registry {
-    const registry = this.#open.get(host) ?? this.#make(host, async (repository) => await this.#login(host, repository))
+    const registry = this.#open.get(host) ?? this.#make(host, (repository) => this.#loginsFor(host, repository))
     this.#open.set(host, registry)
     return registry
   }
@@ -60,7 +60,7 @@ export class OwnRegistries {
   /** Whether an image that was just read can only be had with a login. Registries do not count such a request. */
   async isPrivate({ host, repository }: ImageName, digest: string, signal: AbortSignal): Promise<boolean> {
     const address = `${host}/${repository}@${digest}`
-    if (!(await this.get(host).usesLogin(repository)) || this.#public.has(address)) return false
+    if (!this.get(host).hasLogin(repository) || this.#public.has(address)) return false
     const registry = this.#make(host)
     try {
       const url = registry.manifestUrl(repository, digest)
@@ -80,12 +80,13 @@ export class OwnRegistries {
     for (const registry of this.#open.values()) registry.close()
   }
 
-  #make(host: string, login?: (repository: string) => Promise<Login | undefined>): Registry {
-    const { isPlain, onWait } = this.#options
+  #make(host: string, logins: RegistryOptions['logins'] = () => []): Registry {
+    const { dir, isPlain, onWait } = this.#options
     try {
       return new Registry(host, {
         ...this.#webOptions(host),
-        ...(login === undefined ? {} : { login }),
+        logins,
+        spoolDir: dir,
         onWait,
         isChosen: true,
         isPlain: isPlain(host)
@@ -106,9 +107,12 @@ export class OwnRegistries {
     return options
   }
 
-  async #login(host: string, repository: string): Promise<Login | undefined> {
+  /** A login that a command gave may have expired since: ECR's lasts 12 hours. Then files and helpers are asked again. */
+  async *#loginsFor(host: string, repository: string): AsyncGenerator<Login> {
     const given = this.#logins.get(`${host}/${repository}`)
-    return given ?? (await findLogin({ host, repository }, this.#options.env))
+    if (given !== undefined) yield given
+    const found = await findLogin({ host, repository }, this.#options.env)
+    if (found !== undefined && (given === undefined || loginText(found) !== loginText(given))) yield found
   }
 }
 

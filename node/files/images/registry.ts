@@ -6,12 +6,16 @@ import { fieldsIn, textIn } from '../../core/text/json.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
-import { contentOf, type WebAnswer, WebClient, type WebOptions, type WebRequest } from '../web/web-client.ts'
+import { contentOf, release, type WebAnswer, WebClient, type WebOptions, type WebRequest } from '../web/web-client.ts'
 import { WebSource } from '../web/web-source.ts'
 import type { Login } from './login.ts'
 import { DOCKER_HUB, parsePinnedAddress } from './name.ts'
 
 const MAX_TOKEN_BYTES = 1024 * 1024
+/** For a token, a manifest or a config, which are a few KiB. A server that drips them is never silent. */
+export const SMALL_FILE_MS = 60_000
+/** What registries answer to a token that has expired: most of them 401, ECR 403, and ECR Public 400. */
+const REFUSALS = [400, 401, 403]
 /** What can stand in a header. */
 const TOKEN = /^[\x21-\x7e]{1,65536}$/
 
@@ -20,30 +24,31 @@ export interface RegistryOptions extends Omit<WebOptions, 'chosen'> {
   isChosen: boolean
   /** Whether it is asked without encryption. */
   isPlain: boolean
-  /** The person's login for a repository, if there is one. It goes to the registry and its token server alone. */
-  login?: (repository: string) => Promise<Login | undefined>
+  /**
+   * The person's logins for a repository. The next one is only asked for if the registry refuses the one before. They go to
+   * the registry and its token server alone.
+   */
+  logins?: (repository: string) => AsyncIterable<Login> | Iterable<Login>
 }
 
-/** What opens a repository. */
-interface Pass {
-  /** The header. */
-  authorization: string
-  isPersonal: boolean
-}
+/** What opens a repository: the header `Authorization`. */
+type Pass = string
 
 /** Close it after use. */
 export class Registry extends WebClient {
   /** Without a slash at its end. */
   readonly url: string
-  readonly #login: (repository: string) => Promise<Login | undefined>
+  readonly #logins: NonNullable<RegistryOptions['logins']>
   /** By repository. Undefined if nothing opens it. */
   readonly #passes = new Map<string, Promise<Pass | undefined>>()
+  /** Repositories for which a login was tried. */
+  readonly #withLogin = new Set<string>()
 
-  constructor(host: string, { isChosen, isPlain, login = async () => undefined, ...options }: RegistryOptions) {
+  constructor(host: string, { isChosen, isPlain, logins = () => [], ...options }: RegistryOptions) {
     const url = `${isPlain ? 'http' : 'https'}://${host === DOCKER_HUB ? 'registry-1.docker.io' : host}`
     super(host, { ...options, chosen: isChosen ? new URL(url).host : undefined })
     this.url = url
-    this.#login = login
+    this.#logins = logins
   }
 
   /**
@@ -73,30 +78,60 @@ export class Registry extends WebClient {
   }
 
   /**
-   * Gets an address of the registry, or one that it redirected to earlier. Asks once more with a new token if the registry
-   * wants one. Rejects if there is no answer.
+   * Gets an address of the registry, or one that it redirected to earlier. Asks again with a new token or login if the
+   * registry wants one. Rejects if there is no answer.
    */
   override async get(from: string | URL, request: WebRequest): Promise<WebAnswer> {
     const url = new URL(from)
     const [, repository] = /^\/v2\/(.+)\/(?:blobs|manifests|tags)\//.exec(url.pathname) ?? []
     if (url.origin !== new URL(this.url).origin || repository === undefined) return await super.get(url, request)
+    const ask = async (pass?: Pass): Promise<WebAnswer> => await super.get(url, { ...request, authorization: pass })
+    const isRefused = (answer: WebAnswer): boolean =>
+      REFUSALS.includes(answer.status) && answer.url.origin === url.origin
     const known = this.#passes.get(repository)
-    const answer = await super.get(url, { ...request, authorization: (await known)?.authorization })
-    if (answer.status !== 401 || answer.url.origin !== url.origin) return answer
-    answer.body.resume()
-    // Of several requests that are refused together, one renews the token.
-    if (this.#passes.get(repository) === known) {
-      const fresh = this.#pass(repository, answer.body.headers['www-authenticate'], request.signal)
-      this.#passes.set(repository, fresh)
-      fresh.catch(() => this.#passes.delete(repository))
+    const old = await known
+    let answer = await ask(old)
+    if (old !== undefined && isRefused(answer)) {
+      // The refusal of an old token has no challenge, or (NGC) one that only works with a login.
+      release(answer.body)
+      answer = await ask()
+      if (answer.status !== 401 && this.#passes.get(repository) === known) this.#passes.delete(repository)
     }
-    const pass = await this.#passes.get(repository)
-    return pass === undefined ? answer : await super.get(url, { ...request, authorization: pass.authorization })
+    if (answer.status !== 401 || !isRefused(answer)) return answer
+    answer.body.resume()
+
+    // Of several requests that are refused together, one renews the token.
+    const renewed = this.#passes.get(repository)
+    if (renewed !== undefined && renewed !== known) {
+      const pass = await renewed
+      return pass === undefined ? answer : await ask(pass)
+    }
+    const fresh = Promise.withResolvers<Pass | undefined>()
+    this.#passes.set(repository, fresh.promise)
+    try {
+      for await (const pass of this.#candidates(repository, answer.body.headers['www-authenticate'], request.signal)) {
+        answer = await ask(pass)
+        if (!isRefused(answer)) {
+          fresh.resolve(pass)
+          break
+        }
+        release(answer.body)
+      }
+      return answer
+    } catch (error) {
+      // The others must not take a token server that is away for a refusal.
+      fresh.promise.catch(() => {})
+      fresh.reject(error)
+      this.#passes.delete(repository)
+      throw error
+    } finally {
+      fresh.resolve(undefined)
+    }
   }
 
-  /** Whether a repository is read in the name of a person. */
-  async usesLogin(repository: string): Promise<boolean> {
-    return (await this.#passes.get(repository))?.isPersonal === true
+  /** Whether the person has a login that was tried for a repository, with or without success. */
+  hasLogin(repository: string): boolean {
+    return this.#withLogin.has(repository)
   }
 
   /** From now on, another login counts for a repository. */
@@ -104,19 +139,21 @@ export class Registry extends WebClient {
     this.#passes.delete(repository)
   }
 
-  async #pass(repository: string, header: string | undefined, signal: AbortSignal): Promise<Pass | undefined> {
+  /** What may open a repository, the best first. */
+  async *#candidates(repository: string, header: string | undefined, signal: AbortSignal): AsyncGenerator<Pass> {
     const [challenge] = parseChallenges(header)
-    if (challenge === undefined) return undefined
-    const login = await this.#login(repository)
-    if (challenge.scheme === 'basic')
-      return login === undefined || 'identityToken' in login
-        ? undefined
-        : { authorization: basicAuthorization(login), isPersonal: true }
+    if (challenge === undefined) return
     const asked = { ...challenge, scope: challenge.scope || `repository:${repository}:pull` }
+    const isBasic = challenge.scheme === 'basic'
+    for await (const login of this.#logins(repository)) {
+      this.#withLogin.add(repository)
+      if (isBasic && 'password' in login) yield basicAuthorization(login)
+      const token = isBasic ? undefined : await this.#token(asked, login, signal)
+      if (token !== undefined) yield `Bearer ${token}`
+    }
     // A login that has expired must not close what everybody can read.
-    const personal = login && (await this.#token(asked, login, signal))
-    const token = personal ?? (await this.#token(asked, undefined, signal))
-    return token === undefined ? undefined : { authorization: `Bearer ${token}`, isPersonal: personal !== undefined }
+    const token = isBasic ? undefined : await this.#token(asked, undefined, signal)
+    if (token !== undefined) yield `Bearer ${token}`
   }
 
   /** Undefined if the server refuses it. */
@@ -129,7 +166,7 @@ export class Registry extends WebClient {
     if (url.protocol !== 'https:' && !this.url.startsWith('http:'))
       throw new Error(`it asks for a token from ${url.origin}, which does not use TLS`)
     const request = tokenRequest(url, { service, scope }, login, signal)
-    const { status, bytes } = await contentOf(await super.get(url, request), MAX_TOKEN_BYTES)
+    const { status, bytes } = await contentOf(await super.get(url, request), MAX_TOKEN_BYTES, SMALL_FILE_MS)
     if (status >= 500) throw new Error(`its token server ${url.host} returned HTTP ${status}`)
     if (status !== 200) return undefined
     const { token, access_token: other } = fieldsIn(bytes) ?? {}
