@@ -89,7 +89,10 @@ export const HEARTBEAT_EVERY_MS = 1_000
 export const LOST_MS = 10_000
 /** The same before Started. Sandboxes and Ray start then, and a busy host answers late. */
 export const LOST_FORMING_MS = 15_000
-/** The same if everybody is silent at once. Then it is more likely that the one who listens is cut off. */
+/**
+ * The same if everybody is silent at once, since it is then more likely that the one who listens is cut off. Also for a
+ * member that is only slow: it or its host still answers.
+ */
 export const LOST_ALL_MS = 60_000
 /**
  * The lead is lost after this silence if other bidders are silent too, because then the requester itself is cut off. As

@@ -198,6 +198,8 @@ export type Report =
   | { type: 'networkSize'; nodes: number }
   /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */
   | { type: 'woke' }
+  /** This peer's messages are missing, but it or its host still answers. Repeated every second while that lasts. */
+  | { type: 'peerSlow'; peer: PeerId }
   /** Providers that failed earlier jobs of this peer. It asks them last. */
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */

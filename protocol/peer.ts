@@ -213,7 +213,7 @@ function messageTarget(state: PeerState, body: Message): Target {
 }
 
 function reportTarget(report: Report): Target {
-  if (report.type === 'unreachable') return 'both'
+  if (report.type === 'unreachable' || report.type === 'peerSlow') return 'both'
   return REQUESTERS_REPORTS.has(report.type) ? 'requester' : 'provider'
 }
 

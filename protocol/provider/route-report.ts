@@ -12,6 +12,7 @@ import { onPrepared, onTunnelOpen, onTunnelUp } from './lease/mesh.ts'
 import { onWorkReady } from './lease/start.ts'
 import { onStopped } from './lease/ending.ts'
 import { noteSpeeds } from './speed-notes.ts'
+import { noteSlow } from './gang/slow.ts'
 import { isRunning } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
@@ -24,6 +25,7 @@ export function onReport(turn: Turn, report: Report): LeaseKey[] {
     noteSpeeds(turn, report.notes)
     return []
   }
+  if (report.type === 'peerSlow') noteSlow(turn, report.peer)
   if (!('lease' in report)) return []
   const row = turn.row(report.lease)
   if (row === undefined || row.epoch !== report.epoch) {

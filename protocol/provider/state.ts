@@ -184,6 +184,8 @@ export interface MemberState extends InitialMember {
   preparing?: Preparing
   /** Before Started: what another member last said about that. */
   othersPreparing?: Preparing
+  /** When each silent member was last known to be only slow. */
+  slowMono?: Record<PeerId, number>
 }
 
 /** The volatile part of the state, which is empty after a restart. */

@@ -43,7 +43,7 @@ import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './running/running.ts'
-import { onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
+import { noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
 import { onOthers, onQuickerBid } from './running/slow-member.ts'
@@ -168,6 +168,7 @@ function onReport(turn: Turn, report: Report): void {
     return onCandidates(turn, report)
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(turn, report)
+  if (report.type === 'peerSlow') return noteSlowLead(turn, report.peer)
   const change = viewFrom(report, turn.at)
   if (change !== undefined) return turn.record({ type: 'requester/viewChanged', volatile: true, change })
   if (report.type !== 'unreachable') return undefined

@@ -1,4 +1,5 @@
 /** A simulated node. */
+import { isDeadlineForOthers } from '../patience.ts'
 import type { LogLine } from '../checker/checker.ts'
 import { Driver } from '../driver.ts'
 import { decodeRecords, encodeRecords, fold, recordSummary } from '../journal.ts'
@@ -157,8 +158,23 @@ export class SimNode implements Endpoint {
     if (byMs > 0) this.input({ type: 'report', report: { type: 'woke' } })
   }
 
-  /** Handles nothing for a while. Timers that the sleep has made due then fire in their order. */
   suspend({ forMs, countsSleep }: Extract<FaultPlan, { type: 'suspend' }>): void {
+    this.#standStill(
+      forMs,
+      () => countsSleep,
+      () => {
+        if (!countsSleep) this.#clock.skip(forMs)
+        this.input({ type: 'report', report: { type: 'woke' } })
+      }
+    )
+  }
+
+  starve(forMs: number): void {
+    this.#standStill(forMs, (key) => !isDeadlineForOthers(this.state, key))
+  }
+
+  /** Handles nothing for a while. Timers for which that time `counts` and that are due then fire in their order. */
+  #standStill(forMs: number, counts: (key: string) => boolean, onWake = (): void => {}): void {
     const { kernel } = this.#options
     const asleep: Array<() => void> = []
     this.#asleep = asleep
@@ -166,9 +182,8 @@ export class SimNode implements Endpoint {
     for (const [key] of timers) this.#clearTimer(key)
     kernel.after(forMs, () => {
       this.#asleep = undefined
-      if (!countsSleep) this.#clock.skip(forMs)
-      this.input({ type: 'report', report: { type: 'woke' } })
-      for (const [key, { at }] of timers) this.#setTimer(key, at + (countsSleep ? 0 : forMs) - kernel.now)
+      onWake()
+      for (const [key, { at }] of timers) this.#setTimer(key, at + (counts(key) ? 0 : forMs) - kernel.now)
       for (const then of asleep) then()
     })
   }

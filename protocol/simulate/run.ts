@@ -1,6 +1,6 @@
 /** Runs a scenario and checks everything that must hold. */
 import { createChecker, describeViolation, type LogLine } from '../checker/checker.ts'
-import { COME_BACK_MS } from '../limits.ts'
+import { COME_BACK_MS, HEARTBEAT_EVERY_MS, STALLED_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import { createRng } from '../rng.ts'
@@ -187,6 +187,14 @@ class Run {
           this.#isolate(fault.peer, fault.forMs + fault.offlineMs)
           this.#node(fault.peer).suspend(fault)
         })
+        return undefined
+      case 'starve':
+        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).starve(fault.forMs))
+        for (let ms = STALLED_MS; ms < fault.forMs; ms += HEARTBEAT_EVERY_MS)
+          for (const { self } of this.#scenario.nodes.filter((node) => node.self !== fault.peer))
+            this.#kernel.after(fault.atMs + ms, () =>
+              this.#node(self).input({ type: 'report', report: { type: 'peerSlow', peer: fault.peer } })
+            )
         return undefined
       case 'endLeases': {
         const command = { type: 'endLeases', cause: EndCause.stopped } as const

@@ -42,6 +42,8 @@ export type FaultPlan =
   | { type: 'clockJump'; atMs: number; peer: PeerId; byMs: number }
   /** The host sleeps, and has no network for `offlineMs` after it. On Linux the monotonic clock does not count the sleep. */
   | { type: 'suspend'; atMs: number; peer: PeerId; forMs: number; offlineMs: number; countsSleep: boolean }
+  /** The node gets no CPU, while its host still answers. */
+  | { type: 'starve'; atMs: number; peer: PeerId; forMs: number }
   | { type: 'endLeases'; atMs: number; peer: PeerId }
   /** A member of a running job crashes or is cut off, `afterMs` after the `start`th start (from 1) of its program. */
   | {

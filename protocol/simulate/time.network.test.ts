@@ -78,3 +78,28 @@ test('a job succeeds if its requester sleeps for up to two hours, and then needs
     runSeed(t, seed, false, scenario)
   }
 })
+
+test('a job succeeds if any one node gets no CPU for up to 55 s', (t) => {
+  for (let seed = 0; seed < RUNS / 3; seed++) {
+    const scenario = oneJob(seed, (rng, peers, runMs) => ({
+      type: 'starve',
+      atMs: STARTED_MS + rng.below(runMs),
+      peer: peers[rng.below(peers.length)] as string,
+      forMs: 10_000 + rng.below(45_000)
+    }))
+    const { outcomes } = runSeed(t, seed, false, scenario)
+    t.deepEqual(Object.values(outcomes), ['succeeded'], `seed ${seed}`)
+  }
+})
+
+test('a member that stays slow for minutes is lost all the same', (t) => {
+  const scenario = oneJob(0, () => ({ type: 'starve', atMs: STARTED_MS, peer: 'p0', forMs: 200_000 }))
+  scenario.nodes = ['p0', 'p1', 'r'].map((self) => ({
+    ...scenario.nodes[0]!,
+    self,
+    settings: providerSettings(self, self !== 'r')
+  }))
+  scenario.jobs[0]!.spec = gangSpec(2, ['120000', '0'])
+  scenario.healAtMs = STARTED_MS + 200_000
+  t.regex(String(Object.values(runSeed(t, 0, true, scenario).outcomes)), /^(provider|driver)-lost$/)
+})

@@ -1,5 +1,6 @@
 /** The sandbox, Ray node and programs of one lease. */
 import { join } from 'node:path'
+import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import {
@@ -224,7 +225,7 @@ export class RayLease {
     const timeoutMs = start.timeoutMs ?? START_TIMEOUT_MS
     const onTimeout = (): void =>
       void this.#fail(RayErrorCode.startTimeout, `Ray did not start within ${timeoutMs / 1000} s`)
-    using _ = setTimeout(onTimeout, timeoutMs)
+    using _ = new AwakeTimer(onTimeout, timeoutMs)
     try {
       await this.#started.promise
       if (this.#usesRay) this.#host.lastStartWorked = true

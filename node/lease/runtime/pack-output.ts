@@ -4,6 +4,7 @@ import { createWriteStream } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { constants, createZstdCompress } from 'node:zlib'
+import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import { Inside } from '../sandbox/spec.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
@@ -89,7 +90,7 @@ export async function receiveOutput(
     cancel.abort(new RayError(RayErrorCode.packFailed, `the output could not be packed: ${reason}`))
     packer.kill('SIGKILL')
   }
-  using stall = setTimeout(giveUp, stallMs, `no data received for ${stallMs / 1000} s`)
+  using stall = new AwakeTimer(() => giveUp(`no data received for ${stallMs / 1000} s`), stallMs)
   using _ = setTimeout(giveUp, PACK_MS, `it took more than ${PACK_MS / 60_000} min`)
   try {
     await pipeline(

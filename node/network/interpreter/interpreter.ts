@@ -55,6 +55,8 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   clocks?: PeerClocks
   /** Whether a message that its signer has delivered counts whatever its times say. Default: none does. */
   isTimeless?: (state: S, message: Signed<Message>) => boolean
+  /** Whether a timer counts only the time in which this process runs. Default: none does. */
+  isDeadlineForOthers?: (state: S, key: string) => boolean
   /** See `OutboxOptions`. Default: none. */
   friends?: OutboxOptions['friends']
   /** See `OutboxOptions`. Default: none. */
@@ -256,7 +258,9 @@ export class Interpreter<S, R extends JournalRecord> {
       case 'lookup':
         return this.#outbox.lookup(effect)
       case 'setTimer':
-        return this.#timers.set(effect.key, effect.afterMs)
+        return this.#options.isDeadlineForOthers?.(this.state, effect.key) === true
+          ? this.#timers.setAwake(effect.key, effect.afterMs)
+          : this.#timers.set(effect.key, effect.afterMs)
       case 'clearTimer':
         return this.#timers.clear(effect.key)
       case 'prepareWork':

@@ -1,4 +1,5 @@
 import type { Clock } from '../../core/clock.ts'
+import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 
 /** Longest delay of `setTimeout`. A later timer is checked again then. */
 const MAX_DELAY_MS = 2_147_483_647
@@ -16,6 +17,7 @@ export class Timers {
   #clock: Clock
   #fire: (key: string) => void
   #timers = new Map<string, Timer>()
+  #awake = new Map<string, AwakeTimer>()
   #stopped = false
 
   constructor(clock: Clock, fire: (key: string) => void) {
@@ -27,14 +29,24 @@ export class Timers {
     this.#wait(key, this.#clock.monoMs() + Math.max(0, afterMs))
   }
 
+  /** Sets a timer for which the time in which this process stands still does not count. */
+  setAwake(key: string, afterMs: number): void {
+    this.clear(key)
+    if (this.#stopped) return
+    const dueMs = this.#clock.monoMs() + afterMs
+    this.#awake.set(key, new AwakeTimer(() => this.#wait(key, dueMs), afterMs))
+  }
+
   clear(key: string): void {
+    this.#awake.get(key)?.clear()
+    this.#awake.delete(key)
     clearTimeout(this.#timers.get(key)?.waiting)
     this.#timers.delete(key)
   }
 
   stop(): void {
     this.#stopped = true
-    for (const key of this.#timers.keys()) this.clear(key)
+    for (const key of [...this.#timers.keys(), ...this.#awake.keys()]) this.clear(key)
   }
 
   #wait(key: string, dueMs: number): void {

@@ -95,6 +95,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const handlers = {
     envelope: (_envelope: Uint8Array, _from: PeerId, _via: 'gossip' | 'direct'): Verdict => 'ignore',
     peerDown: (_peer: PeerId): void => undefined,
+    peerSlow: (_peer: PeerId): void => undefined,
     looked: (): void => undefined,
     stream: async (stream: Stream, _from: PeerId): Promise<void> => stream.abort(new Error('this node serves no jobs')),
     blobStream: async (stream: Stream, _from: PeerId): Promise<void> =>
@@ -142,7 +143,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     bans,
     handle: (envelope, from) => handlers.envelope(envelope, from, 'gossip')
   })
-  const pulse = createPulse(node, [JOB_PROTOCOL, BLOB_PROTOCOL])
+  const pulse = createPulse(node, [JOB_PROTOCOL, BLOB_PROTOCOL], (peer) => handlers.peerSlow(peer))
   const channels = createChannels(node, {
     limiter,
     bans,
@@ -259,6 +260,9 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     },
     onPeerDown: (handler) => {
       handlers.peerDown = handler
+    },
+    onPeerSlow: (handler) => {
+      handlers.peerSlow = handler
     },
     advertise: (advert) => adverts.advertise(advert),
     lookup: (needs, limit, signal, asked) => adverts.lookup(needs, limit, signal, asked),

@@ -96,6 +96,8 @@ export interface P2p {
    */
   onEnvelope(handler: (envelope: Uint8Array, from: PeerId, via: 'gossip' | 'direct') => Verdict): void
   onPeerDown(handler: (peer: PeerId) => void): void
+  /** Calls `handler` every second for a peer whose messages are missing although it or its host still answers. */
+  onPeerSlow(handler: (peer: PeerId) => void): void
   /**
    * Stores a signed advert with its holders, in the place of the one before. Resolves with the number of holders that
    * took it.

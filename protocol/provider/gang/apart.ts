@@ -2,11 +2,12 @@
  * Members that cannot be joined: their tunnel is open on both sides, and nothing arrives through it. The attempt then
  * ends before the start, so nothing is billed, and its outcome names the pair.
  */
-import { TUNNEL_MS } from '../../limits.ts'
+import { LOST_ALL_MS, TUNNEL_MS } from '../../limits.ts'
 import type { Report } from '../../machine.ts'
 import { type Commit, EndCause, type PeerId } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import { failBeforeStart } from './gang.ts'
+import { isSlow } from './slow.ts'
 import { TunnelPhase } from '../gang-phases.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { LeaseRow } from '../state.ts'
@@ -20,7 +21,8 @@ export function checkTunnels(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased) return
   const { monoMs } = turn.at
   const silent = Object.values(turn.member(row.lease).tunnels).find(
-    ({ phase, openMono = monoMs }) => phase === TunnelPhase.open && monoMs - openMono >= TUNNEL_MS
+    ({ peer, phase, openMono = monoMs }) =>
+      phase === TunnelPhase.open && monoMs - openMono >= (isSlow(turn, row.lease, peer) ? LOST_ALL_MS : TUNNEL_MS)
   )
   if (silent !== undefined) endApart(turn, row, silent.peer, '')
 }

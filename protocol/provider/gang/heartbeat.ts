@@ -16,6 +16,7 @@ import { leavingField } from '../hours.ts'
 import { isLost, sendMemberList } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { notePreparing, preparingField } from './preparing.ts'
+import { isSlow } from './slow.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 
@@ -91,7 +92,7 @@ function checkSilence(turn: Turn, gang: Gang): void {
   const { heard, cutOff } = turn.member(lease)
   const silence = (peer: PeerId): number => turn.at.monoMs - (heard[peer] ?? turn.at.monoMs)
   const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
-  const silent = others.filter((peer) => silence(peer) >= limitMs)
+  const silent = others.filter((peer) => silence(peer) >= (isSlow(turn, lease, peer) ? LOST_ALL_MS : limitMs))
   const allSilent = others.length > 1 && silent.length === others.length
   if (allSilent !== cutOff) turn.updateMember(lease, { cutOff: allSilent })
   if (cutOff && !allSilent) return restartSilence(turn, lease)

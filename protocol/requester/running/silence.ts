@@ -27,7 +27,7 @@ export function watchMembers(turn: Turn, job: Job): void {
   const others =
     gang.members.some(({ peer }) => peer !== driver && recently(heard[peer])) ||
     (job.spec.needs.minNodes > 0 && hearsOthers(turn, [driver], recently))
-  // Then only the line between the lead and this peer is cut, for example because a relay has gone.
+  // Then the lead is only slow, or only its line to this peer is cut, for example because a relay has gone.
   const isSeen = recently(leadSeenMonoMs)
   const silentMs = monoMs - (heard[driver] ?? 0)
   // After a cut of this peer's own line the lead gets its full time again.
@@ -38,6 +38,15 @@ export function watchMembers(turn: Turn, job: Job): void {
   if (!recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
     askWitnesses(turn, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
   turn.timer(WATCH_EVERY_MS, job.job, 'watch')
+}
+
+/** A lead that is only slow gets as much time as one that other members still hear. */
+export function noteSlowLead(turn: Turn, peer: PeerId): void {
+  for (const id of Object.keys(turn.state.live)) {
+    const job = turn.state.jobs[id]
+    if (job?.state === JobState.running && gangOf(job)?.driver === peer)
+      turn.updateLive(id, { leadSeenMonoMs: turn.at.monoMs })
+  }
 }
 
 /** The time of a state is over, and the lead has not ended it. After a sleep its news may only be on the way. */

@@ -1,4 +1,5 @@
 /** Makes the interpreter, which runs the protocol on all other parts of a node. */
+import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
@@ -63,6 +64,7 @@ export function runProtocol(
       parts.passedBy.see(message, link.stateOf().provider.live.settings)
       return late.take(message)
     },
+    isDeadlineForOthers,
     isTimeless: isOfSharedAttempt,
     friends: () => parts.people.connected,
     connected: () => connectedPeers(parts, link.stateOf()),

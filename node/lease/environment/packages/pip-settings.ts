@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { HELPER_MS } from '../../../machine/privileged/host/awake.ts'
 import type { PythonEnvironment } from '../python.ts'
 
 const run = promisify(execFile)
@@ -36,7 +37,7 @@ export async function pipSettings(
   environment: Pick<PythonEnvironment, 'python'>,
   env: NodeJS.ProcessEnv
 ): Promise<PipSettings> {
-  const { stdout } = await run(environment.python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: 30_000 })
+  const { stdout } = await run(environment.python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: HELPER_MS })
   const network = Object.entries(env).filter(([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined)
   const variables = { ...(Object.fromEntries(network) as Record<string, string>), ...parsePipConfig(stdout) }
   const { [CONSTRAINT]: constraint = '', ...rest } = variables

@@ -6,15 +6,16 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { Server, Socket } from 'node:net'
+import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 
 /**
- * How long a connection may take, ms. The first packets over the mesh can be lost, and WireGuard repeats a handshake
- * only after 5 s.
+ * How long a connection may take. The first packets over the mesh can be lost, and WireGuard repeats a handshake only
+ * after 5 s. The helper counts these seconds one by one, so neither its start nor a time without the CPU uses them up.
  */
-const TIMEOUT_MS = 15_000
+const CONNECT_SECONDS = 15
 
 /**
  * The program of the process in the namespace. It never reads from a connection, which is paused before it opens, so no
@@ -29,8 +30,13 @@ process.on('message', ({ id, port, host, listen }) => {
   if (!listen) {
     const socket = new net.Socket()
     socket.pause()
-    socket.once('error', failed(id))
-    return socket.connect(port, host, () => process.send({ id }, socket))
+    let seconds = 0
+    const clock = setInterval(() => ++seconds > ${CONNECT_SECONDS} && socket.destroy({ code: 'ETIMEDOUT' }), 1000)
+    socket.once('error', failed(id)).once('close', () => clearInterval(clock))
+    return socket.connect(port, host, () => {
+      clearInterval(clock)
+      process.send({ id }, socket)
+    })
   }
   const server = net.createServer((socket) => socket.destroy())
   server.once('error', failed(id))
@@ -106,7 +112,7 @@ export class Connector {
     const id = ++this.#lastId
     const answer = Promise.withResolvers<Socket | Server>()
     this.#pending.set(id, answer)
-    using _ = setTimeout(() => answer.reject(new Error('no answer')), TIMEOUT_MS)
+    using _ = new AwakeTimer(() => answer.reject(new Error('no answer')), HELPER_MS)
     this.#child.send({ id, ...request }, (error) => {
       if (error !== null) answer.reject(error)
     })

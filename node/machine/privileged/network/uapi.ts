@@ -5,14 +5,12 @@
  */
 import { connect } from 'node:net'
 import { text as textOf } from 'node:stream/consumers'
+import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import { PrivilegedError } from '../error.ts'
 import type { PeerStats } from '../verbs.ts'
 
 /** The errno for a listen port that is in use. */
 const EADDRINUSE = 98
-
-/** How long wireguard-go may take to answer a request, ms. It takes 2 on an idle host. */
-const ANSWER_MS = 10_000
 
 /** The lines of a request, without the `set=1` before them and the empty line after them. */
 export type UapiLines = string[]
@@ -59,7 +57,7 @@ export function parseStats(text: string): PeerStats[] {
 /** The daemon closes the connection after its answer, since nothing more can come. */
 async function exchange(path: string, request: string): Promise<string> {
   const socket = connect(path)
-  socket.setTimeout(ANSWER_MS, () => socket.destroy())
+  using _ = new AwakeTimer(() => socket.destroy(), HELPER_MS)
   try {
     const answer = await textOf(socket.end(request))
     if (/(^|\n)errno=-?[0-9]+\n\n$/.test(answer)) return answer

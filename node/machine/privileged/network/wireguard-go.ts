@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { existsSync, statSync } from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
+import { HELPER_MS } from '../host/awake.ts'
 import { findTool, runAny, tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
@@ -17,9 +18,6 @@ import { until } from '../host/wait.ts'
 
 /** Node cannot make the system calls that this takes. */
 const BUFFERS_PROGRAM = fileURLToPath(new URL('./buffers.py', import.meta.url))
-
-/** How long a daemon may take until it answers, ms. It takes 5-15 on two busy cores. */
-const START_MS = 10_000
 
 /** How long a daemon may take to notice that its device is gone, ms. It takes up to 40. */
 const EXIT_MS = 500
@@ -47,9 +45,9 @@ export async function startDaemon(names: Names, onSpawn: (id: ProcessId) => Prom
   child.unref()
   const id = child.pid === undefined ? undefined : identify(child.pid)
   const recorded = id === undefined ? undefined : onSpawn(id)
-  const answers = until(async () => existsSync(names.uapi) && (await uapiAnswers(names.uapi)), START_MS)
-  if (!(await Promise.race([answers, exited]))) {
-    throw new PrivilegedError('device-failed', `wireguard-go did not answer within ${START_MS} ms`)
+  const answers = async (): Promise<boolean> => existsSync(names.uapi) && (await uapiAnswers(names.uapi))
+  if (!(await until(async () => await Promise.race([exited, answers()]), HELPER_MS))) {
+    throw new PrivilegedError('device-failed', `wireguard-go did not answer within ${HELPER_MS} ms`)
   }
   await recorded
 }

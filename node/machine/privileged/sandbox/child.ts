@@ -6,6 +6,7 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants as files, openSync } from 'node:fs'
 import { constants } from 'node:os'
 import type { Duplex, Writable } from 'node:stream'
+import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import type { Cgroups } from '../cgroup.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
@@ -15,9 +16,6 @@ import type { SandboxProcess } from '../verbs.ts'
 
 /** The descriptor over which a program receives its environment, and confirms that it has it. */
 const ENV_FD = 3
-
-/** How long a program may take until it confirms its environment, ms. */
-const START_MS = 20_000
 
 /**
  * The last step before the program. `sh` runs it as the job's own user, without any privilege. It reads the environment
@@ -181,12 +179,12 @@ function feed(pipe: Duplex, text: string | Buffer | undefined): Duplex {
 
 function hasStarted(child: ChildProcess, enter: Duplex): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
+    const timer = new AwakeTimer(() => {
       child.kill('SIGKILL')
-      fail(`did not start within ${START_MS} ms`)
-    }, START_MS)
+      fail(`did not start within ${HELPER_MS} ms`)
+    }, HELPER_MS)
     const fail = (why: string, cause?: unknown): void => {
-      clearTimeout(timer)
+      timer.clear()
       reject(new PrivilegedError('sandbox-failed', `the program in the sandbox ${why}`, cause))
     }
     child.once('error', (cause) => fail(`cannot be started: ${cause.message}`, cause))
@@ -197,7 +195,7 @@ function hasStarted(child: ChildProcess, enter: Duplex): Promise<void> {
       else child.once('exit', (code, signal) => failEarly(signal ?? `exit ${code}`))
     })
     enter.once('data', () => {
-      clearTimeout(timer)
+      timer.clear()
       resolve()
     })
   })

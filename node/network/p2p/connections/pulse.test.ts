@@ -31,7 +31,8 @@ function fakeConnection(peer: string, address: string) {
 /** A pulse with these connections, and a clock that only the test moves. */
 function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof fakeConnection>>) {
   let now = 0
-  const kernel = { retransmissions: 0 }
+  const kernel = { retransmissions: 0, isAcknowledging: false }
+  const slowAt: number[] = []
   const all = connections.map(({ connection }) => connection)
   const getConnections = (peer?: { toString: () => string }) =>
     peer === undefined ? all : all.filter(({ remotePeer }) => remotePeer.toString() === peer.toString())
@@ -39,8 +40,9 @@ function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof f
   const pulse = createPulse(
     node,
     ['/job'],
+    () => slowAt.push(now),
     () => now,
-    () => kernel.retransmissions
+    { retransmissionsTo: () => kernel.retransmissions, isAcknowledging: () => kernel.isAcknowledging }
   )
   pulse.start()
   t.teardown(() => pulse.stop())
@@ -52,7 +54,7 @@ function watching(t: ExecutionContext, ...connections: Array<ReturnType<typeof f
       pulse.look()
     }
   }
-  return { pulse, pass, kernel }
+  return { pulse, pass, kernel, slowAt }
 }
 
 test('connections of a peer that falls silent are checked, with the relay between, and dead ones are closed', (t) => {
@@ -149,4 +151,30 @@ test('a connection whose answers take longer and longer is kept, and closed once
   t.is(slow.seen.asked, 3)
   pass(16)
   t.true(slow.seen.closed)
+})
+
+test('a silent peer whose host acknowledges is slow and keeps its connection, for a minute', (t) => {
+  const direct = fakeConnection(PEER, '/ip4/45.3.0.2/tcp/4101')
+  const { pulse, pass, kernel, slowAt } = watching(t, direct)
+  kernel.isAcknowledging = true
+  pulse.heard(PEER)
+  pass(55, () => pulse.sent(PEER))
+  t.deepEqual([direct.seen.closed, slowAt.at(-1)], [false, 55_000])
+  t.true(slowAt.includes(9000), 'it is known before a job gives up the member')
+  pass(10, () => pulse.sent(PEER))
+  t.deepEqual([direct.seen.closed, slowAt.at(-1)], [true, 59_000])
+})
+
+test('behind a relay, a silent peer is slow only while it answers pings', (t) => {
+  const relayed = fakeConnection(PEER, `/ip4/45.3.0.1/tcp/4101/p2p/${RELAY}/p2p-circuit/p2p/${PEER}`)
+  const { pulse, pass, kernel, slowAt } = watching(t, relayed)
+  kernel.isAcknowledging = true
+  pulse.heard(PEER)
+  pass(20, () => {
+    pulse.sent(PEER)
+    relayed.line.dispatchEvent(came(32))
+  })
+  t.deepEqual([relayed.seen.closed, slowAt.at(-1)], [false, 20_000])
+  pass(8, () => pulse.sent(PEER))
+  t.deepEqual([relayed.seen.closed, slowAt.at(-1)], [true, 22_000])
 })

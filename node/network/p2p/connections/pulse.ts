@@ -6,13 +6,16 @@
  * Only connections from which somebody reads, such as the log of a job, are watched all the time, so that a node with
  * hundreds of others stays quiet. The others are watched for a while after something has raised doubt: a peer that is
  * silent although messages go to it, one that connects anew, or this host's own sleep.
+ *
+ * It also tells a slow peer from one that is gone: a slow one sends no messages, but it or its host still answers.
  */
 import type { Connection, MultiaddrConnection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { LOST_ALL_MS } from '../../../../protocol/limits.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { isRelayed } from '../addresses.ts'
 import { PING_PROTOCOL, type SwarmLibp2p } from '../swarm-libp2p.ts'
-import { retransmissionsTo } from './retransmissions.ts'
+import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
 const LOOK_EVERY_MS = 1000
 /** A connection is asked for a sign of life after `LOOK_EVERY_MS` without one, and has this long to give it. */
@@ -54,6 +57,8 @@ interface Signs {
   answerMs: number
   /** When the line last took data that had waited for it. */
   drainedAt: number
+  /** When the peer's host was last seen to acknowledge a question that the peer has not answered. */
+  acknowledgedAt: number
   /** When so much had come that the connection was busy, and what came since `countedFrom`. */
   busyAt: number
   countedFrom: number
@@ -61,16 +66,20 @@ interface Signs {
   watchedUntil: number
 }
 
-/** @param protocols connections with a stream of one of these are watched */
+/**
+ * @param protocols connections with a stream of one of these are watched
+ * @param onSlow called every second for a peer whose messages are missing although it is there
+ */
 export function createPulse(
   node: Pick<SwarmLibp2p, 'getConnections' | 'addEventListener'>,
   protocols: readonly string[],
+  onSlow: (peer: PeerId) => void,
   monoMs = (): number => performance.now(),
-  retransmissions = retransmissionsTo
+  kernel = { retransmissionsTo, isAcknowledging }
 ) {
   const signs = new WeakMap<Connection, Signs>()
-  /** When each peer was last heard or doubted. */
-  const peers = new Map<PeerId, number>()
+  /** When each peer's last message came, and when it was last heard or doubted. */
+  const peers = new Map<PeerId, { messageAt: number; checkedAt: number }>()
   let timer: NodeJS.Timeout | undefined
   let lookedAt = 0
 
@@ -80,7 +89,7 @@ export function createPulse(
     const never = -Infinity
     const fresh: Signs = {
       ...{ heardAt: monoMs(), askedAt: never, answerMs: 0, watchedUntil: never },
-      ...{ drainedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
+      ...{ drainedAt: never, acknowledgedAt: never, busyAt: never, countedFrom: never, bytes: 0 }
     }
     signs.set(connection, fresh)
     // A private part of libp2p's connection, whose version is pinned. Every byte counts, because an answer can wait for
@@ -106,10 +115,20 @@ export function createPulse(
     const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
     await stream.close({ signal }).catch((error: Error) => stream.abort(error))
   }
+  /** On a relayed connection it is the relay that acknowledges. */
+  const isHostThere = ({ remoteAddr }: Connection): boolean =>
+    !isRelayed(remoteAddr) && kernel.isAcknowledging(remoteAddr)
   const check = (connection: Connection): void => {
     const now = monoMs()
     const sign = signsOf(connection)
     const { heardAt, askedAt, answerMs, drainedAt, busyAt } = sign
+    const peer = connection.remotePeer.toString()
+    const silentMs = now - (peers.get(peer)?.messageAt ?? -Infinity)
+    const isMissed = silentMs >= SILENT_MS && silentMs < LOST_ALL_MS
+    if (isMissed && askedAt > heardAt && now - askedAt >= ANSWER_MS && isHostThere(connection))
+      sign.acknowledgedAt = now
+    const answeredMs = now - Math.max(heardAt, sign.acknowledgedAt)
+    if (isMissed && answeredMs < SILENT_MS) onSlow(peer)
     if (askedAt <= heardAt) {
       if (now - heardAt < LOOK_EVERY_MS) return
       sign.askedAt = now
@@ -117,10 +136,10 @@ export function createPulse(
       return
     }
     const wasBusy = Math.max(drainedAt, busyAt) > askedAt - BUSY_ANSWER_MS
-    const waitedMs = now - Math.max(askedAt, drainedAt)
+    const waitedMs = now - Math.max(askedAt, drainedAt, sign.acknowledgedAt)
     const patienceMs = wasBusy ? BUSY_ANSWER_MS : Math.min(Math.max(ANSWER_MS, SLOWER * answerMs), BUSY_ANSWER_MS)
     const isDead = (): boolean =>
-      now - askedAt >= ANSWER_MS && retransmissions(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
+      now - askedAt >= ANSWER_MS && kernel.retransmissionsTo(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
     if (waitedMs >= patienceMs || isDead())
       connection.abort(new Error(`no data received for ${Math.round((now - heardAt) / 1000)} s`))
   }
@@ -155,12 +174,13 @@ export function createPulse(
 
   return {
     /** A message has come from a peer. From now on its silence counts. */
-    heard: (peer: PeerId) => void peers.set(peer, monoMs()),
+    heard: (peer: PeerId) => void peers.set(peer, { messageAt: monoMs(), checkedAt: monoMs() }),
     /** A message goes to a peer. If it has been silent for long, its connections are watched. */
     sent: (peer: PeerId): void => {
       const now = monoMs()
-      if (timer === undefined || now - (peers.get(peer) ?? now) < SILENT_MS) return
-      peers.set(peer, now)
+      const known = peers.get(peer)
+      if (timer === undefined || known === undefined || now - known.checkedAt < SILENT_MS) return
+      known.checkedAt = now
       const connections = node.getConnections(peerIdFromString(peer))
       watchAll(connections)
       // The question leaves at once, since the silence is old.

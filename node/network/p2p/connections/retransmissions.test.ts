@@ -1,7 +1,7 @@
 import { endianness } from 'node:os'
 import { multiaddr } from '@multiformats/multiaddr'
 import test from 'ava'
-import { retransmissionsTo } from './retransmissions.ts'
+import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
 const HEAD = '  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode'
 const row = (remote: string, state: string, count: string) =>
@@ -27,4 +27,13 @@ test('the kernel’s tables say how often in a row data was sent again to an add
   t.is(to('/dns4/example.org/tcp/4101'), 0)
   const two = [[HEAD, row('0100007F:1005', '01', '0000000C'), row('0100007F:1005', '01', '00000000')].join('\n')]
   t.is(retransmissionsTo(multiaddr('/ip4/127.0.0.1/tcp/4101'), two), 0, 'one of two connections is alive')
+})
+
+test('a host acknowledges if neither data nor probes are unanswered', (t) => {
+  const address = multiaddr('/ip4/127.0.0.1/tcp/4101')
+  const answered = row('0100007F:1005', '01', '00000000')
+  t.true(isAcknowledging(address, [answered]))
+  t.false(isAcknowledging(address, [row('0100007F:1005', '01', '00000001')]))
+  t.false(isAcknowledging(address, [answered.replace(/ 0 0 3 0000$/, ' 2 0 3 0000')]))
+  t.false(isAcknowledging(address, []))
 })

@@ -14,13 +14,29 @@ const MAPPED = '0000000000000000FFFF0000'
 
 /** How often in a row data was sent again to a TCP address. 0 if something was answered last, or if it is not known. */
 export function retransmissionsTo(address: Multiaddr, tables = readTables()): number {
-  const name = nameOf(address)
-  if (name === undefined) return 0
-  // After the remote address: state, both queues, the timer, and what is looked for.
-  const row = new RegExp(` ${name} ${ESTABLISHED} \\S+ \\S+ (\\S+)`, 'g')
-  const counts = tables.flatMap((table) => [...table.matchAll(row)].map(([, count = '']) => Number.parseInt(count, 16)))
+  const counts = rowsOf(address, tables).map(({ retransmissions }) => retransmissions)
   // Of several connections to one address nobody knows which is meant, so all have to be dead.
   return counts.length === 0 ? 0 : Math.min(...counts)
+}
+
+/**
+ * Whether the host at a TCP address acknowledges what is sent to it. Its kernel does so even if the process there gets no
+ * CPU. False if it is not known.
+ */
+export function isAcknowledging(address: Multiaddr, tables = readTables()): boolean {
+  const rows = rowsOf(address, tables)
+  return rows.length > 0 && rows.every(({ retransmissions, probes }) => retransmissions === 0 && probes === 0)
+}
+
+/** What is unanswered on each connection to an address. TCP sends probes while it cannot send its data. */
+function rowsOf(address: Multiaddr, tables: readonly string[]): Array<{ retransmissions: number; probes: number }> {
+  const name = nameOf(address)
+  if (name === undefined) return []
+  // After the remote address: state, both queues, the timer, retransmissions, the user, and probes.
+  const row = new RegExp(` ${name} ${ESTABLISHED} \\S+ \\S+ (\\S+)(?: +\\d+ +(\\d+))?`, 'g')
+  return tables
+    .flatMap((table) => [...table.matchAll(row)])
+    .map(([, count = '', probes]) => ({ retransmissions: Number.parseInt(count, 16), probes: Number(probes) }))
 }
 
 function readTables(): string[] {

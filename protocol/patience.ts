@@ -1,0 +1,34 @@
+/** Which timers count only the time in which this process runs (README, section 9). */
+import type { PeerState } from './peer.ts'
+import { GangPhase } from './provider/gang-phases.ts'
+import { LeasePhase } from './provider/lease-phases.ts'
+import { timerKey } from './provider/turn.ts'
+import { JobState } from './requester/job-states.ts'
+import { parseTimerKey } from './requester/phases.ts'
+
+const WAITING_JOBS: ReadonlySet<JobState> = new Set([
+  JobState.offered,
+  JobState.awarding,
+  JobState.committing,
+  JobState.forming,
+  JobState.withdrawing,
+  JobState.finishing,
+  JobState.salvaging
+])
+const WAITING_LEASES: ReadonlySet<LeasePhase> = new Set([LeasePhase.leased, LeasePhase.withdrawing])
+
+/**
+ * Whether a timer that was just set is a deadline for the answers or the start of others. Terms, holds and renewals are
+ * not: they are promises, which run on while this process stands still.
+ */
+export function isDeadlineForOthers({ requester, provider }: PeerState, key: string): boolean {
+  const { job = '', name } = parseTimerKey(key) ?? {}
+  const state = requester.jobs[job]?.state
+  if (state !== undefined) return name !== 'repeat' && WAITING_JOBS.has(state)
+  const lease = key.split('/').slice(2).join('/')
+  const phase = provider.table.leases[lease]?.phase
+  if (key === timerKey('phase', lease)) return phase !== undefined && WAITING_LEASES.has(phase)
+  // After the outcome, the lead waits for the other members to end.
+  const gang = provider.table.gangs[lease]
+  return key === timerKey('gang', lease) && gang?.phase === GangPhase.finishing && gang.started !== undefined
+}
