@@ -9,12 +9,14 @@ import { lastRun, logs, offer, powerLimits } from './life.ts'
 import { bootstrap, listenPort, meshPorts } from './network.ts'
 import { reach } from './reach.ts'
 import { gpus, internet, python, system } from './provider.ts'
+import { service } from './service.ts'
 
 /** All checks, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
   nodeVersion,
   lastRun,
   installed,
+  service,
   dataFolder,
   logs,
   clock,

@@ -1,4 +1,5 @@
 /** The files that tell systemd and launchd to start a node at boot, after a crash, and how to stop it. */
+import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
 
 export interface ServiceOptions {
   /** Command that runs `swarm`, as an absolute path. */
@@ -13,6 +14,20 @@ export interface ServiceOptions {
 /** A stopping node needs this long at most after its jobs (running/closing.ts). */
 const CLOSE_SECONDS = 210
 
+/** Services that load firewall rules, which decide whether jobs reach the internet. systemd ignores those that are absent. */
+const FIREWALLS = ['docker', 'firewalld', 'iptables', 'netfilter-persistent', 'nftables', 'ufw']
+
+/** What only root's node needs, since only it runs jobs. */
+const SYSTEM_UNIT = `Wants=network-online.target
+After=network-online.target ${FIREWALLS.map((name) => `${name}.service`).join(' ')}
+`
+const SYSTEM_SERVICE = `# Jobs run in cgroups inside this service, so its limits hold for all of them together.
+Delegate=yes
+Environment="${DELEGATED}=true"
+# Each job has a limit of its own, which systemd's default for a service would undercut.
+TasksMax=infinity
+`
+
 /**
  * A unit for systemd. `swarm stop` by hand ends the node with 0, after which it stays stopped; everything else starts it
  * again, for as long as it takes, since a full disk or a missing driver may be mended in a week.
@@ -23,7 +38,7 @@ export function systemdUnit({ swarm, dataDir, env, deadlineMs }: ServiceOptions,
   return `# Written by \`swarm service install\`, which replaces it.
 [Unit]
 Description=Swarm node in ${dataDir.replaceAll('%', '%%')}
-${system ? 'Wants=network-online.target\nAfter=network-online.target\n' : ''}StartLimitIntervalSec=0
+${system ? SYSTEM_UNIT : ''}StartLimitIntervalSec=0
 
 [Service]
 Type=exec
@@ -39,7 +54,7 @@ RestartSec=10
 LimitCORE=0
 # A job that takes too much memory must not end the node.
 OOMPolicy=continue
-
+${system ? SYSTEM_SERVICE : ''}
 [Install]
 WantedBy=${system ? 'multi-user.target' : 'default.target'}
 `

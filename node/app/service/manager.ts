@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
+import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
 import { launchdAgent, type ServiceOptions, systemdUnit } from './files.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
@@ -112,7 +113,7 @@ export class Service {
    * @param start whether to start it now too; not if a node runs that was started by hand
    */
   async install(options: ServiceOptions, start: boolean): Promise<void> {
-    this.#throwWithoutManager(options)
+    this.throwWithoutManager(options)
     makeFolderSync(dirname(this.file), 0o777)
     replaceFileSync(this.file, this.text(options), { mode: 0o644 })
     if (this.#isMac) {
@@ -167,11 +168,23 @@ export class Service {
     return existsSync(this.file) && readFileSync(this.file, 'utf8') === this.text(options)
   }
 
+  /** Whether root's unit is one of version 0.3.0 or older, whose jobs run outside the service. */
+  get lacksDelegation(): boolean {
+    return this.#isSystem && existsSync(this.file) && !readFileSync(this.file, 'utf8').includes(DELEGATED)
+  }
+
+  /** What this system may keep the service from doing, although a node in a terminal can do it. */
+  get caveat(): string | undefined {
+    if (!this.#isMac) return undefined
+    return 'macOS 15 and newer can block a service from the local network without asking. If nodes nearby are unreachable (EHOSTUNREACH), allow node in System Settings > Privacy & Security > Local Network, or run `swarm service remove` and start the node in Terminal'
+  }
+
   async #systemctl(...words: string[]): Promise<string> {
     return await this.#machine.run('systemctl', this.#isSystem ? words : ['--user', ...words])
   }
 
-  #throwWithoutManager({ swarm, dataDir }: ServiceOptions): void {
+  /** @throws ServiceError if this machine has nothing that starts services */
+  throwWithoutManager({ swarm, dataDir }: ServiceOptions): void {
     if (this.#isMac || (this.#machine.platform === 'linux' && this.#machine.hasSystemd())) return
     throw new ServiceError(
       'systemd is needed to start services at boot, and this machine does not have it',

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -53,6 +53,17 @@ test('a service can be installed twice and removed twice', async (t) => {
   t.like(await service.state(), { installed: false, enabled: false, running: false })
 })
 
+test("root's unit has its own cgroups and starts after firewalls, and one without that is recognized", async (t) => {
+  const service = new Service('/srv/node', machineOf(t).machine)
+  await service.install(OPTIONS, false)
+  const text = readFileSync(service.file, 'utf8')
+  t.regex(text, /^Delegate=yes$/m)
+  t.regex(text, /^After=.* docker\.service .* ufw\.service$/m)
+  t.false(service.lacksDelegation)
+  writeFileSync(service.file, '[Service]\nExecStart=/usr/bin/swarm start\n')
+  t.true(service.lacksDelegation)
+})
+
 test('each data folder has a service of its own', (t) => {
   const { machine } = machineOf(t)
   t.not(new Service('/srv/a', machine).file, new Service('/srv/b', machine).file)
@@ -90,6 +101,7 @@ test('on macOS the service is an agent of launchd, whose texts are escaped', asy
   await service.install(options, true)
   const text = readFileSync(service.file, 'utf8')
   t.regex(text, /<key>HOME<\/key><string>\/Users\/a&amp;b<\/string>/)
+  t.regex(service.caveat ?? '', /Local Network/)
   t.regex(text, /<key>SuccessfulExit<\/key><false\/>/)
   t.deepEqual(ran, [
     `launchctl enable gui/501/${service.name}`,

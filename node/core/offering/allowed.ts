@@ -24,6 +24,11 @@ export function allowedEntry(pasted: string): string | undefined {
   return isWord(word) || PEER_ID.test(word) ? word : undefined
 }
 
+/** The list that a node goes by, at its start and after each change: the owner's entries and the node itself. */
+export function withSelf(allow: readonly string[], self: string): string[] {
+  return [...new Set(allow.includes(EVERYBODY) ? allow : [self, ...allow])]
+}
+
 /** Whether the jobs of friends run here. */
 export function servesFriends(allow: readonly string[]): boolean {
   return !allow.includes(ME) || allow.includes(FRIENDS) || allow.includes(EVERYBODY)

@@ -1,8 +1,9 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { type CgroupLayout, Cgroups, detectLayout, memoryVersion } from './cgroup.ts'
+import { type CgroupLayout, Cgroups, detectLayout, memoryVersion, ownCgroups } from './cgroup.ts'
+import { DELEGATED } from './cgroup-delegation.ts'
 import { readUsage } from './usage.ts'
 
 const LIMITS = { memoryMib: 512, cpus: 1.5, pids: 100, shmMib: 1, tmpMib: 1 }
@@ -104,4 +105,45 @@ test('a job sees its own limits where programs look for them', (t) => {
   const root = folder(t)
   writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids\n')
   t.deepEqual(inside(`cgroup2 ${root} cgroup2 rw 0 0`), [{ hostDir: `${root}/swarm-a/x`, inside: '/sys/fs/cgroup' }])
+})
+
+const UNIT = '/system.slice/swarm.service'
+
+/** A host with cgroup v2 alone, and a service that has these controllers. */
+function hostWithService(t: Parameters<typeof folder>[0], controllers = 'cpu io memory pids') {
+  const root = folder(t)
+  mkdirSync(join(root, UNIT), { recursive: true })
+  writeFileSync(join(root, 'cgroup.controllers'), 'cpu io memory pids\n')
+  writeFileSync(join(root, UNIT, 'cgroup.controllers'), `${controllers}\n`)
+  writeFileSync(join(root, UNIT, 'cgroup.procs'), '4711\n')
+  writeFileSync(join(root, UNIT, 'memory.max'), '1073741824\n')
+  return { root, host: detectLayout(`cgroup2 ${root} cgroup2 rw 0 0`) }
+}
+
+test('a service keeps its jobs inside its cgroup, also after it has restarted itself', (t) => {
+  for (const own of [UNIT, `${UNIT}/node`]) {
+    const { root, host } = hostWithService(t)
+    mkdirSync(join(root, 'swarm-a/left'), { recursive: true })
+    const cgroups = ownCgroups(host, `0::${own}\n`, { [DELEGATED]: 'true' })
+    cgroups.create('swarm-a/x', LIMITS, [])
+    const read = (file: string): string => readFileSync(join(root, UNIT, file), 'utf8')
+    t.is(read('node/cgroup.procs'), '4711')
+    t.is(read('node/memory.max'), '1073741824\n')
+    t.is(read('swarm-a/x/memory.max'), String(512 * 1024 * 1024))
+    t.false(existsSync(join(root, 'cgroup.subtree_control')))
+    t.true(cgroups.jobs('a').includes('left'), 'what a node from a shell has left is found')
+  }
+})
+
+test('without delegation, or without all controllers, jobs stay at the root', (t) => {
+  const cases: Array<[own: string, env: NodeJS.ProcessEnv, controllers?: string]> = [
+    [UNIT, {}],
+    ['/user.slice/user-1000.slice/session-2.scope', { [DELEGATED]: 'true' }],
+    [UNIT, { [DELEGATED]: 'true' }, 'cpu pids']
+  ]
+  for (const [own, env, controllers] of cases) {
+    const { root, host } = hostWithService(t, controllers)
+    t.is(ownCgroups(host, `0::${own}\n`, env).layout.unified, root)
+    t.false(existsSync(join(root, UNIT, 'node')))
+  }
 })

@@ -5,6 +5,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { delegatedFolder, moveIntoLeaf } from './cgroup-delegation.ts'
 import { PrivilegedError } from './error.ts'
 import { signalProcess, identify } from './host/process-table.ts'
 import type { Limits } from './verbs.ts'
@@ -28,7 +29,7 @@ const KILL_MS = 10_000
 /** How long `rmdir` may fail with EBUSY after the last process has ended, ms. */
 const REMOVE_MS = 5_000
 
-/** The cgroup hierarchies of this host. */
+/** The cgroup hierarchies of this host. For a service, its own cgroup stands for the mount point of cgroup2. */
 export interface CgroupLayout {
   /** Mount point of the cgroup2 hierarchy. */
   unified?: string
@@ -72,12 +73,35 @@ export function memoryVersion(layout: CgroupLayout): 'v2' | 'v1' | 'none' {
  */
 const BASIC_DEVICES = ['c 1:3', 'c 1:5', 'c 1:7', 'c 1:8', 'c 1:9', 'c 5:0', 'c 5:2', 'c 136:*']
 
+/**
+ * The cgroups of this process's jobs: inside its service if systemd has delegated that, and otherwise at the root of each
+ * hierarchy. Hosts that limit memory with v1 have no safe delegation.
+ */
+export function ownCgroups(
+  host: CgroupLayout = detectLayout(),
+  own: string = readText('/proc/self/cgroup'),
+  env: NodeJS.ProcessEnv = process.env
+): Cgroups {
+  const atRoot = new Cgroups(host)
+  const folder = host.unified === undefined ? undefined : delegatedFolder(host.unified, own, env)
+  if (folder === undefined) return atRoot
+  const inside = detectLayout(`cgroup2 ${folder} cgroup2`)
+  const controllers = Object.keys(inside.controllers)
+  // A limit that the service cannot set must not be lost.
+  if (controllers.length < Object.keys(host.controllers).length) return atRoot
+  moveIntoLeaf(folder, controllers)
+  return new Cgroups(inside, atRoot)
+}
+
 /** Makes, reads and removes the cgroups of jobs. `path` is always `swarm-<owner>/<name>`. */
 export class Cgroups {
   readonly layout: CgroupLayout
+  readonly #earlier: Cgroups | undefined
 
-  constructor(layout: CgroupLayout = detectLayout()) {
+  /** @param earlier where an earlier run of the node may have left jobs, which are found and destroyed too */
+  constructor(layout: CgroupLayout = detectLayout(), earlier?: Cgroups) {
     this.layout = layout
+    this.#earlier = earlier
   }
 
   /** Makes a job's cgroup in every hierarchy and sets its limits. `devices` are `c MAJOR:MINOR`. */
@@ -141,6 +165,7 @@ export class Cgroups {
    * Kills everything in the cgroup, waits until nothing is left in it, and removes it from all hierarchies. Idempotent.
    */
   async destroy(path: string): Promise<void> {
+    await this.#earlier?.destroy(path)
     if (this.#folders(path).length === 0) return
     if (!(await until(() => this.#killOnce(path), KILL_MS, 4))) {
       throw new PrivilegedError(
@@ -156,7 +181,8 @@ export class Cgroups {
 
   /** Names of all jobs of this owner that have a cgroup. The kernel's own files beside them are listed too. */
   jobs(owner: string): JobName[] {
-    return this.#mounts().flatMap((mount) => namesIn(join(mount, `swarm-${owner}`)))
+    const here = this.#mounts().flatMap((mount) => namesIn(join(mount, `swarm-${owner}`)))
+    return [...here, ...(this.#earlier?.jobs(owner) ?? [])]
   }
 
   /**

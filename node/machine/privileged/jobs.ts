@@ -1,6 +1,6 @@
 /** The jobs of one node on this host, from the making of their networks to the teardown. */
 import { Attacher } from './mounts/attach.ts'
-import { Cgroups } from './cgroup.ts'
+import { type Cgroups, ownCgroups } from './cgroup.ts'
 import { closeEgress } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { Job, type JobHost } from './job.ts'
@@ -47,7 +47,7 @@ export class Jobs implements JobHost {
   }
 
   get cgroups(): Cgroups {
-    this.#cgroups ??= new Cgroups()
+    this.#cgroups ??= ownCgroups()
     return this.#cgroups
   }
 

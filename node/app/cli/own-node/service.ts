@@ -40,10 +40,12 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   const before = await service.state()
   const runsByHand = !before.running && (await isAlive(configuredSocket(loaded.config)))
   const isSame = service.isCurrent(options)
-  await service.install(options, !runsByHand)
+  service.throwWithoutManager(options)
   // There `swarm provider set` can change them later. In the service's own file they would always win.
   const kept = givenSettings(loaded)
   if (Object.keys(kept).length > 0) patchConfigFile(configFileOf(loaded.config.dataDir), kept)
+  // Only now, because the node reads its settings once, when it starts.
+  await service.install(options, !runsByHand)
   const state = await service.state()
   if (output.json) return printJson(output, { ...state, settings: Object.keys(kept) })
   const { line } = output.err
@@ -59,6 +61,7 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
     )
   else if (before.running && (!isSame || Object.keys(kept).length > 0))
     line(`the running node keeps its settings until you run: ${service.typed.restart}`)
+  if (service.caveat !== undefined) line(service.caveat)
   line(`log: ${service.typed.log}`)
 }
 

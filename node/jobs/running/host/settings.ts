@@ -3,6 +3,7 @@ import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import { DataFiles, type Versions } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
+import { withSelf } from '../../../core/offering/allowed.ts'
 import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
 import type { Host } from './host.ts'
@@ -26,7 +27,7 @@ export function providerSettings(config: Config, host: Host, self: string, versi
     region: config.region,
     name: config.name,
     priceMicroPerGpuHour: config.priceMicroPerGpuHour,
-    allow: config.allow.includes('*') ? ['*'] : [...new Set([self, ...config.allow])],
+    allow: withSelf(config.allow, self),
     maxTermMs: config.maxTermMs,
     maxArchiveBytes: config.maxArchiveMib * MIB,
     attach: config.attach,
