@@ -1,5 +1,6 @@
 import test from 'ava'
 import { systemClock } from '../clock.ts'
+import { publicName } from '../text/public-name.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import type { RunningNode } from '../../jobs/running/running-node.ts'
 
@@ -87,4 +88,20 @@ test('a machine is offered in its hours only, as the clock goes on and as they a
   t.like(closed, { closed: { by: 'hours', untilAt: at('2026-12-23T10:00') }, settings: { offering: false } })
   t.is(closed.notOffered, 'outside its scheduled hours (10-14); it is offered again at Wednesday 10:00')
   t.like(await node.provider.set({ hours: '' }), { settings: { offering: true, leasesEndAt: undefined } })
+})
+
+test('a running node that accepts only its owner, or only one other machine, still runs her jobs', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('one', 'provider')
+  const submission = await network.submission(undefined, { needs: { ...needs, nodes: 1 } })
+  for (const allow of [['me'], ['12D3KooWother']]) {
+    await node.provider.set({ allow })
+    t.is((await node.wait((await node.submit(submission)).job)).outcome?.cause, 'succeeded')
+  }
+})
+
+test('an empty name means the default one, as it does at the start', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('one', 'provider')
+  t.is((await node.provider.set({ name: '' })).settings.name, publicName(node.peer))
 })

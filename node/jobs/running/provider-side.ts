@@ -10,7 +10,9 @@ import { given } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { Missed } from '../hosted/passed-by.ts'
 import type { HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
-import { servesFriends } from '../../core/offering/allowed.ts'
+import { savedOffer } from '../saved-offer.ts'
+import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
+import { publicName } from '../../core/text/public-name.ts'
 import { OfferTimes } from '../../core/offering/times.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -72,10 +74,16 @@ export class ProviderSide implements Provider {
   }
 
   /** Changes settings. A machine that could run no jobs so far is examined again if it shall offer itself. */
-  async set({ offering, hours, ...settings }: ProviderPatch): Promise<ProviderView> {
-    this.#parts.stopping.signal.throwIfAborted()
+  async set(patch: ProviderPatch): Promise<ProviderView> {
+    const { offering, hours, ...settings } = patch
+    const { stopping, config, self } = this.#parts
+    stopping.signal.throwIfAborted()
     if (offering !== undefined) this.#wanted = offering
     if (hours !== undefined) this.#times.setHours(hours)
+    // Whatever reads the settings from now on, such as GPUs that are opened later, finds what a start would have given it.
+    Object.assign(config, given(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
+    if (settings.name !== undefined) settings.name = config.name
+    if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
     if (offering === true) {
       this.#stopDraining()
       this.#times.resume()

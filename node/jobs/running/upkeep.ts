@@ -21,7 +21,9 @@ export async function startUpkeep(
       const isComplete = job === undefined || isWhole(jobView(interpreter.state, job, record), record)
       return { name: job?.spec.name ?? '', output: record?.output ?? '', isComplete }
     },
-    node: config.name,
+    get node() {
+      return config.name
+    },
     events
   })
   cleanup.defer(events.subscribe((event) => hosted.onEvent(event, interpreter.state)))
