@@ -3,12 +3,14 @@ import { join, resolve } from 'node:path'
 import picocolors from 'picocolors'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../cli/connection/background.ts'
-import { connectTo, findNode } from '../cli/connection/connect.ts'
+import { connectTo, findNode, rootsNodeBeside } from '../cli/connection/connect.ts'
+import { rootsNodeNote } from '../cli/connection/roots-node.ts'
 import type { Output, Sink } from '../cli/terminal/output.ts'
 import { withHubNotices } from '../cli/run/submission/hub-notices.ts'
 import { readNeeds } from '../cli/run/submission/needs.ts'
 import { npmNote } from '../cli/run/submission/npm-packages.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
+import { isAlive } from '../http/socket.ts'
 import { jobOf } from './job.ts'
 import type { Swarm } from './swarm.ts'
 import type { JobFields } from './types.ts'
@@ -41,6 +43,8 @@ export async function connect({
   const invocation = { flags, env: process.env, output: outputTo(onNote) }
   const { err } = invocation.output
   const place = await findNode(flags, process.env)
+  const roots = start ? rootsNodeBeside(place) : undefined
+  if (roots !== undefined && !(await isAlive(place.socket))) (given ?? console.warn)(rootsNodeNote(roots))
   await (start ? ensureNode(place, invocation, { program: PROGRAM }) : connectTo(invocation))
   const client = apiClient(place.socket)
   /** Sends what needs providers. A node that has just started knows none, and the first job would find nobody. */

@@ -1,6 +1,7 @@
 /** Finds the node that a command talks to, and connects to it. */
 import { join } from 'node:path'
 import type { Config, LoadedConfig } from '../../../core/config/index.ts'
+import type { Command } from 'commander'
 import type { ClientResponse } from 'hono/client'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive, socketPath } from '../../http/socket.ts'
@@ -8,7 +9,8 @@ import type { Action, CommonFlags, Invocation } from '../command/command.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { shellWord } from '../format/text.ts'
 import { noteOtherVersion } from './other-version.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { findRootsNode, type RootsNode, rootsNodeNote, withSudo } from './roots-node.ts'
+import { type Output, printJson, processOutput, warn } from '../terminal/output.ts'
 
 /** A node that works answers within a second, also on a busy machine. One that hangs never does. */
 export const ANSWER_MS = 20_000
@@ -76,8 +78,40 @@ export function placeFlags({ dataDir, apiSocket }: CommonFlags): string {
   return flag('--data-dir', dataDir) + flag('--api-socket', apiSocket)
 }
 
+/** Root's running node, if the user may mean it: she has named its data directory, or none. */
+export function rootsNodeBeside({ dataDir, sources }: NodePlace): RootsNode | undefined {
+  const roots = findRootsNode()
+  const isUnnamed = sources.dataDir === 'default' && sources.apiSocket === 'default'
+  return isUnnamed || roots?.dataDir === dataDir ? roots : undefined
+}
+
+/** Commands about the machine and its offer. Only root's node runs jobs, so they rarely mean the user's own. */
+const ABOUT_THE_MACHINE = /^(?:ban|doctor|drain|invite|provider|service|status|stop|unban|update)\b/
+
+/** Warns before a command that may be meant for root's node. Who runs a node of her own submits jobs there undisturbed. */
+export async function noteRootsNode(command: Command): Promise<void> {
+  const names = (one: Command): string[] => (one.parent === null ? [] : [...names(one.parent), one.name()])
+  const words = names(command).join(' ')
+  // Shells run this one while the user types.
+  if (words === 'completion') return
+  // The command itself reports settings that are wrong.
+  const place = await findNode(command.optsWithGlobals<CommonFlags>(), process.env).catch(() => undefined)
+  const roots = place && rootsNodeBeside(place)
+  if (place === undefined || roots === undefined) return
+  if (ABOUT_THE_MACHINE.test(words) || !(await isAlive(place.socket)))
+    warn(processOutput(false).err, rootsNodeNote(roots, process.argv.at(-1) === command.name() ? words : `${words} …`))
+}
+
 /** The error for a node that does not run. */
-export function notRunning({ dataDir }: Pick<NodePlace, 'dataDir'>, flags: CommonFlags): CliError {
+export function notRunning(place: NodePlace, flags: CommonFlags): CliError {
+  const { dataDir } = place
+  const roots = rootsNodeBeside(place)
+  if (roots !== undefined)
+    return internalError(
+      'ERR_NODE_UNREACHABLE',
+      `the node on this machine runs as root (pid ${roots.pid}), and only root can reach it`,
+      `repeat the command with sudo: ${withSudo(roots)}`
+    )
   const where = placeFlags(flags)
   return internalError(
     'ERR_NODE_UNREACHABLE',

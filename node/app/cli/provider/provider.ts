@@ -6,7 +6,7 @@ import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
-import { connect, findNode } from '../connection/connect.ts'
+import { connect, findNode, notRunning, rootsNodeBeside } from '../connection/connect.ts'
 import { internalError, UsageError } from '../command/errors.ts'
 import { printFields } from '../format/table.ts'
 import { plain } from '../format/text.ts'
@@ -44,6 +44,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const { ConfigError, configFileOf, loadConfig, patchConfigFile } = await import('../../../core/config/index.ts')
   const place = await findNode(flags, env)
   const client = (await isAlive(place.socket)) ? apiClient(place.socket) : undefined
+  // Saved for this user's node, the change would leave the machine's offer as it is.
+  if (client === undefined && rootsNodeBeside(place) !== undefined) throw notRunning(place, flags)
   const before = client === undefined ? undefined : await answer(client.status.$get())
   // Peers that a flag of the running node allows are not allowed at later starts.
   const later = readPatch(flags, loadConfig({ dataDir: place.dataDir }, env).config.allow, before?.peer)

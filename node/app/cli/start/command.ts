@@ -15,6 +15,10 @@ export function swarm(argv: readonly string[]): Command {
     .optionsGroup(GLOBAL_GROUP)
     .version(version, '-V, --version', 'show the version and commit')
     .enablePositionalOptions()
+    .hook('preAction', async (_, command) => {
+      if (process.platform !== 'linux' || process.getuid?.() === 0) return
+      await (await import('../connection/connect.ts')).noteRootsNode(command)
+    })
 }
 
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {

@@ -30,6 +30,9 @@ def start_node() -> None:
     )
     if started.returncode != 0:
         raise ConnectionError(f"the node did not start: {started.stdout.strip()}")
+    for line in started.stdout.splitlines():
+        if "root's node is running" in line:
+            print(f"swarm: {line}", file=sys.stderr)
 
 
 def _program() -> list[str]:
