@@ -1,6 +1,6 @@
 /**
  * For tests: a host with GPUs that are not there. A process of its own has private mounts over /dev, /proc/driver,
- * /proc/devices and /usr/local, with what NVIDIA's driver would have there. The sandboxes that it makes are real. Opening
+ * /proc/devices, /etc and /usr/local, with what NVIDIA's driver would have there. The sandboxes that it makes are real. Opening
  * a stand-in node fails with ENXIO if that is allowed, since no driver has its number.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -30,6 +30,7 @@ mount --rbind "$1/dev" /dev
 mount --bind "$1/driver" /proc/driver
 mount --bind "$1/devices" /proc/devices
 mount -t overlay -o "lowerdir=$1/local:/usr/local" none /usr/local
+[ ! -d "$1/etc" ] || mount -t overlay -o "lowerdir=$1/etc:/etc" none /etc
 mount --bind "$1/libraries" /usr/local/nvidia/lib64
 sh -e "$1/nodes"
 shift

@@ -1,6 +1,7 @@
 /** Shared by system tests of sandboxes: makes jobs with a sandbox, runs shell scripts in them, and removes them. */
-import { chmodSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 import { jobName, ownerName, sandboxSpec, tempFolder } from './_lab.ts'
@@ -99,5 +100,16 @@ export async function outputIn(overrides: Partial<SandboxSpec>, script: string):
     return String(error)
   } finally {
     await sandboxes.close()
+  }
+}
+
+/** Puts programs of this host with their libraries into a folder. */
+export function copyPrograms(folder: string, ...programs: string[]): void {
+  const libraries = programs.flatMap((program) =>
+    [...execFileSync('ldd', [program], { encoding: 'utf8' }).matchAll(/(\/\S+) \(0x/g)].map(([, path = '']) => path)
+  )
+  for (const path of new Set([...programs, ...libraries])) {
+    mkdirSync(join(folder, dirname(path)), { recursive: true })
+    copyFileSync(path, join(folder, path))
   }
 }

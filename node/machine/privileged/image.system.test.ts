@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process'
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { whyNot } from './_lab.ts'
-import { Sandboxes } from './_sandboxes.ts'
+import { copyPrograms, Sandboxes } from './_sandboxes.ts'
 import { mountProblem } from './mounts/attach.ts'
 
 const sandboxes = new Sandboxes('i')
@@ -16,17 +16,6 @@ test.after.always(() => sandboxes.close())
 
 const attachImage = async (name: string, store: string) =>
   await privileged.attachImage?.(name, { store, layers: ['own', 'system', 'own'], files: {} })
-
-/** Puts programs of this host with their libraries into a folder. */
-const copyPrograms = (folder: string, ...programs: string[]) => {
-  const libraries = programs.flatMap((program) =>
-    [...execFileSync('ldd', [program], { encoding: 'utf8' }).matchAll(/(\/\S+) \(0x/g)].map(([, path = '']) => path)
-  )
-  for (const path of new Set([...programs, ...libraries])) {
-    mkdirSync(join(folder, dirname(path)), { recursive: true })
-    copyFileSync(path, join(folder, path))
-  }
-}
 
 /** A store with two layers, of which images here have one twice. The upper one has whatever `fill` puts there. */
 const newStore = (fill = (_layer: string): void => {}) => {

@@ -3,14 +3,19 @@
  * programs run. Programs of the image get this folder as their root, and what the sandbox has at the same places.
  */
 import { existsSync, readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import { driverLibraries } from './gpu/gpu-libraries.ts'
+import { join } from 'node:path'
+import { driverLibraries, librariesByName } from './gpu/gpu-libraries.ts'
+import { imageManifests } from './gpu/gpu-manifests.ts'
 import { IMAGE_CHANGES } from './mounts/attach.ts'
 import type { ImageSpec, SandboxSpec } from './verbs.ts'
 
 /** CUDA images look for the driver here. */
 export const DRIVER_FOLDER = '/usr/local/nvidia/lib64'
-const DRIVER_TOOL = '/usr/bin/nvidia-smi'
+/** The driver's other files: the path of each in an image, and where hosts have it. `nvoptix.bin` is OptiX's denoiser. */
+const DRIVER_FILES = {
+  '/usr/bin/nvidia-smi': ['/usr/bin/nvidia-smi', '/usr/lib/wsl/lib/nvidia-smi', '/usr/local/nvidia/bin/nvidia-smi'],
+  '/usr/share/nvidia/nvoptix.bin': ['/usr/share/nvidia/nvoptix.bin', '/usr/local/share/nvidia/nvoptix.bin']
+}
 
 /** Stands for the number of the job's user in files for an image, since nobody knows it before there is a sandbox. */
 export const OWN_ID = '{uid}'
@@ -32,14 +37,30 @@ export async function sharedPlaces(
     if (real === undefined) return [[path, path, true]]
     return entriesOf(path, binds).map(([name, isFolder]) => [join(path, name), join(real, name), isFolder])
   })
-  const isNvidia = gpus.some(({ driver }) => driver !== 'amd')
-  const { libraries } = isNvidia ? await driverLibraries() : { libraries: [] }
-  const byName = new Map(libraries.map((path) => [basename(path), path]))
   return [
     ...folders,
     ...FILES.map((path): SharedPlace => [path, path, false]),
-    ...[...byName].map(([name, path]): SharedPlace => [path, `${DRIVER_FOLDER}/${name}`, false]),
-    ...(isNvidia && existsSync(DRIVER_TOOL) ? [[DRIVER_TOOL, DRIVER_TOOL, false] satisfies SharedPlace] : [])
+    ...(hasNvidia(gpus) ? await driverPlaces() : [])
+  ]
+}
+
+/** The files that the root folder of an image gets for its GPUs, as texts by their paths. */
+export function driverTexts({ gpus }: Pick<SandboxSpec, 'gpus'>): Record<string, string> {
+  return hasNvidia(gpus) ? imageManifests() : {}
+}
+
+function hasNvidia(gpus: SandboxSpec['gpus']): boolean {
+  return gpus.some(({ driver }) => driver !== 'amd')
+}
+
+async function driverPlaces(): Promise<SharedPlace[]> {
+  const { libraries } = await driverLibraries()
+  return [
+    ...[...librariesByName(libraries)].map(([name, path]): SharedPlace => [path, `${DRIVER_FOLDER}/${name}`, false]),
+    ...Object.entries(DRIVER_FILES).flatMap(([target, sources]): SharedPlace[] => {
+      const source = sources.find((path) => existsSync(path))
+      return source === undefined ? [] : [[source, target, false]]
+    })
   ]
 }
 

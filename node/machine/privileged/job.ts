@@ -14,7 +14,7 @@ import {
 } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
-import { highestFirst, OWN_ID, sharedPlaces } from './image.ts'
+import { driverTexts, highestFirst, OWN_ID, sharedPlaces } from './image.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import type { Names } from './names.ts'
@@ -158,7 +158,8 @@ export class Job {
       throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its image`)
     const { uid } = this.record
     await this.#once(IMAGE_ROOT, async ({ init, spec }) => {
-      const named = Object.entries(files).map(([path, text]) => [path, text.replaceAll(OWN_ID, String(uid))])
+      const texts = { ...driverTexts(spec), ...files }
+      const named = Object.entries(texts).map(([path, text]) => [path, text.replaceAll(OWN_ID, String(uid))])
       const rest = [highestFirst(layers), uid, await sharedPlaces(spec, kept), Object.fromEntries(named)]
       await this.#host.attacher.call('attach_image', init, this.names.folder, store, ...rest, spec.workDir, belowWork)
     })

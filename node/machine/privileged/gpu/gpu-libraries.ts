@@ -2,14 +2,22 @@
  * The driver's libraries in a sandbox. A job has no say in where they lie on the host, so all that the node itself could
  * load is found in the sandbox too, at the same path and through the linker's own cache.
  */
-import { realpathSync } from 'node:fs'
-import { join } from 'node:path'
+import { closeSync, openSync, readSync, realpathSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { findTool, run, runAny } from '../host/command.ts'
 import { bindArguments } from '../system-files.ts'
 import { namesIn } from '../host/read.ts'
 
-/** Libraries of the drivers for NVIDIA's cards on Linux and in WSL. */
-const DRIVER_LIBRARY = /^lib(?:cuda|cudadebugger|nvidia-[a-z0-9-]+|nvcuvid|dxcore|d3d12|d3d12core)\.so/
+/** Libraries of the drivers for NVIDIA's cards on Linux and in WSL: CUDA, video, OpenGL, EGL, Vulkan and OptiX. */
+const DRIVER_LIBRARY =
+  /^lib(?:cuda|cudadebugger|nvidia-[a-z0-9-]+|\w+_nvidia|nvcuvid|nvoptix|dxcore|d3d12|d3d12core)\.so/
+
+/** Names by which programs load a library, and which not every distribution gives it. */
+const ALIASES = {
+  'libcuda.so': 'libcuda.so.1',
+  'libGLX_indirect.so.0': 'libGLX_nvidia.so.0',
+  'libnvidia-opticalflow.so': 'libnvidia-opticalflow.so.1'
+}
 
 /** A part that every driver has. The CUDA toolkit has files of these names without a number, with which nothing runs. */
 const DRIVER_PART = /^lib(?:cuda|nvidia-ml)\.so\.\d/
@@ -41,14 +49,52 @@ export function nixPackages(paths: readonly string[]): string[] {
   return [...new Set(paths.flatMap((path) => /^\/nix\/store\/[^/]+/.exec(path)?.[0] ?? []))]
 }
 
-/** Finds the driver's libraries on this host: all of them, and those folders of which the linker does not know. */
+/**
+ * Finds the driver's libraries on this host, in the order in which a job's linker prefers them, and those folders of which the
+ * host's linker does not know. The 32-bit libraries that games need have the same names, and are left out.
+ */
 export async function driverLibraries(): Promise<{ libraries: string[]; folders: LibraryFolder[] }> {
   const known = findTool('ldconfig') === undefined ? [] : parseLibraries(await run(['ldconfig', '-p']))
   const folders = unknownFolders(known, process.env['LD_LIBRARY_PATH'])
-  return {
-    libraries: [...known, ...folders.flatMap(({ folder, names }) => names.map((name) => join(folder, name)))],
-    folders
+  const own = elfTarget(process.execPath)
+  const isNative = (path: string): boolean => elfTarget(path) === own
+  const found = [...folders.flatMap(({ folder, names }) => names.map((name) => join(folder, name))), ...known]
+  const native = found.filter(isNative)
+  return { libraries: [...new Set([...native, ...sameVersion(native).filter(isNative)])], folders }
+}
+
+/** The library that each name stands for. @param libraries the preferred ones first */
+export function librariesByName(libraries: readonly string[]): Map<string, string> {
+  const byName = new Map(libraries.toReversed().map((path) => [basename(path), path]))
+  for (const [alias, name] of Object.entries(ALIASES)) {
+    const path = byName.get(name)
+    if (path !== undefined) byName.set(alias, path)
   }
+  return byName
+}
+
+/** The libraries beside CUDA's whose names end in the driver's version. The driver loads some that the linker does not list. */
+function sameVersion(libraries: readonly string[]): string[] {
+  const [cuda = ''] = realPaths(libraries.filter((path) => basename(path) === 'libcuda.so.1'))
+  const ending = /\.so\.\d{3,}\.[\d.]+$/.exec(cuda)?.[0]
+  if (ending === undefined) return []
+  const folder = dirname(cuda)
+  return namesIn(folder).flatMap((name) => (name.endsWith(ending) ? [join(folder, name)] : []))
+}
+
+/** The class and the machine in the header of an ELF file. Undefined for a file that is missing or of another kind. */
+function elfTarget(path: string): string | undefined {
+  const header = Buffer.alloc(20)
+  let file: number | undefined
+  try {
+    file = openSync(path, 'r')
+    readSync(file, header)
+  } catch {
+    return undefined
+  } finally {
+    if (file !== undefined) closeSync(file)
+  }
+  return header.toString('latin1', 0, 4) === '\x7fELF' ? `${header[4]} ${header.readUInt16LE(18)}` : undefined
 }
 
 /** Makes a cache like the host's that has these folders too. */

@@ -3,7 +3,7 @@
  * CUDA program starts, appears when root's first program asks for it. So what is missing is made here, by NVIDIA's own
  * tool or, where it is not installed, from the numbers in /proc.
  */
-import { mkdirSync, readFileSync, statSync } from 'node:fs'
+import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { findTool, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
@@ -43,10 +43,17 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
     for (const node of nodesOf(gpu)) {
       if (paths.has(node.path)) continue
       await makeNode(node)
-      const group = groupOf(node)
-      if (group !== undefined) groups.add(group)
-      paths.add(node.path)
+      const { path } = node
+      const access = accessTo(path)
+      if (access === 'root')
+        throw missing(`only root may open ${path}: sudo chgrp video ${path} && sudo chmod 660 ${path}`)
+      if (access !== 'all') groups.add(access)
+      paths.add(path)
     }
+    const render = renderNodeOf(gpu)
+    const access = render === undefined ? 'root' : accessTo(render)
+    if (render !== undefined && access !== 'root') paths.add(render)
+    if (typeof access === 'number') groups.add(access)
   }
   // Debuggers and profilers use this one.
   const tools = '/dev/nvidia-uvm-tools'
@@ -77,6 +84,20 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
   ]
 }
 
+/**
+ * The node through which EGL and Vulkan share buffers on a whole GPU of NVIDIA, if the module `nvidia-drm` has made one. CUDA
+ * works without it. `/dev/dri/cardN` and `/dev/nvidia-modeset` control the owner's screens, so no job gets them.
+ */
+function renderNodeOf({ minor, migCapabilityPaths = [], driver = 'nvidia' }: GpuDevice): string | undefined {
+  if (driver !== 'nvidia' || migCapabilityPaths.length > 0) return undefined
+  const link = `/dev/dri/by-path/pci-${gpuAddress(minor)}-render`
+  return isDevice(link) ? realpathSync(link) : undefined
+}
+
+export function isRenderNode(path: string): boolean {
+  return path.startsWith('/dev/dri/renderD')
+}
+
 /** The node through which a job may use a MIG slice. */
 function capabilityNode(path: string): Node {
   const minor = Number(/^\/dev\/nvidia-caps\/nvidia-cap([0-9]+)$/.exec(path)?.[1])
@@ -102,14 +123,13 @@ async function makeNode({ path, made, fix }: Node): Promise<void> {
 }
 
 /**
- * The group that may open a node, or undefined if everybody may. Some distributions give these nodes to a group such as
+ * Who may open a node: all users, the group of this number, or only root. Some distributions give these nodes to a group such as
  * `video` or `render`. A sandbox has no other files or nodes of that group.
  */
-function groupOf({ path }: Node): number | undefined {
+function accessTo(path: string): 'all' | number | 'root' {
   const { mode, gid } = statSync(path)
-  if ((mode & 0o006) === 0o006) return undefined
-  if ((mode & 0o060) === 0o060 && gid !== 0) return gid
-  throw missing(`only root may open ${path}: sudo chgrp video ${path} && sudo chmod 660 ${path}`)
+  if ((mode & 0o006) === 0o006) return 'all'
+  return (mode & 0o060) === 0o060 && gid !== 0 ? gid : 'root'
 }
 
 /** Whether a path is a character device, with these numbers if they are given. */

@@ -36,7 +36,7 @@ const SHOWN_CLASSES = /^0x(?:03|06|12|0880|1101)/
 const GPU_CLASS = /^0x(?:03|12)/
 
 /** Arguments of bwrap for /sys. */
-export function sysArguments(isAmd: boolean): string[] {
+export function sysArguments(isAmd: boolean, hasRenderNode = isAmd): string[] {
   const devices = pciDevices()
   const paths = [...SYS_PATHS, ...(isAmd ? AMD_SYS_PATHS : []), ...new Set(devices.map(({ root }) => root))]
   const binds = bindArguments(
@@ -44,11 +44,11 @@ export function sysArguments(isAmd: boolean): string[] {
     paths.filter((path) => existsSync(path))
   )
   const hidden = hiddenFolders(devices).flatMap((folder) => ['--perms', '0555', '--tmpfs', folder])
-  return [...binds, ...(isAmd ? graphicsLinks() : []), ...hidden]
+  return [...binds, ...(hasRenderNode ? graphicsLinks() : []), ...hidden]
 }
 
 /**
- * Links by which ROCm finds the folder of a graphics card from the number of its device node. The host has them for all
+ * Links by which ROCm and libdrm find the folder of a graphics card from the number of its device node. The host has them for all
  * devices, and those of USB devices name what is plugged in.
  */
 function graphicsLinks(): string[] {

@@ -1,9 +1,10 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { GpuHost } from '../_gpu-host.ts'
 import { tempFolder, whyNot } from '../_lab.ts'
 import { findTool, run } from '../host/command.ts'
+import { mountProblem } from '../mounts/attach.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip
@@ -11,6 +12,11 @@ const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${rea
 
 const hasCompiler = findTool('gcc') !== undefined
 const compiling = hasCompiler ? real : test.serial.skip
+
+const scratch = tempFolder()
+const hasImages = reason === '' && (await mountProblem('image', scratch.path)) === undefined
+scratch.remove()
+const withImages = hasImages && process.arch === 'x64' ? compiling : test.serial.skip
 
 async function startHost(t: ExecutionContext, ...options: Parameters<typeof GpuHost.start>): Promise<GpuHost> {
   const host = await GpuHost.start(...options)
@@ -129,3 +135,66 @@ real(`${NEEDS} a job in WSL gets the one node that Windows has for all GPUs`, as
   const host = await startHost(t, { nodes: 'mknod -m 666 /dev/dxg c 10 200\n' })
   t.regex(await host.sh([{ uuid: 'GPU-1', minor: 0, driver: 'wsl' }], 'ls /dev'), /^dxg$/m)
 })
+
+real(`${NEEDS} a job gets the render node of its own GPU, and no node that controls a screen`, async (t) => {
+  const host = await startHost(t, {
+    nodes: `mkdir -p /dev/dri/by-path
+mknod -m 666 /dev/nvidia-modeset c 195 254
+mknod -m 666 /dev/dri/card1 c 226 1
+mknod -m 600 /dev/dri/renderD128 c 226 128
+mknod -m 660 /dev/dri/renderD129 c 226 129
+chgrp 105 /dev/dri/renderD129
+ln -s ../renderD128 /dev/dri/by-path/pci-0000:17:00.0-render
+ln -s ../renderD129 /dev/dri/by-path/pci-0000:65:00.0-render\n`
+  })
+  const output = await host.sh([{ uuid: 'GPU-1', minor: 1 }], 'head -c1 /dev/dri/*; ls /dev /dev/dri')
+  t.regex(output, MAY_OPEN('dri/renderD129'))
+  t.notRegex(output, /renderD128|card1|modeset/)
+  const other = await host.sh([{ uuid: 'GPU-0', minor: 0 }], 'ls /dev')
+  t.regex(other, /^nvidia0$/m, 'a render node that only root may open does not keep CUDA from a GPU')
+  t.notRegex(other, /^dri$/m)
+})
+
+withImages(
+  `${NEEDS.slice(0, -1)}, gcc, x86-64, overlays] jobs and images get the 64-bit driver with its files for Vulkan, EGL and OptiX`,
+  async (t) => {
+    const folder = tempFolder()
+    t.teardown(() => folder.remove())
+    const at = (name: string): string => join(folder.path, name)
+    const names = ['libcuda.so.1', 'libGLX_nvidia.so.0', 'libEGL_nvidia.so.0', 'libnvoptix.so.1']
+    const build = async (bits: number, file: string, name = file): Promise<void> => {
+      const flags = [`-m${bits}`, '-shared', '-nostdlib', `-Wl,-soname,${name}`]
+      await run(['gcc', ...flags, '-xc', '-', '-o', at(`${bits}/${file}`)], 'int version;')
+    }
+    for (const bits of [64, 32]) {
+      mkdirSync(at(`${bits}`))
+      for (const name of names) await build(bits, name.replace(/\d$/, '580.65.06'), name)
+    }
+    await run(['ldconfig', '-n', at('64'), at('32')])
+    await build(64, 'libnvidia-gone.so.1')
+    writeFileSync(at('ld.so.conf'), `${at('32')}\n${at('64')}\n`)
+    await run(['ldconfig', '-X', '-i', '-f', at('ld.so.conf'), '-C', at('cache')])
+    // The cache is older than these changes.
+    rmSync(at('64/libnvidia-gone.so.1'))
+    await build(64, 'libunlisted.so.580.65.06')
+    const manifest = (library: string): string => `{"ICD":{"library_path":"${library}"}}\n`
+    const host = await startHost(t, {
+      nodes: `mount --bind ${at('cache')} /etc/ld.so.cache\n`,
+      'etc/vulkan/icd.d/nvidia_icd.x86_64.json': manifest(at('64/libGLX_nvidia.so.0')),
+      'etc/vulkan/icd.d/nvidia_icd.i686.json': manifest(at('32/libGLX_nvidia.so.0')),
+      'local/share/glvnd/egl_vendor.d/10_nvidia.json': manifest('libEGL_nvidia.so.0'),
+      'local/share/nvidia/nvoptix.bin': 'weights\n'
+    })
+    const gpus = [{ uuid: 'GPU-1', minor: 1 }]
+    // The linker prints a message for each library that it cannot load.
+    const load = (...libraries: string[]): string => `LD_PRELOAD='${libraries.join(' ')}' cat /etc/vulkan/icd.d/*`
+    t.is(await host.sh(gpus, load(...names)), manifest(at('64/libGLX_nvidia.so.0')))
+    t.is(await host.sh([], 'ls /etc | grep vulkan'), '')
+    const files = '/usr/share/glvnd/egl_vendor.d/10_nvidia.json /usr/share/nvidia/nvoptix.bin'
+    const script = `${load(...names, 'libcuda.so', 'libunlisted.so.580.65.06')} ${files}`
+    t.is(
+      await host.call(new URL('./_driver-image.ts', import.meta.url), 'outputInImage', gpus, ['/bin/cat'], script),
+      `${manifest('libGLX_nvidia.so.0')}${manifest('libEGL_nvidia.so.0')}weights\n`
+    )
+  }
+)

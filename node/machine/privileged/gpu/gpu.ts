@@ -1,12 +1,13 @@
 /**
- * Gives a sandbox its leased GPUs: their device nodes, the driver's libraries, and what programs read of them in /sys and
+ * Gives a sandbox its leased GPUs: their device nodes, the driver's libraries and manifests, and what programs read of them in /sys and
  * /proc. Other GPUs have no device node in the sandbox, and a job cannot make one, because it has no CAP_MKNOD. If the
  * host has a devices controller (cgroup v1), a job could not open one either.
  */
 import { join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
 import { libraryArguments } from './gpu-libraries.ts'
-import { deviceNumber, prepareNodes } from './gpu-nodes.ts'
+import { manifestArguments } from './gpu-manifests.ts'
+import { deviceNumber, isRenderNode, prepareNodes } from './gpu-nodes.ts'
 import { procArguments } from './gpu-proc.ts'
 import { sysArguments } from './gpu-sys.ts'
 import { bindArguments } from '../system-files.ts'
@@ -34,7 +35,8 @@ export async function gpuAccess(gpus: readonly GpuDevice[], folder: string): Pro
   const args = [
     ...bindArguments('--dev-bind', paths),
     ...(await libraryArguments(isAmd, join(folder, 'ld.so.cache'))),
-    ...sysArguments(isAmd),
+    ...(isAmd ? [] : manifestArguments()),
+    ...sysArguments(isAmd, paths.some(isRenderNode)),
     ...procArguments(gpus, join(folder, 'driver'))
   ]
   return { args, devices: paths.map(deviceNumber), groups }

@@ -143,6 +143,7 @@ def make_image(folder, store, layers, uid, places, files):
         if not is_folder:
             open("root" + path, "a").close()
     for path, text in files.items():
+        os.makedirs("root" + os.path.dirname(path), 0o755, exist_ok=True)
         with open("root" + path, "w", encoding="latin1") as file:
             file.write(text)
     for parent, _, names in os.walk("root"):
