@@ -76,15 +76,23 @@ export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status 
   ]
 })
 
-export const internet = checkOf('egress', 'internet for jobs', 'provider', async ({ config }) => {
-  if (config.egress === 'none')
+export const internet = checkOf('egress', 'internet for jobs', 'provider', async ({ config, status }) => {
+  // A flag of the running node may have switched it on.
+  const isOffered = status?.provider.settings.egress === 'internet'
+  const isBlocked = status?.warnings.some((text) => text.startsWith('jobs cannot reach the internet')) === true
+  if (config.egress === 'none' && !isOffered && !isBlocked)
     return fine('none; jobs reach only each other (--egress internet allows internet access)')
   if (process.getuid?.() !== 0)
     return warn('jobs may reach the internet; only root can check whether that works', asRoot('doctor'))
-  const { canCountConnections, egressProblem } = await import('../../machine/privileged/egress/egress.ts')
-  const missing = await egressProblem()
-  if (missing !== undefined)
-    return fail(`jobs cannot reach the internet from here: ${missing}`, 'fix this, or start with --egress none')
+  const { canCountConnections } = await import('../../machine/privileged/egress/egress.ts')
+  const { EgressCheck } = await import('../../machine/privileged/egress/check.ts')
+  const problem = await new EgressCheck().problem()
+  // No error, since the machine still hosts all other jobs.
+  if (problem !== undefined)
+    return warn(
+      `only jobs without --egress run here: ${problem.cause}`,
+      problem.fix || 'fix this, or start with --egress none'
+    )
   if (await canCountConnections()) return fine('jobs that request it reach public addresses through the default route')
   return warn('jobs may reach the internet, but their open connections cannot be limited', 'modprobe nft_connlimit')
 })

@@ -8,6 +8,8 @@ import type { RunningNode } from './running-node.ts'
 const PROBE_INTERVAL_MS = 300_000
 /** How often this node looks whether it is reached in another way. After a start, bids have to say so soon. */
 const ADDRESS_INTERVAL_MS = 5000
+/** How long after one look at the firewall the next follows, on a machine that gives jobs the internet. */
+const EGRESS_INTERVAL_MS = 5000
 
 /**
  * @param canProbe whether the machine is a real one, which changes while the node runs
@@ -49,6 +51,15 @@ export function keepAnnouncing(
   }
   const timers = [setInterval(refresh, ADDRESS_INTERVAL_MS).unref()]
   if (canProbe) timers.push(setInterval(() => void probe().catch(() => {}), PROBE_INTERVAL_MS).unref())
+  if (canProbe && config.egress === 'internet') {
+    const check = (): void =>
+      void provider
+        .checkEgress()
+        .catch(() => {})
+        .finally(() => timer.refresh())
+    const timer = setTimeout(check, EGRESS_INTERVAL_MS).unref()
+    timers.push(timer)
+  }
   return () => {
     for (const timer of timers) clearInterval(timer)
     p2p.onReach(() => {})

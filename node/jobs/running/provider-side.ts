@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { isLive, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/machine.ts'
-import { EndCause } from '../../../protocol/messages/messages.ts'
+import { Egress, EndCause } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { given } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
@@ -139,6 +139,18 @@ export class ProviderSide implements Provider {
     if (!this.#wanted || this.#settings.runtimeMissing === '') return
     await this.#examine()
     this.#apply(this.#settings)
+  }
+
+  /** Offers the internet to jobs only while the host's firewall and routes let them reach it. */
+  async checkEgress(): Promise<void> {
+    const { hosting, stopping } = this.#parts
+    const { host } = hosting
+    if (host.missing.length > 0 || host.privileged?.egressMissing === undefined) return
+    const missing = await host.privileged.egressMissing()
+    if (missing === undefined) delete host.egressMissing
+    else host.egressMissing = missing
+    const egress = missing === undefined ? Egress.internet : Egress.none
+    if (egress !== this.#settings.egress && !stopping.signal.aborted) this.#apply({ ...this.#settings, egress })
   }
 
   /** Tests the GPUs again that have failed, so that the owner sees whether a repair has helped. */

@@ -2,7 +2,7 @@
 import { probe } from './capabilities.ts'
 import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkPort, checkRelay } from './check.ts'
 import { run } from './host/command.ts'
-import { egressProblem } from './egress/egress.ts'
+import { EgressCheck } from './egress/check.ts'
 import { gpuProblem } from './gpu/gpu.ts'
 import { PowerLimits, type Smi } from './gpu/power.ts'
 import { writeHosts } from './hosts.ts'
@@ -39,6 +39,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
   const jobs = new Jobs(options)
   const relays = new Relays(owner, jobs.hostShell)
   const power = new PowerLimits(stateDir, smi)
+  const egress = new EgressCheck()
   return {
     capabilities: () => probe(jobs.cgroups.layout, stateDir),
 
@@ -82,8 +83,12 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
     relayedBytes: () => relays.bytes(),
     closeRelay: (id) => relays.close(id),
 
-    egressMissing: egressProblem,
-    openEgress: (name) => jobs.inTurn(name, (job) => job.openEgress()),
+    egressMissing: () => egress.missing(),
+    openEgress: (name) =>
+      jobs.inTurn(name, async (job) => {
+        await egress.require()
+        return await job.openEgress()
+      }),
     forbidAddresses(name, addresses) {
       addresses.forEach(checkHost)
       return jobs.inTurn(name, (job) => job.forbidAddresses(addresses))

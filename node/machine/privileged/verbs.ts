@@ -288,7 +288,7 @@ export interface Privileged {
   /** Ends a pair. Idempotent. */
   closeRelay?(id: string): Promise<void>
 
-  /** Why this host cannot connect jobs to the internet, or undefined if it can. Changes nothing. */
+  /** Why this host cannot connect jobs to the internet now, or undefined if it can. Cheap while nothing changes. */
   egressMissing?(): Promise<string | undefined>
   /**
    * Connects a job to the internet through this host, and to nothing else (see `egress.ts`). It comes after

@@ -59,7 +59,10 @@ export function hostLink(name: string): string {
  *
  * The set `line` has the public addresses of the host's own internet connection.
  */
-export function hostRules({ name, table }: Names, { host, job, wan, own, canCount }: HostRulesInput): string {
+export function hostRules(
+  { name, table }: Pick<Names, 'name' | 'table'>,
+  { host, job, wan, own, canCount }: HostRulesInput
+): string {
   const link = hostLink(name)
   const count = canCount ? `ct state new ct count over ${MAX_CONNECTIONS} drop` : ''
   const out = wan.map((each) => `"${each}"`).join(', ')

@@ -1,30 +1,22 @@
-import test from 'ava'
+/** Real firewalls, each in a network namespace that stands for a host, and with an /etc of its own. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
 import { jobName, probeTcp, Member, ownerName, tempFolder, Underlay, whyNot } from '../_lab.ts'
-import { run, runIn } from '../host/command.ts'
+import { findTool, run, runIn } from '../host/command.ts'
 import { namesOf } from '../names.ts'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 
 const reason = await whyNot()
-const it = reason === '' ? test : test.skip
-const NEEDS = `[needs root, wireguard, nftables${reason === '' ? '' : `: ${reason}`}]`
+const it = (...tools: string[]) => (reason === '' && tools.every((name) => findTool(name)) ? test : test.skip)
+const NEEDS = `needs root, wireguard, nftables${reason === '' ? '' : `: ${reason}`}`
 
 const PUBLIC = '203.0.113.10'
-/** A firewall like those of Docker and ufw. */
-const FIREWALL = `table ip filter {
-  chain INPUT {
-    type filter hook input priority 0; policy drop;
-    ct state related,established accept
-  }
-  chain FORWARD {
-    type filter hook forward priority 0; policy drop;
-    iifname "docker0" accept
-  }
-}
-`
 
-it(`${NEEDS} if the host's firewall drops what jobs send, egressMissing lists the missing rules, and they are sufficient`, async (t) => {
-  const [world, state, owner, name] = [await Underlay.create(2), tempFolder(), ownerName('f'), jobName()]
-  const host = new Member({ owner, stateDir: state.path, namespacePath: world.path(0) })
+/** A host whose neighbor stands for the internet. */
+async function makeHost(t: ExecutionContext, letter: string) {
+  const [world, state, owner] = [await Underlay.create(2), tempFolder(), ownerName(letter)]
+  const host = new Member({ owner, stateDir: join(state.path, 'host'), namespacePath: world.path(0) })
   t.teardown(async () => {
     await host.call('sweep', [])
     await host.end()
@@ -32,18 +24,86 @@ it(`${NEEDS} if the host's firewall drops what jobs send, egressMissing lists th
     state.remove()
   })
   await run(['ip', '-n', world.hosts[1] ?? '', 'addr', 'add', `${PUBLIC}/32`, 'dev', 'eth0'])
-  t.is(await host.call('egressMissing'), undefined)
-  await runIn(world.path(0), ['nft', '-f', '-'], FIREWALL)
-  const missing = String(await host.call('egressMissing'))
-  t.regex(missing, /this host's firewall drops/)
+  const [etc, work] = [join(state.path, 'etc'), join(state.path, 'work')]
+  for (const folder of [etc, work]) mkdirSync(folder)
+  const prelude = `set -e; mount -t overlay -o lowerdir=/etc,upperdir=${etc},workdir=${work} none /etc; sudo() { "$@"; }`
+  const sh = (script: string): Promise<string> =>
+    runIn(world.path(0), ['unshare', '--mount', 'sh', '-c', `${prelude}\n${script}`])
+  const missing = async (): Promise<string> => String((await host.call('egressMissing')) ?? '')
+  const fix = async (): Promise<string> => (await missing()).split('to allow them: ')[1] ?? 'false'
+  /** Connects a job, and resolves with its namespace. */
+  const connect = async (): Promise<string> => {
+    const name = jobName()
+    await host.call('createNetwork', { name, privateKey: generateWireguardKeys().privateKey, listenPort: 20_000 })
+    await host.call('openEgress', name).catch(async (error: Error) => {
+      await host.call('destroy', name)
+      throw error
+    })
+    return namesOf(owner, name, state.path).namespacePath
+  }
+  return { sh, missing, fix, connect, etc }
+}
 
-  await host.call('createNetwork', { name, privateKey: generateWireguardKeys().privateKey, listenPort: 20_000 })
-  await host.call('openEgress', name)
-  const { namespacePath } = namesOf(owner, name, state.path)
-  t.is(await probeTcp(namespacePath, PUBLIC, 9, 1), 'silent')
-  const rules = missing.slice(missing.indexOf('nft insert'))
-  t.is(rules.split('; ').length, 3)
-  await runIn(world.path(0), ['sh', '-c', rules])
-  t.is(await host.call('egressMissing'), undefined)
-  t.is(await probeTcp(namespacePath, PUBLIC), 'refused', 'packets go both ways')
+it('ufw')(`[${NEEDS}, ufw] ufw is noticed when it is switched on and off, and its own rules count`, async (t) => {
+  const { sh, missing, fix, connect } = await makeHost(t, 'u')
+  t.is(await missing(), '')
+  // By default ufw also sets kernel parameters and loads modules, which are not the namespace's own.
+  await sh(`sed -i '/^IPT_SYSCTL=/d; /^IPT_MODULES=/d; s/^IPV6=.*/IPV6=no/' /etc/default/ufw; ufw --force enable`)
+  await t.throwsAsync(connect(), { message: /drops their connections and their DNS queries$/ })
+  await sh('ufw disable')
+  t.is(await missing(), '')
+  await sh('ufw --force enable')
+  const commands = await fix()
+  t.regex(commands, /^sudo ufw /)
+  // A reload builds the rules from ufw's files, as a boot does.
+  await sh(`${commands}; ufw reload`)
+  t.is(await probeTcp(await connect(), PUBLIC), 'refused', 'packets go both ways')
+})
+
+for (const [letter, iptables] of Object.entries({ d: 'iptables-nft', l: 'iptables-legacy' }))
+  it(iptables)(
+    `[${NEEDS}, ${iptables}] rules in DOCKER-USER count, and Docker's service adds them again`,
+    async (t) => {
+      const { sh, missing, fix, connect, etc } = await makeHost(t, letter)
+      await sh(`${iptables} -P FORWARD DROP; ${iptables} -N DOCKER-USER; ${iptables} -A FORWARD -j DOCKER-USER
+      echo 1 > /proc/sys/net/ipv4/ip_forward`)
+      const commands = await fix()
+      await sh(`${iptables} -A DOCKER-USER -i swe+ -o eth0 -j ACCEPT`)
+      t.regex(await missing(), /drops the answers to them;/)
+      await sh(`${iptables} -A DOCKER-USER -i eth0 -o swe+ -m conntrack --ctstate ESTABLISHED -j ACCEPT`)
+      t.is(await missing(), '')
+
+      await sh(`${commands}; ${iptables} -F DOCKER-USER`)
+      t.regex(await missing(), /drops their connections/)
+      const unit = readFileSync(join(etc, 'systemd/system/docker.service.d/swarm.conf'), 'utf8')
+      await sh(unit.replace('[Service]', '').replaceAll('ExecStartPost=-', ''))
+      t.is(await probeTcp(await connect(), PUBLIC), 'refused')
+    }
+  )
+
+/** Like firewalld, it accepts by policy and rejects by its last rule. */
+const REJECTING = `table inet walls {
+  chain inbound {
+    type filter hook input priority 10; policy accept;
+    ct state established,related accept
+    reject
+  }
+  chain through {
+    type filter hook forward priority 10; policy accept;
+    ct state established,related accept
+    reject with icmpx admin-prohibited
+  }
+}
+`
+
+it()(`[${NEEDS}] a firewall that rejects by its last rule is noticed, and the probe leaves nothing`, async (t) => {
+  const { sh, missing, fix, connect, etc } = await makeHost(t, 'n')
+  writeFileSync(join(etc, 'walls.nft'), REJECTING)
+  await sh('nft -f /etc/walls.nft; nft add table ip swarm_p012345678')
+  t.regex(await missing(), /drops their connections and their DNS queries/)
+  t.is(await sh('nft list tables'), 'table inet walls\n')
+  t.notRegex(await sh('ip link'), /: sw/)
+  t.is(await sh('ip -4 neighbour'), '', 'nothing was sent towards the internet')
+  await sh(await fix())
+  t.is(await probeTcp(await connect(), PUBLIC), 'refused')
 })

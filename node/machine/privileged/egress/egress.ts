@@ -24,8 +24,6 @@ import { type Names, namesOf } from '../names.ts'
 /** How many pairs of addresses 198.18.0.0/15 has, and how many of them are for the virtual endpoints of tunnels. */
 const PAIR_COUNT = 65_536
 const VIRTUAL_PAIRS = 256
-/** Which directions of a job's link a firewall that drops by default must accept, by the hook of its chain. */
-const ACCEPTED_DIRECTIONS: Record<string, string[]> = { forward: ['iifname', 'oifname'], input: ['iifname'] }
 /**
  * A host with more routes than this is a router of the internet's core. Its routes do not tell its own networks from
  * the internet.
@@ -46,32 +44,17 @@ export interface EgressUsage {
   receivedBytes: number
 }
 
-/** A chain in nft's JSON. */
-interface Chain {
-  family: string
-  table: string
-  name: string
-  hook?: string
-  policy?: string
+/** Interfaces of the host's default routes, and the destinations of all other routes, which are the host's own networks. */
+export interface Routes {
+  wan: string[]
+  own: string[]
 }
 
-/**
- * Why this host cannot connect jobs to the internet, or undefined if it can. Changes nothing: the rules are checked and
- * not loaded.
- */
-export async function egressProblem(): Promise<string | undefined> {
-  try {
-    const { wan, own } = await routes()
-    for (const link of wan) writeForwarding(link, readForwarding(link))
-    const names = namesOf('probe', '0'.repeat(10), '/')
-    const text = hostRules(names, { ...pairOf(0), wan, own, canCount: false })
-    await run(['nft', '-c', '-f', '-'], text + guardRules(wan))
-    const missing = await missingFirewallRules()
-    if (missing.length === 0) return undefined
-    return `this host's firewall drops traffic from jobs. Allow it, and add the same to the firewall's own configuration: ${missing.join('; ')}`
-  } catch (error) {
-    return (error as Error).message
-  }
+/** Throws if this host cannot make a job's link and rules. Changes nothing: the rules are checked and not loaded. */
+export async function checkEgress({ wan, own }: Routes): Promise<void> {
+  for (const link of wan) writeForwarding(link, readForwarding(link))
+  const names = namesOf('probe', '0'.repeat(10), '/')
+  await run(['nft', '-c', '-f', '-'], hostRules(names, { ...pairOf(0), wan, own, canCount: false }) + guardRules(wan))
 }
 
 /** Whether this kernel can count open connections (nft_connlimit). Changes nothing. */
@@ -133,27 +116,8 @@ export async function egressUsage({ table }: Names): Promise<EgressUsage> {
   return { sentBytes: bytes('sent'), receivedBytes: bytes('received') }
 }
 
-/**
- * Commands for the rules without which the host's own firewall drops jobs' packets. It does so although the job's table
- * accepts them.
- */
-async function missingFirewallRules(): Promise<string[]> {
-  const { nftables } = JSON.parse(await run(['nft', '-j', 'list', 'chains'])) as { nftables: Array<{ chain?: Chain }> }
-  const dropping = nftables.flatMap(({ chain }) =>
-    chain?.policy === 'drop' && ['ip', 'inet'].includes(chain.family) ? [chain] : []
-  )
-  const rules = dropping.map(async ({ family, table, name, hook = '' }) => {
-    const text = await run(['nft', 'list', 'chain', family, table, name])
-    const missing = (ACCEPTED_DIRECTIONS[hook] ?? []).filter((direction) => !text.includes(`${direction} "swe*"`))
-    return missing.map((direction) => `nft insert rule ${family} ${table} ${name} ${direction} '"swe*"' accept`)
-  })
-  return (await Promise.all(rules)).flat()
-}
-
-/**
- * Interfaces of the host's default routes, and the destinations of all other routes, which are the host's own networks.
- */
-async function routes(): Promise<{ wan: string[]; own: string[] }> {
+/** Throws `egress-failed` if the host has no internet to share. */
+export async function routes(): Promise<Routes> {
   const rows = JSON.parse(await run(['ip', '-j', '-4', 'route', 'show'])) as Array<{ dst: string; dev?: string }>
   const wan = [...new Set(rows.flatMap(({ dst, dev }) => (dst === 'default' && dev !== undefined ? [dev] : [])))]
   const own = [...new Set(rows.flatMap(({ dst }) => (dst === 'default' ? [] : [dst])))]
@@ -165,7 +129,7 @@ async function routes(): Promise<{ wan: string[]; own: string[] }> {
 }
 
 /** Finds a pair of addresses that is free on this host. It starts at a hash of the job's name. */
-async function freePair({ owner, name }: Names): Promise<LinkAddresses> {
+export async function freePair({ owner, name }: Pick<Names, 'owner' | 'name'>): Promise<LinkAddresses> {
   const text = await run(['ip', '-j', '-4', 'addr', 'show'])
   const taken = new Set([...text.matchAll(/"local":"([0-9.]+)"/g)].map((match) => match[1]))
   const first = createHash('sha256').update(`swarm/egress/v1|${owner}|${name}`).digest().readUInt16BE(0)
@@ -183,8 +147,8 @@ function pairOf(index: number): LinkAddresses {
 }
 
 /** Makes the host's end of the link accept only packets from the job's address, and send and accept no redirects. */
-function harden(link: string): void {
-  const settings = { forwarding: 1, rp_filter: 1, accept_redirects: 0, send_redirects: 0, proxy_arp: 0 }
+export function harden(link: string, changes: Record<string, number> = {}): void {
+  const settings = { forwarding: 1, rp_filter: 1, accept_redirects: 0, send_redirects: 0, proxy_arp: 0, ...changes }
   for (const [name, value] of Object.entries(settings)) write(`/proc/sys/net/ipv4/conf/${link}/${name}`, String(value))
 }
 
@@ -217,7 +181,7 @@ async function stopForwarding(): Promise<void> {
   await runAny(['nft', 'delete', 'table', 'ip', GUARD_TABLE])
 }
 
-function readForwarding(link: string): string {
+export function readForwarding(link: string): string {
   return readFileSync(forwardingFile(link), 'utf8').trim()
 }
 
