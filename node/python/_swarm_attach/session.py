@@ -15,10 +15,24 @@ KNOWN_TERMINAL = "xterm-256color"
 SHELLS = ("/bin/bash", "/usr/bin/bash", "/bin/sh")
 # What shells return for a program that cannot be executed, and for one that does not exist.
 NOT_EXECUTABLE, NOT_FOUND = 126, 127
+# The same number on all architectures.
+SYS_PIDFD_OPEN = 434
 
 
 # What a process calls to become a program.
 execute = os.execvpe
+
+
+def pidfd_open(pid: int) -> int:
+    """conda's Pythons are built for old kernels, and lack `os.pidfd_open`."""
+    if hasattr(os, "pidfd_open"):
+        return os.pidfd_open(pid)
+    import ctypes
+
+    fd: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, (SYS_PIDFD_OPEN, pid, 0)))
+    if fd < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return fd
 
 
 class Session:
@@ -31,7 +45,7 @@ class Session:
     def __init__(self, pid, descriptors, terminal):
         self.pid, self.terminal = pid, terminal
         self.input, self.output, self.errors = descriptors
-        self.end = os.pidfd_open(pid)
+        self.end = pidfd_open(pid)
         for descriptor in {*descriptors} - {None}:
             os.set_blocking(descriptor, False)
 

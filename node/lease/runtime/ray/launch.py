@@ -43,6 +43,8 @@ IN_WORK = ["/bin/sh", "-c", 'cd /work && exec "$@"', "sh"]
 # first packet.
 CONNECT_EVERY_S = 0.02
 CONNECT_TIMEOUT_S = 0.25
+# The same number on all architectures.
+SYS_PIDFD_OPEN = 434
 # Ray sleeps for 2 s while it waits for the head's entry, and for 1 s while it waits for its own. This is enough.
 MAX_RAY_SLEEP_S = 0.05
 NODE_ENTRY_TIMEOUT_S = 60
@@ -137,9 +139,21 @@ def log_tail(name):
     return tail
 
 
+def pidfd_open(pid: int) -> int:
+    """conda's Pythons are built for old kernels, and lack `os.pidfd_open`."""
+    if hasattr(os, "pidfd_open"):
+        return os.pidfd_open(pid)
+    import ctypes
+
+    fd: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, (SYS_PIDFD_OPEN, pid, 0)))
+    if fd < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return fd
+
+
 def report_death(pid, name):
     # A pidfd becomes readable when the process ends. Unlike `waitpid` it does not take the exit status away from Ray.
-    fd = os.pidfd_open(pid)
+    fd = pidfd_open(pid)
     poll = select.poll()
     poll.register(fd, select.POLLIN)
     poll.poll()
@@ -337,7 +351,7 @@ def run_ray(messages):
 def pass_on_message(child, pipe):
     """Waits for the start message and passes it to the child that runs Ray. What a program needs before it calls
     `ray.init` is made at once, while the child may still be busy with its imports."""
-    ended = os.pidfd_open(child)
+    ended = pidfd_open(child)
     is_there = 0 in select.select([0, ended], [], [])[0]
     os.close(ended)
     line = sys.stdin.buffer.readline() if is_there else b""
