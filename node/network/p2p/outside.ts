@@ -12,7 +12,7 @@ import { type Ancestor, ownAncestors, toolAmong } from './outside-starter.ts'
 import type { ProfileName } from './profile.ts'
 
 /** Nodes of BitTorrent's DHT that three independent projects run for newcomers. */
-const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bittorrent.com:6881']
+const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bt.ouinet.work:6881']
 const TEMPORARY_FOLDERS = ['/tmp', '/var/tmp', '/dev/shm', '/private/tmp']
 /**
  * Marks a process that a tool has started. A node that starts again in the same process (`start/again.ts`) keeps its variables,

@@ -21,7 +21,7 @@ function makeHost() {
   }
   const resolve = async (name: string) => {
     asked.push(name)
-    return '203.0.113.9'
+    return ['203.0.113.9', '203.0.113.10']
   }
   const host: DhtHost = { openSocket, resolve }
   return { asked, host }
@@ -56,9 +56,9 @@ test('while the outside is closed, public addresses and names are not contacted,
   t.deepEqual(await contacted(outside), ['socket'])
 })
 
-test('the node of a person asks the well-known nodes of the DHT, and no others', async (t) => {
+test('the node of a person asks all addresses of the well-known nodes of the DHT, and no others', async (t) => {
   const outside = openOutside({ profile: 'public', dataDir: '/srv/swarm', env: {}, ancestors: [] })
-  const ports = outside.dhtNodes.map((node) => node.replace(/.*:/, '203.0.113.9:'))
+  const ports = outside.dhtNodes.flatMap((node) => ['9', '10'].map((last) => node.replace(/.*:/, `203.0.113.${last}:`)))
   const names = outside.dhtNodes.map((node) => node.replace(/:.*/, ''))
   t.deepEqual(await contacted(outside), [...new Set([...ports, ...names, 'socket'])].sort())
 })

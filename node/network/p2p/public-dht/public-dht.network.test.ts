@@ -96,7 +96,7 @@ test('a search leaves no socket open, whether it ends by itself or is ended', as
     open++
     return createSocket('udp4').on('close', () => open--)
   }
-  const host = { openSocket, resolve: async () => '127.0.0.1' }
+  const host = { openSocket, resolve: async () => ['127.0.0.1'] }
   const client = createPublicDht({ key, outside: startingAt(CLOSED_OUTSIDE, dht.nodes), host })
   dht.storeDead(key, 1)
   const stop = new AbortController()

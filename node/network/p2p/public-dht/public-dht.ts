@@ -74,13 +74,15 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
   const find: PeerSource['find'] = async (found, signal) => {
     const candidates = new Candidates(outside.mayReach)
     let isAnswered = false
-    await ask<void>((client, done) => {
+    let hasFound = false
+    await ask<boolean>((client, done) => {
       client.on('node', () => (isAnswered = true))
       onAnswers(client, (entries) => {
+        hasFound = true
         for (const { host, port } of candidates.take(entries, announcer.port))
           found(multiaddr(`/ip4/${host}/tcp/${port}`))
       })
-      client.lookup(key, () => done())
+      client.lookup(key, () => done(hasFound))
     }, signal)
     if (!signal.aborted && !closed.signal.aborted) isSilent = !isAnswered
   }

@@ -1,4 +1,4 @@
-/** What the UDP socket of a search does beyond the DHT's library. Both functions change how a socket sends. */
+/** What the UDP socket of a search does beyond the DHT's library. These functions change how a socket sends. */
 import type { Socket } from 'node:dgram'
 import { isIPv4 } from 'node:net'
 
@@ -8,6 +8,8 @@ type Send = (bytes: Uint8Array, at: number, length: number, port: number, host: 
 /** How a query ends: its number of two bytes, and that it is a query. */
 const QUERY_END = /^1:t2:[^]{2}1:y1:qe$/
 const QUERY_END_BYTES = 14
+/** The name of a query that searches. It stands right before the end. */
+const SEARCH = /1:q(?:9:get_peers|3:get)1:t2:[^]{2}1:y1:qe$/
 const READ_ONLY = Buffer.from('2:roi1e')
 
 /**
@@ -36,4 +38,17 @@ export function asVisitor(socket: Socket): Socket {
     send(told, 0, told.length, port, host, done)
   }
   return Object.assign(socket, { send: tell })
+}
+
+/**
+ * Drops the queries of a search once its time is over. The library then ends the search by itself, and still delivers the value
+ * that it has found, or stores at the closest nodes that it knows. Closing the client would lose both.
+ */
+export function searchingUntil(socket: Socket, isOver: () => boolean): Socket {
+  const send = socket.send.bind(socket) as Send
+  const limited: Send = (bytes, at, length, port, host, done) =>
+    isOver() && SEARCH.test(Buffer.from(bytes).toString('latin1', at, at + length))
+      ? done()
+      : send(bytes, at, length, port, host, done)
+  return Object.assign(socket, { send: limited })
 }
