@@ -6,7 +6,7 @@ import type * as z from 'zod'
 import { parseExactly, RoundedNumberError } from '../../core/text/exact-json.ts'
 import type { Batches } from '../batches/batches.ts'
 import { CreateSchema as NewBatch } from '../batches/create-request.ts'
-import type { ClientFiles } from '../client-files/client-files.ts'
+import type { ClientFiles, FileObject } from '../client-files/client-files.ts'
 import { errorBody, RefusedError } from '../base/api-errors.ts'
 import { receive, textOf } from '../client-files/upload.ts'
 import { CreateSchema as NewTuning } from '../fine-tuning/create-request.ts'
@@ -14,10 +14,9 @@ import { checkUpload } from '../fine-tuning/examples.ts'
 import type { FineTuning } from '../fine-tuning/fine-tuning.ts'
 import type { Asker } from '../serving/gateway/gateway.ts'
 import { jsonFault } from '../serving/gateway/json-fault.ts'
+import { MAX_PAGE, Pages } from './pages.ts'
 
 const MAX_JSON_BYTES = 1024 * 1024
-/** The longest page of a list. */
-const MAX_PAGE = 10_000
 
 /** Answers with errors as OpenAI does. The gateway has checked the key of each request, and says whose it is. */
 function apiRoutes(): Hono<{ Bindings: Asker }> {
@@ -33,13 +32,14 @@ function apiRoutes(): Hono<{ Bindings: Asker }> {
 
 /** For everybody with a key. */
 export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindings: Asker }> {
+  const pages = new Pages()
   return apiRoutes()
     .post('/v1/files', async (c) => c.json(await receive(files, c.req.raw, c.env.owner, checkUpload)))
     .get('/v1/files', async (c) => {
       const { purpose, order, ...query } = c.req.query()
-      const own = await files.list(c.env.owner)
-      const found = own.filter((file) => purpose === undefined || file.purpose === purpose)
-      return c.json(page(order === 'asc' ? found.reverse() : found, query, MAX_PAGE))
+      const isShown = (file: FileObject): boolean => purpose === undefined || file.purpose === purpose
+      const options = { fallback: MAX_PAGE, isReversed: order === 'asc', isShown }
+      return c.json(pages.page(`files ${c.env.owner}`, await files.list(c.env.owner), query, options))
     })
     .get('/v1/files/:id', async (c) => c.json(await files.get(c.req.param('id'), 'id', c.env.owner)))
     .delete('/v1/files/:id', async (c) => {
@@ -53,24 +53,29 @@ export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindi
       return new Response(Readable.toWeb(createReadStream(files.path(id))) as unknown as BodyInit, { headers })
     })
     .post('/v1/batches', async (c) => c.json(await batches.create(await bodyOf(c.req.raw, NewBatch), c.env)))
-    .get('/v1/batches', async (c) => c.json(page(await batches.list(c.env), c.req.query())))
+    .get('/v1/batches', async (c) =>
+      c.json(pages.page(`batches ${c.env.owner}`, await batches.list(c.env), c.req.query()))
+    )
     .get('/v1/batches/:id', async (c) => c.json(await batches.view(c.req.param('id'), c.env)))
     .post('/v1/batches/:id/cancel', async (c) => c.json(await batches.cancel(c.req.param('id'), c.env)))
 }
 
 /** For the owner of the node alone. They are apart from the others, since `/v1/files/../models` leads here too. */
 export function ownRoutes(tuning: FineTuning): Hono<{ Bindings: Asker }> {
+  const pages = new Pages()
   return apiRoutes()
     .post('/v1/fine_tuning/jobs', async (c) => c.json(await tuning.create(await bodyOf(c.req.raw, NewTuning))))
-    .get('/v1/fine_tuning/jobs', async (c) => c.json(page(await tuning.list(), c.req.query())))
+    .get('/v1/fine_tuning/jobs', async (c) => c.json(pages.page('jobs', await tuning.list(), c.req.query())))
     .get('/v1/fine_tuning/jobs/:id', async (c) => c.json((await tuning.find(c.req.param('id'))).job))
     .post('/v1/fine_tuning/jobs/:id/cancel', async (c) => c.json(await tuning.cancel(c.req.param('id'))))
-    .get('/v1/fine_tuning/jobs/:id/events', async (c) =>
-      c.json(page((await tuning.find(c.req.param('id'))).folder.events(), c.req.query()))
-    )
-    .get('/v1/fine_tuning/jobs/:id/checkpoints', async (c) =>
-      c.json(page((await tuning.find(c.req.param('id'))).record.checkpoints, c.req.query(), 10))
-    )
+    .get('/v1/fine_tuning/jobs/:id/events', async (c) => {
+      const { job, folder } = await tuning.find(c.req.param('id'))
+      return c.json(pages.page(`events ${job.id}`, folder.events(), c.req.query()))
+    })
+    .get('/v1/fine_tuning/jobs/:id/checkpoints', async (c) => {
+      const { job, record } = await tuning.find(c.req.param('id'))
+      return c.json(pages.page(`checkpoints ${job.id}`, record.checkpoints, c.req.query(), { fallback: 10 }))
+    })
     .delete('/v1/models/:id', async (c) => {
       const id = c.req.param('id')
       await tuning.removeModel(id)
@@ -100,14 +105,4 @@ async function jsonOf(request: Request): Promise<unknown> {
       `the body is not valid JSON: ${jsonFault(text) ?? 'it cannot be parsed'}`
     )
   }
-}
-
-/** The part of a list that the query asks for. */
-function page<T extends { id: string }>(items: readonly T[], query: Record<string, string>, fallback = 20): object {
-  const asked = Number(query['limit'] ?? fallback)
-  const limit = Number.isInteger(asked) && asked > 0 ? Math.min(asked, MAX_PAGE) : fallback
-  const start = query['after'] === undefined ? 0 : items.findIndex(({ id }) => id === query['after']) + 1
-  const data = items.slice(start, start + limit)
-  const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null }
-  return { object: 'list', data, ...ends, has_more: start + limit < items.length }
 }
