@@ -7,24 +7,65 @@ import { labelLine } from '../run/progress/labels.ts'
 import { exitCodeOf, outcomeText } from '../run/progress/outcome.ts'
 import { programAdvice } from '../run/progress/program-advice.ts'
 import { funnelAdvice, funnelLine, refusalLines } from '../run/progress/refusals.ts'
+import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
 
-/** What is kept of a log while its end is looked for. */
-const TAIL_BYTES = 256 * 1024
+/** What is kept of each line of a log. */
+const MAX_LINE_CHARS = 4000
+/** Of a page of the log. It leaves room for the lines around it. */
+const PAGE_BYTES = MAX_ANSWER_BYTES - 2000
 
-/** The last lines of a log. Of several providers, each line begins with the name of its own. */
-export async function lastLines(client: ApiClient, view: JobView, most: number): Promise<string[]> {
-  if (view.startedAt === undefined || most === 0) return []
-  let tail = Buffer.alloc(0)
+/**
+ * The last lines of a log, and the number of the last one. Of several providers, each line begins with the name of its own.
+ * @param before the number of the first line that is left out. The log begins with line 1
+ */
+async function lastLines(
+  client: ApiClient,
+  view: JobView,
+  most: number,
+  before = Infinity
+): Promise<{ lines: string[]; last: number }> {
+  if (view.startedAt === undefined || most === 0) return { lines: [], last: 0 }
   const log = client.jobs[':job'].logs.$get({ param: { job: view.job }, query: { follow: 'false' } })
-  for await (const chunk of bytes(log)) tail = Buffer.concat([tail, chunk]).subarray(-TAIL_BYTES)
-  const lines = tail.toString().trimEnd().split('\n').slice(-most)
-  if (lines.join('') === '') return []
-  return lines.map((line) => {
+  let tail: string[] = []
+  let last = 0
+  for await (const line of linesIn(bytes(log))) {
+    if (last + 1 >= before) break
+    last++
+    if (tail.push(line) >= 2 * most) tail = tail.slice(-most)
+  }
+  const lines = tail.slice(-most).map((line) => {
     const { provider, text } = labelLine(line, view.members)
     return view.members.length > 1 ? `${nameText(provider)}: ${text}` : text
   })
+  return { lines, last }
+}
+
+/** A progress bar can make one line of megabytes, so only the beginning of each is held. */
+async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder()
+  let line = ''
+  for await (const chunk of chunks) {
+    const pieces = (line + decoder.decode(chunk, { stream: true })).split('\n')
+    const lines = pieces.map((piece) => (piece.length > MAX_LINE_CHARS ? `${piece.slice(0, MAX_LINE_CHARS)}…` : piece))
+    line = lines.pop() ?? ''
+    yield* lines
+  }
+  if (line !== '') yield line
+}
+
+/** As many of the last lines of a log as fit into one answer, and how to get earlier ones. */
+export async function logText(client: ApiClient, view: JobView, most: number, before?: number): Promise<string> {
+  const { lines, last } = await lastLines(client, view, most, before)
+  if (last === 0) return `${jobLine(view)}\nits program has written nothing`
+  const count = fittingLines(lines.map((line) => `| ${line}`).reverse(), PAGE_BYTES)
+  const first = last - count + 1
+  return [
+    jobLine(view),
+    ...quoted(`lines ${first} to ${last} of the program's output`, lines.slice(-count), Infinity),
+    ...(first > 1 ? [`next: for earlier lines, call logs with before ${first}`] : [])
+  ].join('\n')
 }
 
 /** A job in one line. */
@@ -50,7 +91,7 @@ function stateText(view: JobView): string {
 /** A job with the end of its log. */
 export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
-  const lines = await lastLines(client, view, mostLines).catch(() => view.outcome?.lastLines ?? [])
+  const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
   const log = quoted(`last lines of the program's output`, lines)
   if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
   const { cause } = view.outcome ?? {}

@@ -6,6 +6,7 @@ import { ensureNode } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
 import { findNode, type NodePlace } from '../connection/connect.ts'
 import { costsOf } from './costs.ts'
+import { LongAnswers } from './long-answers.ts'
 import { Spending } from './spending.ts'
 
 export interface Session {
@@ -14,6 +15,7 @@ export interface Session {
   /** Starts a node if none runs. Such a node offers nothing. */
   client: () => Promise<ApiClient>
   spending: Spending
+  answers: LongAnswers
 }
 
 export async function openSession(invocation: Invocation<object>, limitMicro: number): Promise<Session> {
@@ -25,7 +27,7 @@ export async function openSession(invocation: Invocation<object>, limitMicro: nu
     return await starting
   }
   const spending = new Spending({ file: join(place.dataDir, 'agents.json'), limitMicro, costOf: costsOf(client) })
-  return { invocation, place, client, spending }
+  return { invocation, place, client, spending, answers: new LongAnswers() }
 }
 
 /** Calls `look` until it says that it is enough, the time is over, or the agent does not want to know any more. */

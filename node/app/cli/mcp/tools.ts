@@ -5,11 +5,12 @@ import type { JobView } from '../../../jobs/job.ts'
 import { answer, type ApiClient } from '../../http/client.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
-import { bytes, count, credits } from '../format/units.ts'
+import { count, credits } from '../format/units.ts'
 import { readNeeds } from '../run/submission/needs.ts'
 import { refusalLines, searchLine } from '../run/progress/refusals.ts'
 import { resolveJob } from '../job/resolve.ts'
-import { jobLine, jobText, lastLines } from './job-text.ts'
+import { fileListText, fileText } from './files.ts'
+import { jobLine, jobText, logText } from './job-text.ts'
 import { MachineShape, run, RunShape, viewOf } from './jobs.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords, labelOf } from './tool-words.ts'
@@ -20,8 +21,7 @@ import { lookUntil, type Session } from './session.ts'
 const MAX_WAIT_SECONDS = 50
 /** How often a client is told what a tool waits for. */
 const TELL_MS = 3000
-const MAX_LISTED = 40
-const MAX_FILE_BYTES = 16 * 1024
+const MAX_LISTED = 200
 
 const Id = z.string().min(1).describe('ID of a job (j-…), or name of a service')
 
@@ -129,41 +129,34 @@ const TOOLS = {
     }
   }),
   logs: tool({
-    description: "Returns the last lines of a program's output.",
-    shape: z.object({ id: Id, lines: z.number().int().min(1).max(1000).default(100).describe('number of lines') }),
+    description: "Returns the last lines of a program's output, as many as fit into one answer.",
+    shape: z.object({
+      id: Id,
+      lines: z.number().int().min(1).max(1000).default(100).describe('number of lines'),
+      before: z.number().int().min(2).optional().describe('a line number, to get the lines before it')
+    }),
     isReadOnly: true,
-    async call({ client: connect }, { id, lines }) {
+    async call({ client: connect }, { id, lines, before }) {
       const client = await connect()
       const service = await serviceNamed(client, id)
       const view =
         service === undefined ? await viewOf(client, await jobNamed(client, id)) : await newestJob(client, service)
       if (view === undefined) return `${id} has no log yet; next: wait for ${id}`
-      const found = await lastLines(client, view, lines)
-      if (found.length === 0) return `${jobLine(view)}\nits program has written nothing`
-      return [jobLine(view), ...quoted(`last ${count(found.length, 'line')} of the program's output`, found)].join('\n')
+      return await logText(client, view, lines, before)
     }
   }),
   files: tool({
-    description: 'Lists the downloaded files of a finished job, or shows the beginning of one of them.',
+    description: 'Lists the downloaded files of a finished job, or shows a page of one of them.',
     shape: z.object({
       id: z.string().min(1).describe('ID of a job (j-…)'),
-      file: z.string().optional().describe('a file from the list to read')
+      file: z.string().optional().describe('a file from the list to read'),
+      offset: z.number().int().min(0).default(0).describe('the byte at which to start reading the file')
     }),
     isReadOnly: true,
-    async call({ client: connect }, { id, file }) {
+    async call({ client: connect }, { id, file, offset }) {
       const client = await connect()
       const job = await jobNamed(client, id)
-      const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
-      if (file !== undefined) return await fileText(client, job, folders, file)
-      const lists = folders.flatMap(({ name, folder, files, isCut, reason }) => [
-        `from ${nameText(name)}, in ${folder}${reason === '' ? '' : ` (${nameText(reason)})`}:`,
-        ...quoted(
-          'files',
-          files.slice(0, MAX_LISTED).map(({ path, sizeBytes }) => `${path} (${bytes(sizeBytes)})`)
-        ),
-        ...(isCut || files.length > MAX_LISTED ? [`and more, ${files.length} or more in total`] : [])
-      ])
-      return [...lists, `next: read them there, or name one as file`].join('\n')
+      return file === undefined ? await fileListText(client, job) : await fileText(client, job, file, offset)
     }
   }),
   stop: tool({
@@ -189,6 +182,12 @@ const TOOLS = {
     shape: ServeShape,
     isReadOnly: false,
     call: serve
+  }),
+  more: tool({
+    description: 'Returns the next part of an answer that was too long.',
+    shape: z.object({ cursor: z.string().describe('from the last line of that answer') }),
+    isReadOnly: true,
+    call: async ({ answers }, { cursor }) => answers.next(cursor)
   })
 }
 
@@ -208,13 +207,11 @@ export function registerTools(server: McpServer, session: Session): void {
         void mcpReq.notify({ method: 'notifications/progress', params }).catch(() => {})
       }
       try {
-        return { content: [{ type: 'text', text: await call(session, asked, signal, tell) }] }
+        return { content: [{ type: 'text', text: session.answers.first(await call(session, asked, signal, tell)) }] }
       } catch (error) {
         const { message, hint } = describeFailure(error)
-        return {
-          isError: true,
-          content: [{ type: 'text', text: inToolWords(`${message}${hint === '' ? '' : `\nnext: ${hint}`}`) }]
-        }
+        const text = session.answers.first(inToolWords(`${message}${hint === '' ? '' : `\nnext: ${hint}`}`))
+        return { isError: true, content: [{ type: 'text', text }] }
       }
     })
   }
@@ -237,24 +234,4 @@ async function serviceNamed(client: ApiClient, id: string): Promise<string | und
 async function newestJob(client: ApiClient, name: string): Promise<JobView | undefined> {
   const { jobs } = await answer(client.jobs.$get({ query: { name, limit: '5' } }))
   return jobs.find(({ startedAt }) => startedAt !== undefined)
-}
-
-async function fileText(
-  client: ApiClient,
-  job: string,
-  folders: ReadonlyArray<{ peer: string; folder: string; files: ReadonlyArray<{ path: string; sizeBytes: number }> }>,
-  path: string
-): Promise<string> {
-  const place = folders.find(({ files }) => files.some((file) => file.path === path))
-  if (place === undefined) return `${job} has no such file; next: call files without a name`
-  const query = { peer: place.peer, path, limit: String(MAX_FILE_BYTES) }
-  const response = await client.jobs[':job'].file.$get({ param: { job }, query })
-  const content = Buffer.from(await response.arrayBuffer())
-  if (content.includes(0)) return `it is not a text file; next: read it in ${place.folder}`
-  const whole = place.files.find((file) => file.path === path)?.sizeBytes ?? 0
-  const cut =
-    whole > content.length
-      ? [`only the first ${bytes(content.length)} of ${bytes(whole)}; all of it is in ${place.folder}`]
-      : []
-  return [...quoted('content of the file', content.toString().trimEnd().split('\n')), ...cut].join('\n')
 }
