@@ -11,19 +11,25 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
+          package-manager-cache: false
       - name: Install Swarm
-        run: npm install --global https://example.org/swarm-0.3.0.tgz
+        # npm 12 installs a package file only from disk, not from a URL.
+        run: |
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/swarm.tgz" "$PACKAGE_URL"
+          npm install --global "$RUNNER_TEMP/swarm.tgz"
+        env:
+          PACKAGE_URL: https://example.org/swarm-0.3.0.tgz
       - name: Evaluate
         run: make evaluate
         env:
           SWARM_PROJECT_KEY: ${{ secrets.SWARM_PROJECT_KEY }}
       - name: Keep the results
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: result
           path: result
