@@ -10,7 +10,7 @@ import type { Manifest } from '../blob/manifest.ts'
 import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
 import { InPlaceSet } from '../data/in-place.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
-import { buildImage, isBuilt } from './file/build.ts'
+import { buildImage, type BuildOptions, isBuilt } from './file/build.ts'
 import { takeImageFile } from './file/image-file.ts'
 import type { ImageConfig } from './image-manifest.ts'
 import { resolveImage } from './image-reader.ts'
@@ -56,6 +56,8 @@ export interface ImagesOptions {
   onWait?: (text: string) => void
   /** Called with each line that the builder of a `Dockerfile` prints. */
   onBuild?: (line: string) => void
+  /** For which providers a `Dockerfile` is built. */
+  architectures?: BuildOptions['architectures']
 }
 
 /** One for each node. Close it after use. */
@@ -157,9 +159,9 @@ export class Images {
 
   /** An image file, or the folder of one, or one with a `Dockerfile`. */
   async #takeNow(path: string, signal: AbortSignal): Promise<LocalImage> {
-    const { env = {}, onBuild: onLine = () => {} } = this.#options
+    const { env = {}, onBuild: onLine = () => {}, architectures = async () => [] } = this.#options
     return (await isBuilt(path))
-      ? await buildImage(this.#stored, { folder: path, env, signal, onLine })
+      ? await buildImage(this.#stored, { folder: path, env, signal, onLine, architectures })
       : await takeImageFile(this.#stored, path, signal)
   }
 

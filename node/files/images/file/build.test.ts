@@ -47,6 +47,27 @@ test('a build that fails says why, and one without a builder or a Dockerfile say
   await t.throwsAsync(async () => await bare.resolve(folder), { message: /install docker, podman or buildah/ })
 })
 
+test('a build is for the architecture of most providers, unless the person names a platform', async (t) => {
+  const { dir, bin, folder } = await opened(t)
+  writeProgram(bin, 'docker', '#!/bin/sh\necho "$2"; exit 1')
+  const said = async (providers: string[], more = {}): Promise<string> => {
+    const images = new Images({
+      dir: join(dir, 'node'),
+      env: { PATH: bin, ...more },
+      architectures: async () => providers
+    })
+    t.teardown(() => images.close())
+    return (await t.throwsAsync(images.resolve(folder))).message
+  }
+  t.regex(await said([]), /: --platform=linux\/amd64\n/)
+  t.regex(await said(['arm64', 'x64', 'x64']), /: --platform=linux\/amd64\n/)
+  t.regex(await said(['x64', 'arm64', 'arm64', 'made-up', 'made-up', 'made-up']), /: --platform=linux\/arm64\n/)
+  t.regex(
+    await said(['x64'], { DOCKER_DEFAULT_PLATFORM: 'linux/s390x' }),
+    /: --platform=linux\/s390x\n.*qemu-user-static/
+  )
+})
+
 test('a build ends when nobody waits for it any more', async (t) => {
   const { bin, images, folder, lines } = await opened(t)
   writeProgram(bin, 'podman', '#!/bin/sh\necho begun; exec sleep 600')
@@ -65,7 +86,7 @@ test('a builder sees no credential files but those that the Dockerfile names', a
     Dockerfile: 'FROM x\nCOPY .npmrc /root/\nCOPY . .\n',
     '.dockerignore': '.env.local\r\n./big/\r\nlogs\r\n!logs/keep\r\n'
   })
-  writeProgram(bin, 'docker', `#!/bin/sh\ncd "$4" && find . -type f > '${dir}/seen'; exit 1`)
+  writeProgram(bin, 'docker', `#!/bin/sh\ncd "$5" && find . -type f > '${dir}/seen'; exit 1`)
   await t.throwsAsync(async () => await images.resolve(folder), { code: 'ERR_IMAGE_BUILD' })
   t.deepEqual(
     readFileSync(join(dir, 'seen'), 'utf8').trim().split('\n').sort(),

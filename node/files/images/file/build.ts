@@ -7,6 +7,7 @@ import { access, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { ImageError, ImageErrorCode } from '../errors.ts'
+import { imageArchitecture } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
 import { copyContext, DOCKERFILES, readContext } from './build-context.ts'
 import { archivePlaces, hashImage } from './image-file.ts'
@@ -29,6 +30,8 @@ export interface BuildOptions {
   folder: string
   env: NodeJS.ProcessEnv
   signal: AbortSignal
+  /** The architecture of each provider that runs images, as Node names it. */
+  architectures: (signal: AbortSignal) => Promise<string[]>
   /** Called with each line that the builder prints. */
   onLine: (line: string) => void
 }
@@ -56,19 +59,39 @@ export async function buildImage(stored: StoredImages, options: BuildOptions): P
     const context = await readContext(folder)
     const shown = context.leftOut.length === 0 ? folder : join(scratch, 'context')
     if (shown !== folder) await copyContext(folder, context, shown)
-    await run(builder, ['build', '--iidfile', idFile, shown], options)
+    const platform = env['DOCKER_DEFAULT_PLATFORM'] || platformFor(await options.architectures(signal))
+    const advice = adviceFor(builder, platform, folder)
+    await run(builder, ['build', `--platform=${platform}`, '--iidfile', idFile, shown], options, advice)
     const image = (await readFile(idFile, 'utf8')).trim()
     // Builders keep what they have built, so a second run often gives the same image.
     const origin = `${builder.name} ${image}`
     const known = await stored.find(origin)
     if (known !== undefined) return known
     return await stored.withArchive(async (file) => {
-      await run(builder, builder.save(image, file), options)
+      await run(builder, builder.save(image, file), options, advice)
       return await hashImage(await archivePlaces(file), { name: folder, origin, signal })
     })
   } finally {
     await rm(scratch, { recursive: true, force: true })
   }
+}
+
+/**
+ * Without a platform, a builder takes that of its own machine: arm64 on a Mac. Most providers decide, then this machine. If
+ * none is known yet, it is the usual one.
+ */
+function platformFor(architectures: readonly string[]): string {
+  const count = (arch: string): number => architectures.filter((each) => each === arch).length
+  const known = [process.arch, 'x64', 'arm64'].filter((arch) => count(arch) > 0)
+  const [arch = 'x64'] = known.toSorted((a, b) => count(b) - count(a))
+  return `linux/${imageArchitecture(arch)}`
+}
+
+/** What to do about a build that fails. */
+function adviceFor({ name }: Builder, platform: string, folder: string): string {
+  const output = `See the whole output with \`${name} build --platform=${platform} ${folder}\``
+  if (platform === `linux/${imageArchitecture(process.arch)}`) return output
+  return `${output}. This machine has another architecture, so RUN needs an emulator, such as that of \`apt install qemu-user-static\``
 }
 
 async function checkFolder(folder: string): Promise<void> {
@@ -87,7 +110,7 @@ async function findBuilder(env: NodeJS.ProcessEnv, folder: string): Promise<Buil
   )
 }
 
-async function run({ name }: Builder, args: readonly string[], options: BuildOptions): Promise<void> {
+async function run({ name }: Builder, args: readonly string[], options: BuildOptions, advice: string): Promise<void> {
   const { folder, env, signal, onLine } = options
   const last: string[] = []
   // Few nodes ever build an image.
@@ -110,9 +133,7 @@ async function run({ name }: Builder, args: readonly string[], options: BuildOpt
   const { failed, exitCode } = await child
   signal.throwIfAborted()
   if (failed)
-    throw problem(
-      `${name} cannot build ${folder} (exit code ${exitCode ?? 'none'}): ${last.join('\n')}\nSee the whole output with \`${name} build ${folder}\``
-    )
+    throw problem(`${name} cannot build ${folder} (exit code ${exitCode ?? 'none'}): ${last.join('\n')}\n${advice}`)
 }
 
 async function isThere(path: string, mode: number): Promise<boolean> {
