@@ -1,5 +1,6 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import test from 'ava'
 import type { RawEntry } from '../../files/archive/_tar.ts'
 import { debOf } from '../../files/debian/_mirror.ts'
@@ -77,4 +78,32 @@ real(`${NEEDS} what is no package, leads outside or unpacks to too much is refus
     code: 'ERR_IMAGE_FULL',
     message: /git 2\.39 unpacks to more than 19 MiB/
   })
+})
+
+real(`${NEEDS} find_library finds the libraries of packages, and the host's as before`, async (t) => {
+  // The host's zlib under another name of the same length.
+  const [, zlib = ''] = /\tlibz\.so\.1 \(libc6,.* => (.*)/.exec(execFileSync('/sbin/ldconfig', ['-p']).toString()) ?? []
+  const library = (name: string): Buffer =>
+    Buffer.from(readFileSync(zlib, 'latin1').replaceAll('libz.so.1', name), 'latin1')
+  const files = [
+    { path: `.${dirname(zlib)}/libJ.so.7`, content: library('libJ.so.7') },
+    { path: './usr/lib/choir/libK.so.2', content: library('libK.so.2') },
+    { path: './usr/lib/choir/libz.so.1', content: library('libz.so.1') },
+    { path: './etc/ld.so.conf.d/choir.conf', content: '/usr/lib/choir\n' }
+  ]
+  const layer = await unpack([debOf({ files })])
+  const { name } = await sandboxes.create()
+  const listed = async (): Promise<string[]> =>
+    (await sandboxes.sh(name, '/sbin/ldconfig -p | grep "=>"')).output.split('\n')
+  const before = await listed()
+  await sandboxes.privileged.attachPackages?.(name, { store: dirname(layer), layer: basename(layer) })
+  const program = `from ctypes import CDLL, util
+for name in 'JK': print(util.find_library(name), CDLL(util.find_library(name)).crc32(0, b'', 0))`
+  t.is((await sandboxes.sh(name, `python3 -c "${program}"; ls -A /tmp`)).output, 'libJ.so.7 0\nlibK.so.2 0\n')
+  const after = await listed()
+  t.deepEqual(
+    before.filter((line) => !after.includes(line)),
+    []
+  )
+  t.false(after.find((line) => line.startsWith('\tlibz.so.1 '))?.includes('choir'))
 })

@@ -1,5 +1,6 @@
 /** What this process holds of one job that it made: network, connection to the internet, sandbox and open sockets. */
 import { statSync } from 'node:fs'
+import { join } from 'node:path'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
 import type { Cgroups } from './cgroup.ts'
 import { runAny } from './host/command.ts'
@@ -16,6 +17,7 @@ import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
 import { driverTexts, highestFirst, OWN_ID, sharedPlaces } from './image.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
+import { writeLibraryCache } from './mounts/library-cache.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import type { Names } from './names.ts'
 import { type JobUsage, readTraffic, readUsage } from './usage.ts'
@@ -169,6 +171,9 @@ export class Job {
   async attachPackages({ store, layer }: PackagesSpec): Promise<void> {
     await this.#once('/usr', async ({ init }) => {
       await this.#host.attacher.call('attach_packages', init, store, layer)
+      const cache = join(this.names.folder, 'etc', 'ld.so.cache')
+      await writeLibraryCache(cache, async (spec) => await this.exec(spec))
+      await this.#host.attacher.call('attach_library_cache', init, cache)
     })
   }
 

@@ -281,6 +281,13 @@ def attach_packages(sandbox, store, layer):
             os.symlink(f"/{SETTINGS}/{name}", f"/etc/{name}")
 
 
+def attach_library_cache(sandbox, file):
+    """Shows a host file in place of the linker's cache."""
+    cache = clone_read_only(file)
+    move_into(sandbox, {})
+    move_mount(cache, open_below("/", "/etc/ld.so.cache"))
+
+
 def try_attach():
     os.pidfd_open(os.getpid())
     clone_read_only("/usr")
@@ -308,7 +315,7 @@ def wait_for_helper():
         pass
 
 
-VERBS = (attach, attach_work, attach_image, attach_packages)
+VERBS = (attach, attach_work, attach_image, attach_packages, attach_library_cache)
 TRIALS = (try_attach, try_overlay, try_image, try_packages)
 REQUESTS = {each.__name__: each for each in VERBS + TRIALS}
 

@@ -18,7 +18,7 @@ export const ATTACHABLE: readonly string[] = ['/env']
 const PROGRAM: [string, ...string[]] = ['python3', '-I', '-S', fileURLToPath(new URL('./attach.py', import.meta.url))]
 
 /** Functions of the program that attach something to a sandbox. */
-type AttachFunction = 'attach' | 'attach_work' | 'attach_image' | 'attach_packages'
+type AttachFunction = 'attach' | 'attach_work' | 'attach_image' | 'attach_packages' | 'attach_library_cache'
 
 /** Where the root folder of an image is in a sandbox. */
 export const IMAGE_ROOT = '/image'

@@ -1,0 +1,57 @@
+/**
+ * A new `/etc/ld.so.cache` for a sandbox that got packages. The linker finds most of their libraries without it, but Python's
+ * `ctypes.util.find_library` and others that ask `ldconfig -p` do not. The libraries are a stranger's, so `ldconfig` runs inside
+ * as the job's user. Nothing that runs as root reads the result.
+ */
+import { chmod, writeFile } from 'node:fs/promises'
+import { PrivilegedError } from '../error.ts'
+import type { ExecSpec, SandboxProcess } from '../verbs.ts'
+
+/** A cache takes about 100 bytes for each library. */
+const MAX_BYTES = 2 ** 24
+const DEADLINE_MS = 120_000
+
+/**
+ * The folders are the host's, those that the packages name, and those of the present cache, which may have a GPU driver's.
+ * Of libraries with the same name, the first is taken.
+ */
+const SCRIPT = `set -e
+folder=$(mktemp -d)
+trap 'rm -r "$folder"' EXIT
+{
+  echo 'include /etc/ld.so.conf'
+  ldconfig -p | sed -n 's|.* => \\(.*\\)/[^/]*$|\\1|p' | sort -u
+  echo 'include /usr/lib/swarm/etc/ld.so.conf.d/*.conf'
+} > "$folder/conf"
+ldconfig -X -i -f "$folder/conf" -C "$folder/cache"
+cat "$folder/cache"`
+
+/** Writes the cache to a host file. @throws PrivilegedError attach-failed */
+export async function writeLibraryCache(
+  file: string,
+  exec: (spec: ExecSpec) => Promise<SandboxProcess>
+): Promise<void> {
+  const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
+  const child = await exec({ argv: ['/bin/sh', '-c', SCRIPT], env, cwd: '/', stdout: 'pipe' })
+  child.stdin.end()
+  const stop = (why: string): void => {
+    child.kill('SIGKILL')
+    child.stdout?.destroy(failure(why))
+  }
+  using _ = setTimeout(() => stop(`did not end within ${DEADLINE_MS / 1000} s`), DEADLINE_MS)
+  const pieces: Buffer[] = []
+  let bytes = 0
+  for await (const piece of child.stdout as AsyncIterable<Buffer>) {
+    pieces.push(piece)
+    bytes += piece.length
+    if (bytes > MAX_BYTES) stop(`wrote more than ${MAX_BYTES} bytes`)
+  }
+  const { code, signal } = await child.exited
+  if (code !== 0) throw failure(`ended with ${signal ?? `exit code ${code}`}`)
+  await writeFile(file, pieces)
+  await chmod(file, 0o644)
+}
+
+function failure(why: string): PrivilegedError {
+  return new PrivilegedError('attach-failed', `cannot list the libraries of the packages: ldconfig ${why}`)
+}
