@@ -6,7 +6,7 @@ import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 
 /** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
-const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
+const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string> = {
   [RefusalCode.notAllowed]: (who) =>
     `does not accept your jobs; its owner can allow them with: swarm provider set --allow ${who}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
@@ -31,8 +31,12 @@ const EXPLANATIONS: Record<RefusalCode, (who: string) => string> = {
     'does not install requirements, or not from the index they specify; remove --requirements or the index line',
   [RefusalCode.hub]: () =>
     'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
-  [RefusalCode.image]: () =>
-    'cannot run this container image: its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm',
+  [RefusalCode.image]: (_, example) => {
+    const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
+    return arch === undefined
+      ? 'cannot run this container image: its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
+      : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``
+  },
   [RefusalCode.packages]: () =>
     'does not install Debian 12 packages: its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
@@ -70,7 +74,7 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
   return refusals
     .toSorted((a, b) => b.count - a.count)
     .map(({ code, count: times, example }) => {
-      const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who) : 'refused'
+      const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
       return `${times} × ${code}: ${text}${example === '' ? '' : `  (${plain(example)})`}`
     })
 }
