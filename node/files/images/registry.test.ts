@@ -4,7 +4,9 @@ import { noise, scratch } from '../data/_sets.ts'
 import { layerOf, miniImage } from './_mini-image.ts'
 import { type TestRegistry, testRegistry } from './_registry.ts'
 import { AllowedRegistries, Images, type ImagesOptions } from './images.ts'
-import { parseChallenges } from './registry.ts'
+import { resolveImage } from './image-reader.ts'
+import { parseImageName } from './name.ts'
+import { parseChallenges, Registry } from './registry.ts'
 import { loginText } from './login.ts'
 
 const TAR = layerOf({ 'etc/os-release': 'ID=test\n' })
@@ -118,6 +120,17 @@ test('a tag that is gone, and a registry that does not answer, are said with wha
   t.regex(await said(`${registry.host}/a/c`), /a\/c:latest does not exist: .* has no such image/)
   registry.close()
   t.regex(await said(name), /does not answer for .*\/a\/b:1: .*`docker save`/)
+})
+
+test('a registry that stalls within a manifest gives one sentence with the cause', async (t) => {
+  const { registry, name } = await opened(t)
+  registry.trouble = (_, response) => (response.write('{'), true)
+  const client = new Registry(registry.host, { isChosen: true, isPlain: true, silentMs: 200 })
+  t.teardown(() => client.close())
+  await t.throwsAsync(resolveImage(client, parseImageName(name), new AbortController().signal), {
+    code: 'ERR_IMAGE_REGISTRY',
+    message: /^\S+ does not answer for \S+: no data received for 0\.2 s; try again later/
+  })
 })
 
 test('what a registry sends has to be what it names', async (t) => {

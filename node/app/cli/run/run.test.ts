@@ -214,6 +214,8 @@ test('every kind of refusal says what to do', (t) => {
   t.is(lines.length, refusals.length)
   t.true(lines.every((line) => line.length > 20))
   t.true(lines.some((line) => line.includes('swarm provider set --allow me')))
+  const otherArch = { code: RefusalCode.image, count: 1, example: 'image.arch: asked arm64, have x64' }
+  t.regex(refusalLines({ refusals: [otherArch] }, 'me').join(), /docker build --platform linux\/amd64/)
 })
 
 test('the funnel shows how many providers were left at each step, or the answers by gossip if there was no search', (t) => {
