@@ -124,6 +124,7 @@ function addSetupGroup(program: Command): void {
   add('doctor', 'check this machine for problems and suggest fixes')
     .runs(() => import('./own-node/doctor.ts'), 'showDoctor')
     .option('--gpu', 'test each GPU in a sandbox and print a report that you can share')
+    .option('--report [FILE]', 'write versions, checks and recent events to a file for a bug report')
   add('config', 'list all settings with their values and sources').runs(
     () => import('./own-node/config.ts'),
     'showConfig'

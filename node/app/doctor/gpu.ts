@@ -157,7 +157,7 @@ async function report(resources: Resources, cards: readonly Gpu[], checks: Repor
   }
 }
 
-async function distribution(): Promise<string> {
+export async function distribution(): Promise<string> {
   const text = await readFile('/etc/os-release', 'utf8').catch(() => '')
   return /^PRETTY_NAME="?([^"\n]*)/m.exec(text)?.[1] ?? process.platform
 }

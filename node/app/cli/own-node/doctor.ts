@@ -1,27 +1,27 @@
 /** `swarm doctor`: checks this machine, and prints the command that mends each fault. */
-import { loadConfig } from '../../../core/config/index.ts'
+import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
 import { CHECKS, isReady, type Report, runCheck } from '../../doctor/doctor.ts'
 import { type CheckContext, Severity } from '../../doctor/check.ts'
+import type { GpuReport } from '../../doctor/gpu.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../command/command.ts'
 import { ANSWER_MS, configuredSocket } from '../connection/connect.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { type Output, printJson, type Sink } from '../terminal/output.ts'
+import { type Output, printJson, type Sink, warn } from '../terminal/output.ts'
 
 export interface DoctorFlags {
   gpu?: true
+  report?: string | true
 }
 
 /** Runs all checks. The exit code is 120 only if this machine cannot even request jobs. What a provider lacks is printed. */
-export async function showDoctor({ flags, env, output }: Invocation<DoctorFlags>): Promise<number> {
+export async function showDoctor(invocation: Invocation<DoctorFlags>): Promise<number> {
+  const { flags, env, output } = invocation
+  if (flags.report !== undefined) return await saveReport(flags.report, invocation)
   const { dataDir, apiSocket } = flags
-  const loaded = loadConfig({ dataDir, apiSocket }, env)
-  const socket = configuredSocket(loaded.config)
-  const nodeRuns = await isAlive(socket)
-  const status = nodeRuns ? await statusAt(socket) : undefined
-  const context = { ...loaded, env, nodeRuns, ...(status === undefined ? {} : { status }) }
+  const context = await contextOf(loadConfig({ dataDir, apiSocket }, env), env)
   if (flags.gpu === true) return await showGpus(context, output)
   const reports = await withProgress(output.err, output.json, (check) => runCheck(check, context))
   const can = { request: isReady(reports, 'requester'), provide: isReady(reports, 'provider') }
@@ -33,15 +33,39 @@ export async function showDoctor({ flags, env, output }: Invocation<DoctorFlags>
   return can.request ? ExitCode.ok : ExitCode.internal
 }
 
-/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works. */
-async function showGpus(context: CheckContext, output: Output): Promise<number> {
+async function contextOf(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<CheckContext> {
+  const socket = configuredSocket(loaded.config)
+  const nodeRuns = await isAlive(socket)
+  const status = nodeRuns ? await statusAt(socket) : undefined
+  return { ...loaded, env, nodeRuns, ...(status === undefined ? {} : { status }) }
+}
+
+/** `--report`: the exit code is 0 if the file was written, whatever the checks have found. */
+async function saveReport(file: string | true, { flags, env, output }: Invocation<DoctorFlags>): Promise<number> {
+  const { settingsForReport, writeReport } = await import('./doctor-report.ts')
+  const { loaded, settingsError } = settingsForReport(flags, env)
+  if (settingsError !== undefined) warn(output.err, `${settingsError.message}; checking with default settings`)
+  const context = await contextOf(loaded, env)
+  const checks = await withProgress(output.err, output.json, (check) => runCheck(check, context))
+  const gpu = flags.gpu === true ? await gpusWithProgress(context, output) : undefined
+  await writeReport(file, context, { checks, gpu, settingsError }, output)
+  return ExitCode.ok
+}
+
+async function gpusWithProgress(context: CheckContext, { err, json }: Output): Promise<GpuReport> {
   const { examineGpus } = await import('../../doctor/gpu.ts')
-  const { err, out, json } = output
   const shows = err.isTerminal && !json
   const report = await examineGpus(context, (title) => {
     if (shows) err.write(`\r\x1b[2K  … ${title}`)
   })
   if (shows) err.write('\r\x1b[2K')
+  return report
+}
+
+/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works. */
+async function showGpus(context: CheckContext, output: Output): Promise<number> {
+  const { out, json } = output
+  const report = await gpusWithProgress(context, output)
   if (json) printJson(output, report)
   else {
     for (const [name, text] of Object.entries(report.about)) out.line(`${name}: ${text}`)

@@ -1,0 +1,25 @@
+/**
+ * Names what a message is about without quoting it. Messages hold paths, names and commands, so a report has only those words of
+ * them that are listed here.
+ */
+import { constants } from 'node:os'
+
+const PHRASES = [
+  ...['read-only', 'is full', 'no space', 'MiB free', 'not writable', 'permission denied', 'not permitted'],
+  ...['damaged', 'no good copy', 'last good copy', 'serves only you', 'secret of the network', 'newer Swarm'],
+  ...['identity.key', 'config.json', 'networks.json', 'people.json', 'guests.json', 'projects.json'],
+  ...['database', 'journal', 'is not accepted', 'no such setting', 'one JSON object', 'not a directory'],
+  ...['not running', 'not responding', 'was killed', 'in use', 'paused', 'draining', 'disabled', 'scheduled hours'],
+  ...['timed out', 'no response', 'refused', 'unreachable', 'is missing', 'not installed', 'not root', 'out of memory'],
+  ...['WireGuard', 'nftables', 'bubblewrap', 'bwrap', 'cgroup', 'namespace', 'overlayfs', 'AppArmor', 'firewall'],
+  ...['NAT', 'UDP', 'relay', 'clock', 'Ray', 'Python', 'pip', 'registry', 'sandbox'],
+  ...['CUDA', 'ROCm', 'NCCL', 'NVML', 'Xid', 'nvidia-smi', 'libcuda', 'driver', 'no kernel image'],
+  ...Object.keys(constants.errno),
+  ...Object.keys(constants.signals)
+]
+
+const PATTERNS = PHRASES.map((phrase) => [phrase, new RegExp(`\\b${phrase.replace('.', '\\.')}\\b`, 'i')] as const)
+
+export function causesIn(message: string): string[] {
+  return PATTERNS.flatMap(([phrase, pattern]) => (pattern.test(message) ? phrase : []))
+}

@@ -1,0 +1,60 @@
+/** The recent events of a node, with only those fields that cannot tell whose node it is or what it ran. */
+import { open } from 'node:fs/promises'
+import { RefusalCode } from '../../../../protocol/messages/market.ts'
+import { EndCause } from '../../../../protocol/messages/messages.ts'
+import { LeasePhase } from '../../../../protocol/provider/lease-phases.ts'
+import { fieldsIn, textIn } from '../../../core/text/json.ts'
+import { JobPhase } from '../../../jobs/job.ts'
+import { causesIn } from './causes.ts'
+
+const MAX_EVENTS = 300
+const TAIL_BYTES = 512 * 1024
+
+/** The source chooses the name of an event, such as `job:ended`. */
+const EVENT_NAME = /^[a-z-]+:[a-z-]+$/
+const NUMBER_FIELD = /^(?:attempt|epoch|exitCode|ms|[a-z]+(?:Ms|Bytes|Mib))$/
+const WORD_FIELDS = ['cause', 'code', 'phase']
+const WORDS = new Set<unknown>([EndCause, RefusalCode, JobPhase, LeasePhase].flatMap((words) => Object.values(words)))
+const MESSAGE_FIELDS = ['reason', 'detail', 'message', 'problem', 'error']
+
+/** The last lines of a log, or none if it cannot be read. The first one may be incomplete. */
+export async function lastLines(file: string): Promise<string[]> {
+  try {
+    await using handle = await open(file, 'r')
+    const from = Math.max(0, (await handle.stat()).size - TAIL_BYTES)
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(TAIL_BYTES), 0, TAIL_BYTES, from)
+    return buffer.toString('utf8', 0, bytesRead).trimEnd().split('\n')
+  } catch {
+    return []
+  }
+}
+
+/** Jobs and peers get numbers instead of their ids. This node is peer 0. */
+export async function recentEvents(file: string): Promise<Array<Record<string, unknown>>> {
+  const lines = [...(await lastLines(`${file}.1`)), ...(await lastLines(file))]
+  const events = lines
+    .map((line) => fieldsIn(line) ?? {})
+    .filter(({ event }) => EVENT_NAME.test(textIn(event)))
+    .slice(-MAX_EVENTS)
+  const [jobs, peers] = [new Map<unknown, number>(), new Map([[events.at(-1)?.['node'], 0]])]
+  return events.map(({ t, event, job, peer, ...fields }) => {
+    const causes = causesIn(MESSAGE_FIELDS.map((name) => textIn(fields[name])).join('\n'))
+    return {
+      time: new Date(Number(t)).toJSON(),
+      event,
+      ...(job === undefined ? {} : { job: numberOf(job, jobs) }),
+      ...(peer === undefined ? {} : { peer: numberOf(peer, peers) }),
+      ...Object.fromEntries(Object.entries(fields).filter(isAllowed)),
+      ...(causes.length === 0 ? {} : { causes })
+    }
+  })
+}
+
+function isAllowed([name, value]: [string, unknown]): boolean {
+  return typeof value === 'number' ? NUMBER_FIELD.test(name) : WORD_FIELDS.includes(name) && WORDS.has(value)
+}
+
+function numberOf(id: unknown, numbers: Map<unknown, number>): number {
+  if (!numbers.has(id)) numbers.set(id, numbers.size)
+  return numbers.get(id) ?? 0
+}
