@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { TYPED } from '../../core/installation.ts'
 import { writableByOthers } from '../../core/store/folder-access.ts'
 import { type Check, checkOf, fail, fine, warn } from './check.ts'
+import { diskProblem } from '../../core/disk/unwritable.ts'
 
 const execute = promisify(execFile)
 
@@ -31,6 +32,8 @@ export const nodeVersion = checkOf('node-version', 'Node', 'requester', async ()
 })
 
 export const dataFolder = checkOf('data-folder', 'data folder', 'requester', async ({ config: { dataDir } }) => {
+  const disk = diskProblem(dataDir)
+  if (disk !== undefined) return fail(disk.problem, disk.fix)
   const stats = await lstat(dataDir).catch(() => undefined)
   if (stats === undefined) return await checkParent(dataDir)
   if (!stats.isDirectory())

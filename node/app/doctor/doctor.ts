@@ -10,6 +10,7 @@ import { bootstrap, listenPort, meshPorts } from './network.ts'
 import { reach } from './reach.ts'
 import { gpus, internet, python, system } from './provider.ts'
 import { service } from './service.ts'
+import { savedState } from './saved-state.ts'
 
 /** All checks, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -18,6 +19,7 @@ export const CHECKS: readonly Check[] = [
   installed,
   service,
   dataFolder,
+  savedState,
   logs,
   clock,
   listenPort,

@@ -192,7 +192,7 @@ test('a damaged config.json says what to do', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-config-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'config.json')
-  for (const text of ['{', '[]', 'null', '']) {
+  for (const text of ['{', '[]', 'null']) {
     writeFileSync(path, text)
     t.throws(() => readConfigFile(path), { instanceOf: ConfigError, message: /or delete the file/ }, text)
   }

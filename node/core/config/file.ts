@@ -1,22 +1,23 @@
 /** Reads and changes config.json, which people and `swarm provider set` write. Keys of other versions stay in it. */
 import { dirname } from 'node:path'
 import { makeFolderSync } from '../disk/folder.ts'
-import { readTextFile } from '../disk/text-file.ts'
+import { decodeText, readTextFile } from '../disk/text-file.ts'
 import { ConfigError } from './errors.ts'
 import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
-import { replaceFileSync } from '../disk/replace-file.ts'
 import { pastedJson } from '../text/pasted.ts'
 import { valueIn } from '../text/json.ts'
+import { damageOf, saveState } from '../disk/last-good.ts'
 
 /**
- * Reads config.json. A missing file counts as an empty object.
+ * Reads config.json. A missing file counts as an empty object, and a damaged one as its last good copy.
  * @throws ConfigError if the file is not a JSON object
  */
 export function readConfigFile(path: string): Record<string, unknown> {
+  const damage = damageOf(path)
   let text: string
   try {
-    text = readTextFile(path)
+    text = damage === undefined ? readTextFile(path) : decodeText(damage.copy ?? Buffer.from('{}'), path)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {}
     throw error
@@ -43,7 +44,7 @@ export function patchConfigFile(path: string, patch: Partial<Config>): void {
     if (value !== undefined) next[key] = toJson(key, value)
   }
   makeFolderSync(dirname(path), 0o700)
-  replaceFileSync(path, `${JSON.stringify(next, null, 2)}\n`)
+  saveState(path, `${JSON.stringify(next, null, 2)}\n`)
 }
 
 /** @throws ConfigError for a value that `patchConfigFile` would not accept */

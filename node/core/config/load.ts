@@ -5,6 +5,7 @@ import { configFileOf } from './paths.ts'
 import { entrancesOf, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
 import { CONFIG_KEYS, type Config, type ConfigKey, flagOf, variableOf } from './table.ts'
+import { damageOf } from '../disk/last-good.ts'
 
 /** Where a value comes from. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag'
@@ -15,7 +16,7 @@ export interface LoadedConfig {
   sources: Record<ConfigKey, ConfigSource>
   /** Path of the config.json that was read. */
   file: string
-  /** One sentence for each unknown key of config.json. */
+  /** One sentence for each unknown key of config.json, and one if it is damaged. */
   warnings: string[]
 }
 
@@ -73,7 +74,13 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
   const file = readConfigFile(fileName)
   // The file lies in the data folder, so it cannot choose another one.
   delete file['dataDir']
-  return resolveConfig({ env, flags, file, fileName })
+  const loaded = resolveConfig({ env, flags, file, fileName })
+  const damage = damageOf(fileName)
+  if (damage !== undefined)
+    loaded.warnings.push(
+      `${fileName} is damaged: using ${damage.copy === undefined ? 'default settings' : 'its last good copy'}`
+    )
+  return loaded
 }
 
 /** A key says in which network its project is, and where to enter it. */

@@ -3,14 +3,16 @@
  * can read, and never in a command line or a variable, which other users or programs may see.
  */
 import { createHash, randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, USUAL_NETWORK } from '../../../protocol/network/names.ts'
-import { configFileOf, patchConfigFile } from '../config/index.ts'
+import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
-import { replaceFileSync } from '../disk/replace-file.ts'
-import { readTextFile } from '../disk/text-file.ts'
+import { decodeText, readTextFile } from '../disk/text-file.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
+import { damageOf, saveState } from '../disk/last-good.ts'
+import { unconfirmedRecoveries } from '../disk/recoveries.ts'
 
 /** With fewer bits, others could guess a secret from a recorded handshake. */
 export const SECRET_BYTES = 32
@@ -60,6 +62,31 @@ export function knownNetworks(dataDir: string): string[] {
 }
 
 /**
+ * For the start of a node that has no secret for its network. Makes sure that no lost file is the reason.
+ * @throws NetworkError if the node would enter another network than it was in
+ */
+export function checkNotStray(dataDir: string, name: string): void {
+  if (name === OPEN_NETWORK) return
+  const file = fileIn(dataDir)
+  const remains = `${file}.damaged`
+  if (name === USUAL_NETWORK) {
+    const settings = configFileOf(dataDir)
+    const isLost =
+      unconfirmedRecoveries(dataDir)?.['config.json'] === 'lost' && !('network' in readConfigFile(settings))
+    const known = knownNetworks(dataDir)
+    if (!isLost || (known.length === 0 && !existsSync(remains))) return
+    const names = [...known, OPEN_NETWORK, USUAL_NETWORK].join(', ')
+    const message = `${settings} was damaged and had no good copy, so this node does not know its network; choose one of ${names}: swarm join NAME`
+    throw new NetworkError(NetworkErrorCode.file, message)
+  }
+  // Only a closed network has a folder of its own for its peers.
+  const traces = [join(dataDir, `peers-${name}`), remains].filter((path) => existsSync(path))
+  if (traces.length === 0) return
+  const message = `the secret of the network ${name} is missing because ${file} was damaged or deleted; join it again with \`swarm join INVITATION\`, or, if it is not private, delete ${traces.join(' and ')}`
+  throw new NetworkError(NetworkErrorCode.file, message)
+}
+
+/**
  * Where the node remembers the peers of a network. Those of another one would not answer, and be forgotten for that. All networks
  * that a node could be in before there were closed ones share a folder.
  */
@@ -104,7 +131,7 @@ export function chooseNetwork(dataDir: string, network: string | undefined): voi
 function write(file: string, networks: Stored): void {
   writing(file, () => {
     makeFolderSync(dirname(file), 0o700)
-    replaceFileSync(file, `${JSON.stringify(networks, null, 2)}\n`)
+    saveState(file, `${JSON.stringify(networks, null, 2)}\n`)
   })
 }
 
@@ -122,8 +149,10 @@ function fileIn(dataDir: string): string {
 }
 
 function read(file: string): Stored {
+  const damage = damageOf(file)
   try {
-    return Stored.parse(JSON.parse(readTextFile(file)))
+    const text = damage === undefined ? readTextFile(file) : decodeText(damage.copy ?? Buffer.from('{}'), file)
+    return Stored.parse(JSON.parse(text))
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return {}
     // Without its secret, the node would enter a network of the same name that everybody can join.

@@ -6,6 +6,7 @@ import { checkEntry, decodeEntry, encodeEntry, entryHash, FIRST_HASH, sequenceKe
 import { StoreError, StoreErrorCode } from './errors.ts'
 import { type Database, type Section, writeSynced } from './database.ts'
 import { entrySlices } from './slices.ts'
+import { diskProblem } from '../disk/unwritable.ts'
 
 /** A position in the journal: the last entry, and its hash. */
 export interface JournalPosition {
@@ -129,9 +130,14 @@ export class Journal {
       } catch (cause) {
         const rest = this.#queue
         this.#queue = []
+        const disk = diskProblem(this.#dir)
+        const next =
+          disk === undefined
+            ? 'Check the disk and start again'
+            : `Before you start it again: ${disk.problem}; ${disk.fix}`
         this.#failure ??= new StoreError(
           StoreErrorCode.write,
-          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node is stopping because it cannot persist its state. Check the disk and start again`,
+          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node is stopping because it cannot persist its state. ${next}`,
           { cause }
         )
         for (const entry of [...group, ...rest]) entry.failed(this.#failure)

@@ -7,7 +7,7 @@
 const PRIVATE = `
   identity(?:-\\w+)?\\.key config\\.json networks\\.json hub-tokens\\.json people\\.json guests\\.json projects\\.json
   events\\.ndjson(?:\\.\\d+)? node\\.log store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
-  peers blobs blob-cache jobs studies maps map-jobs steps services storage saved work host page`
+  peers blobs blob-cache jobs studies maps map-jobs steps services storage saved work host page last-good recovered\\.json`
 
 /** Models, results, caches and statistics, which jobs may need or which do no harm. */
 const OTHERS = `
@@ -15,8 +15,8 @@ const OTHERS = `
   usage\\.json agents\\.json setup\\.json broken-promises\\.json measured-providers\\.json
   peers-[a-z0-9-]+(?:@[0-9a-f]+)? [a-z0-9-]+-\\d+\\.network [a-z0-9-]+-exclusions\\.json`
 
-/** What a crash leaves of a file that was being replaced, and the lock of a file. */
-const LEFTOVER = '(?:(?:\\.[\\w-]+)?\\.new|\\.lock)?'
+/** What a crash leaves of a file that was being replaced, the lock of a file, and the remains of a damaged one. */
+const LEFTOVER = '(?:(?:\\.[\\w-]+)?\\.new|\\.lock|\\.damaged)?'
 
 function anyOf(list: string): RegExp {
   return new RegExp(`^(?:${list.trim().split(/\s+/).join('|')})${LEFTOVER}$`)

@@ -1,8 +1,8 @@
 /** A small file with lists, such as friends or projects. It is read and written as a whole. */
 import { existsSync, readFileSync } from 'node:fs'
-import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { saveState } from '../../core/disk/last-good.ts'
 
 /**
  * @param empty what there is without a file. A damaged one counts for more: without its bans, a node would let anybody in
@@ -18,5 +18,5 @@ export function readLists<Lists extends object>(file: string, empty: Lists): Lis
 
 /** Throws if there is no space, and then the file is as before. */
 export function saveLists(file: string, lists: object): void {
-  replaceFileSync(file, `${JSON.stringify(lists, null, 2)}\n`)
+  saveState(file, `${JSON.stringify(lists, null, 2)}\n`)
 }

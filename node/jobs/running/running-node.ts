@@ -23,6 +23,7 @@ import type { NodeParts } from './parts.ts'
 import { reputationView } from '../receipts/reputation-view.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
+import { recoveryWarnings } from '../../core/disk/recoveries.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -86,6 +87,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         .filter(({ phase }) => phase !== 'ended')
         .map(({ job }) => job),
       warnings: [
+        ...recoveryWarnings(config.dataDir),
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),
         ...clockWarnings(clock),
         ...this.parts.promises.warnings,

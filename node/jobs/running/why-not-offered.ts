@@ -3,6 +3,7 @@ import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
 import { withheldText } from '../../lease/gpus/withheld.ts'
 import type { NodeParts } from './parts.ts'
+import { diskProblem } from '../../core/disk/unwritable.ts'
 
 /** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
 const LEAST_DISK_MIB = 256
@@ -34,6 +35,8 @@ export function whyNotOffered(
   if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
   if (isDraining)
     return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
+  const disk = diskProblem(config.dataDir)
+  if (disk !== undefined) return { reason: `${disk.problem}; ${disk.fix}` }
   if (runtimeMissing !== '') return { reason: runtimeMissing }
   const nowAt = clock.wallMs()
   const closed = times.closed(nowAt)

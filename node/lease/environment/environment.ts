@@ -5,7 +5,7 @@
 import { mkdir, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../core/config/paths.ts'
-import { type Progress, type Work } from './command.ts'
+import type { Progress, Work } from './command.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { install, relocate } from './install.ts'
 import { isAlive, withFileLock } from '../../core/disk/file-lock.ts'

@@ -18,6 +18,7 @@ import { type CliError, internalError } from '../command/errors.ts'
 import { noteOtherVersion } from './other-version.ts'
 import type { Sink } from '../terminal/output.ts'
 import { createSteps } from '../format/steps.ts'
+import { checkDisk } from '../../../core/disk/unwritable.ts'
 
 /** What a job asks of providers, as the API accepts it. */
 type Needs = InferRequestType<ApiClient['providers']['search']['$post']>['json']['needs']
@@ -60,6 +61,7 @@ export async function startInBackground(
     const message = `the data directory ${dataDir} cannot be ${what} (${cause.message})`
     throw internalError('ERR_NODE_START', message, 'choose another with --data-dir', { cause })
   }
+  checkDisk(dataDir)
   await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('created', cause))
   const log = await open(logFile, 'a', 0o600).catch((cause: Error) => fail('written', cause))
   const child = spawn(program, [...words, 'start', '--data-dir', dataDir, ...flags], {

@@ -8,6 +8,7 @@ import type { Invocation } from '../command/command.ts'
 import { findNode, placeFlags } from '../connection/connect.ts'
 import { internalError } from '../command/errors.ts'
 import { printJson } from '../terminal/output.ts'
+import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
 
 /** The file of the key in the data folder. */
 const KEY_FILE = 'identity.key'
@@ -16,6 +17,8 @@ export async function showKey({ flags, env, output }: Invocation<unknown>): Prom
   const file = join((await findNode(flags, env)).dataDir, KEY_FILE)
   if (!existsSync(file))
     throw internalError('ERR_NO_KEY', `there is no key in ${file} yet`, 'create one with: swarm start')
+  if (damageOf(file)?.copy !== undefined)
+    throw internalError('ERR_IDENTITY', `${file} is damaged`, 'restore its last good copy with: swarm start')
   const { peer } = loadOrCreateIdentity(file)
   if (output.json) return printJson(output, { peer, file })
   output.out.line(`${peer}  ${file}`)
@@ -31,6 +34,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
       `swarm stop${placeFlags(flags)}`
     )
   const file = join(dataDir, KEY_FILE)
+  recoverAll(dataDir)
   const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
   // What jobs left on this host is named after the old key.
   if (before !== undefined && process.platform === 'linux' && process.getuid?.() === 0)
@@ -40,6 +44,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   const kept = before === undefined ? undefined : join(dataDir, `identity-${before.slice(-8)}.key`)
   if (kept !== undefined) renameSync(file, kept)
   const { peer } = loadOrCreateIdentity(file)
+  keepCopy(file)
   if (output.json) return printJson(output, { peer, before, kept })
   output.out.line(`this node is now ${peer}`)
   if (kept === undefined) return

@@ -18,7 +18,12 @@ export function addPeopleCommands(program: Command): void {
     .option('-y, --yes', "switch to the friend's network without asking for confirmation")
     .option('--name <NAME>', 'your name for the friend or service')
   add('friends', 'list your friends, invitations and bans').runs(load, 'listFriends')
-  below(add('friend', 'manage your friends'))('remove', 'remove a friend and stop accepting their jobs')
+  const friend = below(add('friend', 'manage your friends'))
+  friend('confirm', 'confirm friends and bans after a damaged file was replaced, and serve others again').runs(
+    () => import('./confirm.ts'),
+    'confirmPeople'
+  )
+  friend('remove', 'remove a friend and stop accepting their jobs')
     .runs(load, 'removeFriend')
     .argument('<name>', 'name of the friend')
   add('ban', 'refuse all jobs from a friend or peer until you unban them')

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { systemClock } from '../../../core/clock.ts'
 import { leaveFree } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
-import { type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
+import { checkNotStray, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
 import type { NodeOverrides } from './overrides.ts'
@@ -14,6 +14,8 @@ import { NO_METRICS } from '../../../core/events/metrics.ts'
 import { closeKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
+import { keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
+import { checkDisk } from '../../../core/disk/unwritable.ts'
 
 /** @param cleanup gets what takes these parts down again */
 export async function layFoundation(
@@ -25,10 +27,13 @@ export async function layFoundation(
   const startedAt = clock.wallMs()
   /** What could not be done at the start, for people. Parts add to it. */
   const warnings: string[] = []
+  checkDisk(given.dataDir)
   const store = await openStore({ dir: given.dataDir })
   cleanup.defer(async () => await store.close())
+  recoverAll(given.dataDir)
   const keyFile = join(given.dataDir, 'identity.key')
   const identity = loadOrCreateIdentity(keyFile)
+  keepCopy(keyFile)
   const wasOpen = closeKeyFile(keyFile)
   if (wasOpen !== undefined) warnings.push(wasOpen)
   const { peer: self, sign } = identity
@@ -36,6 +41,7 @@ export async function layFoundation(
   const projectKey = given.projectKey === undefined ? undefined : readProjectKey(given.projectKey)
   /** Of the network that the settings name. Undefined if everybody who knows an address can enter it. */
   const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey)
+  if (closedNetwork === undefined) checkNotStray(given.dataDir, given.network)
   const config: Config = { ...given, name: given.name || publicName(self) }
   /** To be called when something that is no record of a job cannot be written. */
   const onUnwritten = (reason: string): void => {

@@ -1,0 +1,107 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { patchConfigFile, readConfigFile } from '../config/index.ts'
+import { checkNotStray, chooseNetwork, keepNetwork, knownNetwork, newSecret } from '../networks/networks.ts'
+import { recoverAll } from './last-good.ts'
+import { confirmRecoveries, recoveryWarnings, unconfirmedRecoveries } from './recoveries.ts'
+
+function dataFolder(t: ExecutionContext): { dir: string; config: string; networks: string } {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-last-good-'))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  return { dir, config: join(dir, 'config.json'), networks: join(dir, 'networks.json') }
+}
+
+const DAMAGES: Record<string, (bytes: Buffer) => Buffer> = {
+  empty: () => Buffer.alloc(0),
+  truncated: (bytes) => bytes.subarray(0, bytes.length - 6),
+  zeroed: (bytes) => Buffer.alloc(bytes.length),
+  'partly zeroed': (bytes) => Buffer.from(bytes).fill(0, 10)
+}
+
+for (const [kind, damage] of Object.entries(DAMAGES))
+  test(`${kind} settings come back with their last change, or are reported as lost if they had no copy`, (t) => {
+    const { dir, config } = dataFolder(t)
+    patchConfigFile(config, { region: 'eu' })
+    patchConfigFile(config, { name: 'last' })
+    const [whole, damaged] = [readFileSync(config), damage(readFileSync(config))]
+    writeFileSync(config, damaged)
+    t.deepEqual(readConfigFile(config), { region: 'eu', name: 'last' })
+    recoverAll(dir)
+    t.deepEqual([readFileSync(config), readFileSync(`${config}.damaged`)], [whole, damaged])
+    t.deepEqual(unconfirmedRecoveries(dir), { 'config.json': 'restored' })
+    confirmRecoveries(dir)
+    t.deepEqual(recoveryWarnings(dir), [])
+
+    rmSync(join(dir, 'last-good'), { recursive: true })
+    writeFileSync(config, damaged)
+    patchConfigFile(config, { region: 'us' })
+    t.deepEqual(readConfigFile(config), { region: 'us' })
+    t.regex(recoveryWarnings(dir).join(), /config\.json was damaged and had no good copy.*swarm friend confirm/)
+  })
+
+test('a typo in config.json stays an error, and the edit stays in the file', (t) => {
+  const { dir, config } = dataFolder(t)
+  patchConfigFile(config, { region: 'eu' })
+  for (const typo of ['{\n  "region": "us"\n  "name": "a"\n}\n', '{\n  "region": "us"\n', '{"region": "us"']) {
+    writeFileSync(config, typo)
+    t.throws(() => readConfigFile(config), { code: 'ERR_CONFIG' })
+    t.throws(() => patchConfigFile(config, { name: 'b' }), { code: 'ERR_CONFIG' })
+    t.is(readFileSync(config, 'utf8'), typo)
+  }
+  writeFileSync(config, Buffer.from('\ufeff{"region": "us"}', 'utf16le'))
+  t.deepEqual(readConfigFile(config), { region: 'us' }, 'the NUL bytes of UTF-16 are no damage')
+  t.is(unconfirmedRecoveries(dir), undefined)
+})
+
+test('a start copies an edit, and forgets the copy of a file that was deleted', (t) => {
+  const { dir, config } = dataFolder(t)
+  writeFileSync(config, '{"region": "edited"}')
+  recoverAll(dir)
+  writeFileSync(config, '')
+  t.deepEqual(readConfigFile(config), { region: 'edited' })
+  rmSync(config)
+  recoverAll(dir)
+  t.false(existsSync(join(dir, 'last-good', 'config.json')))
+  t.is(unconfirmedRecoveries(dir), undefined)
+})
+
+test('a note that is damaged itself still waits for the owner', (t) => {
+  const { dir } = dataFolder(t)
+  writeFileSync(join(dir, 'recovered.json'), '')
+  t.regex(recoveryWarnings(dir).join(), /serves only you/)
+})
+
+test('damaged secrets come back as those of the network that was joined last', (t) => {
+  const { dir, networks } = dataFolder(t)
+  const secret = newSecret()
+  for (const each of [newSecret(), secret]) keepNetwork(dir, 'lab', { secret: each, addresses: [] })
+  t.is(statSync(join(dir, 'last-good', 'networks.json')).mode & 0o777, 0o600)
+  writeFileSync(networks, '')
+  recoverAll(dir)
+  t.deepEqual(knownNetwork(dir, 'lab')?.secret, secret)
+})
+
+test('without its secret, a node does not enter the public network of the same name', (t) => {
+  const { dir, networks } = dataFolder(t)
+  t.notThrows(() => checkNotStray(dir, 'lab'))
+  writeFileSync(networks, '')
+  recoverAll(dir)
+  confirmRecoveries(dir)
+  t.throws(() => checkNotStray(dir, 'lab'), { message: /secret of the network lab is missing.*swarm join INVITATION/ })
+  for (const name of ['open', 'swarm']) t.notThrows(() => checkNotStray(dir, name))
+  rmSync(`${networks}.damaged`)
+  mkdirSync(join(dir, 'peers-lab'))
+  t.throws(() => checkNotStray(dir, 'lab'), { message: /peers-lab/ }, 'also if its owner has deleted the damaged file')
+})
+
+test('a node of a private network whose settings are lost does not enter the default network', (t) => {
+  const { dir, config } = dataFolder(t)
+  keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
+  writeFileSync(config, '')
+  recoverAll(dir)
+  t.throws(() => checkNotStray(dir, 'swarm'), { message: /choose one of lab, open, swarm: swarm join NAME/ })
+  chooseNetwork(dir, 'swarm')
+  t.notThrows(() => checkNotStray(dir, 'swarm'))
+})

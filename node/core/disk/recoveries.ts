@@ -1,0 +1,51 @@
+/**
+ * Remembers which damaged files were replaced, until the owner has confirmed the result. A ban or a setting may be missing from
+ * it, so meanwhile the node serves nobody else.
+ */
+import { existsSync, rmSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { readJsonSync } from '../text/json.ts'
+import { replaceFileSync } from './replace-file.ts'
+import { syncToDiskSync } from './sync.ts'
+
+/** What became of each damaged file, by its name. It is `lost` if it had no good copy. */
+export type Recoveries = Record<string, 'restored' | 'lost'>
+
+export const CONFIRM = 'swarm friend confirm'
+
+function noteIn(dataDir: string): string {
+  return join(dataDir, 'recovered.json')
+}
+
+/** Undefined if there is nothing to confirm. A note that is damaged itself still counts. */
+export function unconfirmedRecoveries(dataDir: string): Recoveries | undefined {
+  const note = noteIn(dataDir)
+  return existsSync(note) ? { ...readJsonSync<Recoveries>(note) } : undefined
+}
+
+export function noteRecovery(file: string, outcome: Recoveries[string]): void {
+  const before = unconfirmedRecoveries(dirname(file))
+  const name = basename(file)
+  // A later copy does not bring back what was lost before.
+  const all = { ...before, [name]: before?.[name] === 'lost' ? 'lost' : outcome }
+  replaceFileSync(noteIn(dirname(file)), `${JSON.stringify(all)}\n`)
+}
+
+export function confirmRecoveries(dataDir: string): void {
+  rmSync(noteIn(dataDir), { force: true })
+  syncToDiskSync(dataDir)
+}
+
+/** What the owner has to know. Empty if there is nothing to confirm. */
+export function recoveryWarnings(dataDir: string): string[] {
+  const recoveries = unconfirmedRecoveries(dataDir)
+  if (recoveries === undefined) return []
+  const parts = Object.entries(recoveries).map(
+    ([name, outcome]) =>
+      `${join(dataDir, name)} was damaged and ${outcome === 'lost' ? 'had no good copy, so its content is lost' : 'was restored from its last good copy'}`
+  )
+  const what = parts.join('; ') || `a file in ${dataDir} was damaged`
+  return [
+    `${what}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM}`
+  ]
+}
