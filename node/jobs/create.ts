@@ -41,6 +41,7 @@ import { ownSpans } from './running/requester/event-history.ts'
 import { UsageFollower } from './running/usage-follower.ts'
 import { writableByOthers } from '../core/store/folder-access.ts'
 import { TransferServer } from '../files/transfer/server.ts'
+import { isOwnerOnly } from '../core/disk/recoveries.ts'
 
 export interface CreateNodeOptions {
   config: Config
@@ -127,7 +128,9 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     measure: async (from) => hosting.measure(from),
     promises: (request, from) => promises.answer(request, from),
     service: async (key, from) =>
-      projects.admit(key, from) ?? people.admit(key, from) ?? (await invited.admit(key, from)),
+      projects.admit(key, from) ??
+      people.admit(key, from) ??
+      (isOwnerOnly(config.dataDir) ? undefined : await invited.admit(key, from)),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
     spans: async (job, attempt) => await ownSpans(events, job, attempt),
     async data(job, attempt) {

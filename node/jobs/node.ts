@@ -143,6 +143,8 @@ export interface ProviderView {
   imageSpace?: { usedBytes: number; maxBytes: number }
   /** Why this machine is not offered. Absent if it is. */
   notOffered?: string
+  /** Present while it serves nobody else, because its owner has not confirmed its recovery from a damaged file. */
+  isOwnerOnly?: boolean
   /** Present if that is a pause, or the end of the machine's hours. */
   closed?: Closed
   /** When jobs are taken, as the setting has it. Absent: always. */

@@ -789,6 +789,7 @@ export interface ProviderState {
       }
     | undefined
   notOffered?: string | undefined
+  isOwnerOnly?: boolean | undefined
   closed?:
     | {
         by: 'pause' | 'hours'

@@ -19,8 +19,11 @@ function noteIn(dataDir: string): string {
 
 /** Undefined if there is nothing to confirm. A note that is damaged itself still counts. */
 export function unconfirmedRecoveries(dataDir: string): Recoveries | undefined {
-  const note = noteIn(dataDir)
-  return existsSync(note) ? { ...readJsonSync<Recoveries>(note) } : undefined
+  return isOwnerOnly(dataDir) ? { ...readJsonSync<Recoveries>(noteIn(dataDir)) } : undefined
+}
+
+export function isOwnerOnly(dataDir: string): boolean {
+  return existsSync(noteIn(dataDir))
 }
 
 export function noteRecovery(file: string, outcome: Recoveries[string]): void {

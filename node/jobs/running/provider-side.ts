@@ -20,6 +20,7 @@ import type { NodeParts } from './parts.ts'
 import { cacheRoomMib, type HostingChange } from './host/settings.ts'
 import { leaseViews } from './views.ts'
 import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
+import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 
 /** Most relays that are announced. More make no difference, and their number changes with each connection. */
 const MAX_TOLD_RELAYS = 3
@@ -38,6 +39,7 @@ export class ProviderSide implements Provider {
   #deadline: { at: number; timer: NodeJS.Timeout } | undefined
 
   #isUsedUp = false
+  #isOwnerOnly = false
   /** Whether the owner wants this machine to be offered. */
   #wanted: boolean
 
@@ -64,7 +66,14 @@ export class ProviderSide implements Provider {
         ...this.#usageOf(lease)
       })),
       draining: this.#draining,
-      ...given({ drainsUntilAt: this.#deadline?.at, imageSpace, notOffered, closed, hours })
+      ...given({
+        drainsUntilAt: this.#deadline?.at,
+        imageSpace,
+        notOffered,
+        closed,
+        hours,
+        isOwnerOnly: this.#isOwnerOnly || undefined
+      })
     }
   }
 
@@ -197,7 +206,10 @@ export class ProviderSide implements Provider {
         leaving: leaving || undefined
       })
     }
-    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: this.#settings } })
+    const { config, self } = this.#parts
+    this.#isOwnerOnly = isOwnerOnly(config.dataDir)
+    const inForce = this.#isOwnerOnly ? { ...this.#settings, allow: [self], friends: [] } : this.#settings
+    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: inForce } })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
     if (offering !== before)
       this.#parts.events.emit(
@@ -218,7 +230,15 @@ export class ProviderSide implements Provider {
     this.refreshAddresses()
     this.#refreshTimes()
     this.#refreshTraffic()
+    this.#refreshDisk()
     if (machine !== undefined) this.#refreshMachine(machine)
+  }
+
+  /** Notices a disk that has become read-only, full or usable again, and a recovery that a command has made or confirmed. */
+  #refreshDisk(): void {
+    const isOffered = this.#whyNot(this.#settings).reason === ''
+    if (isOffered !== this.#settings.offering || isOwnerOnly(this.#parts.config.dataDir) !== this.#isOwnerOnly)
+      this.#apply(this.#settings)
   }
 
   /** Ends the offer, and the jobs that run, when this month's traffic is used up. Begins it again with the next month. */

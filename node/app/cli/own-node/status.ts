@@ -16,6 +16,7 @@ import { ReachKind } from '../../../network/reach.ts'
 import { momentText } from '../../../core/offering/moment.ts'
 import { howToMeet } from '../network/open.ts'
 import { type Sink, warn } from '../terminal/output.ts'
+import { CONFIRM } from '../../../core/disk/recoveries.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
@@ -153,7 +154,10 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
     internet: settings.egress === 'internet' ? 'public addresses only, for jobs that request it' : '',
     'job access':
       settings.attach === false ? 'disabled: requesters cannot connect to their running jobs (--no-attach)' : '',
-    'accepts jobs from': allowText(settings.allow, peer, settings.friends?.length),
+    'accepts jobs from':
+      provider.isOwnerOnly === true
+        ? `this node only, because a file was damaged; check your friends and bans, then run: ${CONFIRM}`
+        : allowText(settings.allow, peer, settings.friends?.length),
     banned: (settings.banned ?? []).join('\n')
   }
 }

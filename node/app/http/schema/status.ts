@@ -51,6 +51,7 @@ export const ProviderSchema: z.ZodType<ProviderView> = z.object({
   drainsUntilAt: Count.optional(),
   imageSpace: z.object({ usedBytes: Count, maxBytes: Count }).optional(),
   notOffered: z.string().optional(),
+  isOwnerOnly: z.boolean().optional(),
   closed: z.object({ by: z.enum(['pause', 'hours']), untilAt: Count.optional() }).optional(),
   hours: z.string().optional()
 })
