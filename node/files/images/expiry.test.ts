@@ -83,3 +83,17 @@ for (const scheme of ['token', 'basic'])
     helperSays('thursday')
     t.deepEqual(Buffer.from((await holding.read(1))!), LAYER, 'a job that runs gets its layers')
   })
+
+test('a job that is canceled while it fetches a token does not fail another one', async (t) => {
+  const { registry, images, name } = await opened(t)
+  const asked = Promise.withResolvers<void>()
+  registry.trouble = ({ url }) => url?.startsWith('/token') === true && (asked.resolve(), true)
+  const left = new AbortController()
+  const first = images.resolve(name, left.signal)
+  await asked.promise
+  registry.trouble = undefined
+  const second = images.resolve(name)
+  left.abort(new Error('left'))
+  await t.throwsAsync(first)
+  t.is((await second).name, name)
+})

@@ -2,6 +2,7 @@
  * Asks one registry of container images, with the protocol of Docker and OCI (`/v2/…`). It answers after a login, or after
  * somebody without one has fetched a token from a server that it names.
  */
+import { unlessAborted } from '../../core/shared-work.ts'
 import { fieldsIn, textIn } from '../../core/text/json.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
@@ -89,7 +90,7 @@ export class Registry extends WebClient {
     const isRefused = (answer: WebAnswer): boolean =>
       REFUSALS.includes(answer.status) && answer.url.origin === url.origin
     const known = this.#passes.get(repository)
-    const old = await known
+    const old = known && (await unlessAborted(known, request.signal))
     let answer = await ask(old)
     if (old !== undefined && isRefused(answer)) {
       // The refusal of an old token has no challenge, or (NGC) one that only works with a login.
@@ -103,7 +104,8 @@ export class Registry extends WebClient {
     // Of several requests that are refused together, one renews the token.
     const renewed = this.#passes.get(repository)
     if (renewed !== undefined && renewed !== known) {
-      const pass = await renewed
+      const pass = await unlessAborted(renewed, request.signal)
+      if (this.#passes.get(repository) !== renewed) return await this.get(url, request)
       return pass === undefined ? answer : await ask(pass)
     }
     const fresh = Promise.withResolvers<Pass | undefined>()
@@ -119,9 +121,9 @@ export class Registry extends WebClient {
       }
       return answer
     } catch (error) {
-      // The others must not take a token server that is away for a refusal.
+      // The others share a failure of the token server. If only this request was given up, one of them goes on.
       fresh.promise.catch(() => {})
-      fresh.reject(error)
+      if (!request.signal.aborted) fresh.reject(error)
       this.#passes.delete(repository)
       throw error
     } finally {
