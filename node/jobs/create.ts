@@ -68,7 +68,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const foundation = { ...(await layFoundation(given, overrides, cleanup)), outside }
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
-    { ...foundation, keptSource: (peer) => exchange.bulk.keptSource(peer) },
+    { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
     overrides.machine,
     cleanup
   )

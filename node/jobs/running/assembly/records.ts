@@ -17,11 +17,16 @@ import { createMachine, type MachineChanges } from '../host/machine.ts'
 import type { Fold } from '../../../core/store/snapshot.ts'
 import { BlobStore } from '../../../files/transfer/blobs.ts'
 import { JobFiles } from '../../../files/transfer/job-files.ts'
+import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
+import type { P2p } from '../../../network/p2p/p2p.ts'
 import type { Foundation } from './foundation.ts'
+
+const LOOKUP_MS = 5000
+const LOOKUP_LIMIT = 32
 
 /** @returns also the state from which the interpreter goes on */
 export async function openRecords(
-  foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'>,
+  foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
   changes: MachineChanges | undefined,
   cleanup: AsyncDisposableStack
 ) {
@@ -52,7 +57,8 @@ export async function openRecords(
     registries: config.images,
     env: process.env,
     onWait: (reason) => events.emit({ event: 'image:waiting', reason }),
-    onBuild: (line) => events.emit({ event: 'image:building', line })
+    onBuild: (line) => events.emit({ event: 'image:building', line }),
+    architectures: async (signal) => await imageArchitectures(foundation.p2p, signal)
   })
   cleanup.defer(() => images.close())
   const packages = new DebianPackages({
@@ -89,6 +95,13 @@ export async function openRecords(
     records: { ...jobs, blobs, receipts, library, models, ownSets, images, packages, ownImages, machine },
     state
   }
+}
+
+/** The architecture of each provider that runs images, as far as one lookup finds them. */
+async function imageArchitectures(p2p: Pick<P2p, 'lookup'>, signal: AbortSignal): Promise<string[]> {
+  const limited = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS)])
+  const { candidates } = await p2p.lookup(NO_REQUIREMENTS, LOOKUP_LIMIT, limited)
+  return candidates.flatMap(({ advert: { body } }) => (body.versions.images === true ? [body.versions.arch] : []))
 }
 
 export type Records = Awaited<ReturnType<typeof openRecords>>['records']
