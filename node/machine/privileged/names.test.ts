@@ -1,5 +1,5 @@
 import test from 'ava'
-import { shellText } from './sandbox/child.ts'
+import { variableBlock } from './sandbox/child.ts'
 import { FIRST_UID, namesOf, UID_COUNT, uidOf } from './names.ts'
 
 test('names derive from owner and job, fit the limits of Linux, and contain nothing that a tool could misread', (t) => {
@@ -24,9 +24,9 @@ test('a job always gets the same uid, unless another job of the node has it', (t
   t.is(uidOf('ab12', '0123456789', new Set([uid])), uid === FIRST_UID + UID_COUNT - 1 ? FIRST_UID : uid + 1)
 })
 
-test('an environment is quoted for the shell, and names that no shell can export are refused', (t) => {
-  t.is(shellText({ A: `it's "$x"`, B: '' }), `export A='it'\\''s "$x"'\nexport B=''\n`)
+test('an environment is passed on unchanged, and names that no shell can export are refused', (t) => {
+  t.is(variableBlock({ A: `it's "$x"`, B: '' }), `A=it's "$x"\0B=\0`)
   for (const name of ['', 'A B', '1A', 'A=B', 'A;rm', 'Ä'])
-    t.throws(() => shellText({ [name]: '' }), { code: 'bad-argument' }, name)
-  t.throws(() => shellText({ A: '\0' }), { code: 'bad-argument' })
+    t.throws(() => variableBlock({ [name]: '' }), { code: 'bad-argument' }, name)
+  t.throws(() => variableBlock({ A: '\0' }), { code: 'bad-argument' })
 })

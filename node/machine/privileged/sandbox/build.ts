@@ -6,9 +6,8 @@
 import { chownSync, existsSync, realpathSync } from 'node:fs'
 import type { Cgroups } from '../cgroup.ts'
 import { checkExists } from '../check.ts'
-import { asJobUser, sandboxProcess, shellText, start } from './child.ts'
 import type { Names } from '../names.ts'
-import { bwrapCommand, bwrapInput } from './sandbox.ts'
+import { launch } from './launch.ts'
 import { APART, bindArguments, folderArguments, systemArguments } from '../system-files.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
 import type { BuildSpec, SandboxProcess } from '../verbs.ts'
@@ -29,15 +28,10 @@ export async function startBuild(
   for (const path of [...spec.readOnly, spec.folder]) checkExists(path)
   chownSync(spec.folder, uid, uid)
   cgroups.create(names.cgroup, spec.limits, [])
-  const entry = asJobUser(uid, BUILD_FOLDER, spec.argv)
-  const started = await start(cgroups, names.cgroup, {
-    argv: [...bwrapCommand(), ...entry],
-    env: shellText(spec.env),
-    stdout: 'pipe',
-    stderr: spec.logFile,
-    more: bwrapInput(bwrapArguments(spec, await bwrapTakesSize()))
-  })
-  return sandboxProcess(started, started.childOf())
+  const { argv, env, logFile } = spec
+  const args = bwrapArguments(spec, await bwrapTakesSize())
+  const first = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
+  return (await launch(cgroups, names.cgroup, { before: [], args, logFile }, first)).process
 }
 
 function bwrapArguments(spec: BuildSpec, isSized: boolean): string[] {

@@ -6,30 +6,20 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants as files, openSync } from 'node:fs'
 import { constants } from 'node:os'
 import type { Duplex, Writable } from 'node:stream'
+import { fileURLToPath } from 'node:url'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import type { Cgroups } from '../cgroup.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { childrenOf, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { seccompProgram } from './seccomp.ts'
 import { spawnClosed } from './spawn-closed.ts'
-import type { SandboxProcess } from '../verbs.ts'
+import type { ExecSpec, SandboxProcess } from '../verbs.ts'
+
+const ENTER = fileURLToPath(new URL('./enter.py', import.meta.url))
 
 /** The descriptor over which a program receives its environment, and confirms that it has it. */
 const ENV_FD = 3
-
-/**
- * The last step before the program. `sh` runs it as the job's own user, without any privilege. It reads the environment
- * from a descriptor, so that neither a command line nor a privileged process ever has it: with LD_PRELOAD, a job could
- * run its code as root.
- * Arguments: working directory, program, its arguments.
- */
-const ENTER_SCRIPT = `cd -- "$1" || exit 125
-shift
-unset PWD OLDPWD SHLVL
-eval "$(/bin/cat <&${ENV_FD})" || exit 125
-echo started >&${ENV_FD} || exit 125
-exec ${ENV_FD}<&-
-exec "$@"`
 
 /**
  * The first step, which `sh` runs as root outside of the sandbox. It exits if the node is gone already; from here on
@@ -59,33 +49,38 @@ function joinCgroups(procsFiles: string[], argv: string[]): [string, ...string[]
   return [tool('setpriv'), '--pdeathsig=KILL', '--', ...join]
 }
 
+/** A program to run in a sandbox, as the job's user. */
+export interface Program extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task'>, Pick<Start, 'stdout' | 'stderr'> {
+  uid: number
+  /** Groups of the user besides its own. */
+  groups?: readonly number[]
+  /** The folder of the sandbox that is the program's root folder. */
+  root?: string
+}
+
 /**
- * An argv that gives up every privilege and becomes `argv` in `cwd`, with the environment that it reads from `ENV_FD`.
- * @param groups groups of the user besides its own
+ * Starts a program in the sandbox whose first process is `init`. `enter.py` becomes the program, and nothing of the sandbox
+ * runs before it has given up root: nsenter only enters the PID namespace, for which it takes a new process. The
+ * environment comes over a descriptor, so that neither a command line nor a privileged process ever has it: with
+ * LD_PRELOAD, a job could run its code as root.
  */
-export function asJobUser(uid: number, cwd: string, argv: string[], groups: readonly number[] = []): string[] {
-  const others = groups.length === 0 ? '--clear-groups' : `--groups=${groups.join(',')}`
-  const user = [`--reuid=${uid}`, `--regid=${uid}`, others]
-  const rights = ['--no-new-privs', '--inh-caps=-all', '--bounding-set=-all']
-  return [tool('setpriv'), ...user, ...rights, '--', '/bin/sh', '-c', ENTER_SCRIPT, 'sh', cwd, ...argv]
+export function enter(cgroups: Cgroups, path: string, init: ProcessId, program: Program): Promise<Started> {
+  const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdout, stderr } = program
+  const [python = '', ...words] = task === 'serve' ? argv : [tool('python3'), ...argv]
+  const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
+  // Only modules of Swarm need further packages, without which Python starts in half the time.
+  const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
+  return start(cgroups, path, {
+    argv: [tool('nsenter'), '-t', String(init.pid), '-p', '--', python, ...flags, ENTER, ...place, ...words],
+    env: variableBlock(env),
+    stdout,
+    stderr,
+    more: [seccompProgram() ?? '']
+  })
 }
 
-/** Writes an environment as text for the shell's `eval`. Throws as `checked` does. */
-export function shellText(env: Record<string, string>): string {
-  return checked(env)
-    .map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`)
-    .join('')
-}
-
-/** Writes an environment as `enter.py` reads it. Throws as `checked` does. */
+/** Writes an environment as `enter.py` reads it. Throws `bad-argument` for names that no shell can export. */
 export function variableBlock(env: Record<string, string>): string {
-  return checked(env)
-    .map(([name, value]) => `${name}=${value}\0`)
-    .join('')
-}
-
-/** The variables. Throws `bad-argument` for names that no shell can export. */
-function checked(env: Record<string, string>): Array<[string, string]> {
   const variables = Object.entries(env)
   for (const [name, value] of variables) {
     if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) {
@@ -96,7 +91,7 @@ function checked(env: Record<string, string>): Array<[string, string]> {
     }
     if (value.includes('\0')) throw new PrivilegedError('bad-argument', `environment variable ${name} has a NUL in it`)
   }
-  return variables
+  return variables.map(([name, value]) => `${name}=${value}\0`).join('')
 }
 
 /** Opens a host file for a program's output. It is append-only with mode 0600, and must not be a link. */
@@ -130,8 +125,8 @@ export interface Started {
   ended: SandboxProcess['exited']
   /** The pipes of `Start.more`, in order. */
   pipes: Duplex[]
-  /** Finds the program itself, behind bwrap or nsenter. Undefined if it is gone. @param parent by default `child` */
-  childOf: (parent?: number) => ProcessId | undefined
+  /** Finds the program itself, behind nsenter. Undefined if it is gone. */
+  program: () => ProcessId | undefined
 }
 
 /**
@@ -164,7 +159,7 @@ export async function start(cgroups: Cgroups, path: string, what: Start): Promis
       // The victim can be another process: when a Ray actor is killed, its program ends with an exit code of its own.
       ended: ended.then((end) => ({ ...end, oomKilled: cgroups.oomKills(path) > kills })),
       pipes,
-      childOf: (parent = child.pid ?? -1) => childrenOf(parent, cgroups.pids(path))[0]
+      program: () => childrenOf(child.pid ?? -1, cgroups.pids(path))[0]
     }
   } finally {
     opened.forEach(closeSync)
@@ -218,6 +213,8 @@ export function sandboxProcess(
     kill(signal) {
       const target = signal === 'SIGKILL' ? killTarget : program
       if (target === undefined || !signalProcess(target, signal)) child.kill(signal)
+      // nsenter stops when its program does, and would not notice the end.
+      if (signal === 'SIGKILL') child.kill('SIGCONT')
     }
   }
 }
@@ -226,8 +223,8 @@ export function sandboxProcess(
 const ENDS = /^SIG(HUP|INT|QUIT|ILL|ABRT|BUS|FPE|KILL|SEGV|PIPE|ALRM|TERM)$/
 
 /**
- * Reads bwrap's exit code, which is 128 and the number of the signal if one ended its program. A program that itself exits
- * with such a code looks the same.
+ * Reads an exit code. That of a shell is 128 and the number of the signal if one ended its program. A program that itself
+ * exits with such a code looks the same.
  */
 function endingOf(code: number | null): Ending {
   const [signal] = Object.entries(constants.signals).find(([name, at]) => ENDS.test(name) && code === 128 + at) ?? []

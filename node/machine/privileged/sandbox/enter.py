@@ -137,11 +137,14 @@ def become(argv, environment):
 
 def main(task, pid, started, root, user, groups, folder, *argv):
     module = load(*argv) if task == "serve" else None
-    join(int(pid), started)
-    if root != "/":
-        os.chroot(root)
-    os.chdir("/")
-    give_up_rights(int(user), [int(group) for group in groups.split(",") if group])
+    try:
+        join(int(pid), started)
+        if root != "/":
+            os.chroot(root)
+        os.chdir("/")
+        give_up_rights(int(user), [int(group) for group in groups.split(",") if group])
+    except OSError as error:
+        sys.exit(f"cannot enter the sandbox as the job's user: {error.strerror or error}")
     variables = read_all(ENVIRONMENT).split(b"\0")[:-1]
     forbidden = read_all(FILTER)
     try:

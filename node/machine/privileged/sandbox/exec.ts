@@ -1,23 +1,17 @@
 /**
  * Starts another program in a running sandbox. It has the same namespaces, cgroups and user as the first, and an
- * environment of its own. `enter.py` becomes this program, and nothing of the sandbox runs before it has given up root:
- * nsenter only enters the PID namespace, for which it takes a new process.
+ * environment of its own.
  */
 import { closeSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { IMAGE_ROOT } from '../mounts/attach.ts'
 import type { Cgroups } from '../cgroup.ts'
-import { sandboxProcess, start, type Started, variableBlock } from './child.ts'
-import { tool } from '../host/command.ts'
+import { enter, sandboxProcess, type Started } from './child.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import { isEnding } from '../host/process-table.ts'
 import { type LogPipe, openLogPipe } from './log-pipe.ts'
 import type { Sandbox } from './sandbox.ts'
-import { seccompProgram } from './seccomp.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
-
-const ENTER = fileURLToPath(new URL('./enter.py', import.meta.url))
 
 /**
  * Starts a program in a running sandbox, and resolves once it has its environment. If the end of the sandbox kills the
@@ -35,13 +29,6 @@ export async function execIn(
   // The sandbox's first process lives on for a moment after its program has ended, and then everything else is killed.
   const isOver = (): boolean => firstProgram === undefined || isEnding(firstProgram) || isEnding(init)
   if (isOver()) throw ended()
-  const root = spec.inImage === true ? IMAGE_ROOT : '/'
-  const { task = 'run' } = spec
-  const [python = '', ...words] = task === 'serve' ? spec.argv : [tool('python3'), ...spec.argv]
-  const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), spec.cwd]
-  // Only modules of Swarm need further packages, without which Python starts in half the time.
-  const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
-  const entry = [tool('nsenter'), '-t', String(init.pid), '-p', '--', python, ...flags, ENTER, ...place]
   const pipes = new Map<string, LogPipe>()
   /** Outputs with the same log share a pipe, which keeps their order. */
   const outputTo = async (file: string): Promise<string | number> => {
@@ -52,12 +39,13 @@ export async function execIn(
   }
   let started: Started
   try {
-    started = await start(cgroups, names.cgroup, {
-      argv: [...entry, ...words],
-      env: variableBlock(spec.env),
+    started = await enter(cgroups, names.cgroup, init, {
+      ...spec,
+      uid,
+      groups,
+      root: spec.inImage === true ? IMAGE_ROOT : '/',
       stdout: await outputTo(spec.stdout),
-      stderr: await outputTo(spec.stderr ?? (spec.stdout === 'pipe' ? 'ignore' : spec.stdout)),
-      more: [seccompProgram() ?? '']
+      stderr: await outputTo(spec.stderr ?? (spec.stdout === 'pipe' ? 'ignore' : spec.stdout))
     })
   } catch (error) {
     throw isOver() ? ended(error) : error
@@ -67,7 +55,7 @@ export async function execIn(
       flush()
     }
   }
-  const running = sandboxProcess(started, started.childOf())
+  const running = sandboxProcess(started, started.program())
   const exited = running.exited.then(async (end) => {
     if (end.signal === 'SIGKILL' && isEnding(init)) await first.exited
     const isLogWhole = [...pipes.values()].map(({ flush }) => flush()).every(Boolean)

@@ -33,6 +33,9 @@ real(
     )
     t.regex(output, new RegExp(`swarm-${name}`))
 
+    const all = await sandboxes.sh(name, 'grep -hE "^Cap(Prm|Eff):" /proc/[0-9]*/status | cut -f2 | sort -u')
+    t.is(all.output, `${'0'.repeat(16)}\n`, "not even root's processes in the sandbox have a capability")
+
     const pids = await sandboxes.sh(name, 'for d in /proc/[0-9]*; do echo ${d#/proc/}; done')
     t.true(
       pids.output

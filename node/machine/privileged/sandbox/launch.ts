@@ -1,0 +1,87 @@
+/**
+ * Starts bubblewrap and the first program of its sandbox. bwrap itself runs only a shell that keeps the sandbox open and
+ * has no capabilities. It cannot start the program: under Ubuntu's AppArmor profile, what bwrap starts may not even
+ * change its user. So the first program enters from outside, like all later ones.
+ */
+import type { Duplex } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import type { Cgroups } from '../cgroup.ts'
+import { enter, type Program, sandboxProcess, start, type Started } from './child.ts'
+import { tool } from '../host/command.ts'
+import { PrivilegedError } from '../error.ts'
+import { identify, type ProcessId } from '../host/process-table.ts'
+import { seccompProgram } from './seccomp.ts'
+import type { SandboxProcess } from '../verbs.ts'
+
+/**
+ * Descriptors of bwrap. It reads its arguments from the first, so that none is in its command line, and the filter of
+ * system calls from the second. To the third it writes the pid of the sandbox's first process.
+ */
+const ARGS_FD = 4
+const SECCOMP_FD = 5
+const INFO_FD = 6
+
+/** Confirms that all is mounted, and ends the sandbox when its input is closed. */
+const KEEP_OPEN = 'echo started >&3; read _'
+
+/** A sandbox whose first program runs. */
+export interface Launched {
+  /** PID 1 of its PID namespace, as the host sees it. */
+  init: ProcessId
+  /** The first program, with which the sandbox ends. Undefined if it had ended before it could be looked up. */
+  program: ProcessId | undefined
+  process: SandboxProcess
+}
+
+/** How to run bwrap. */
+export interface Bubblewrap {
+  /** Commands that change its namespaces and then become it. */
+  before: string[]
+  args: string[]
+  /** Host file for its errors. */
+  logFile: string
+}
+
+/** Makes a sandbox in the cgroup at `path`, and resolves once the first program has its environment. */
+export async function launch(cgroups: Cgroups, path: string, bwrap: Bubblewrap, first: Program): Promise<Launched> {
+  const keeper = await startBwrap(cgroups, path, bwrap)
+  const close = async (): Promise<void> => {
+    keeper.child.stdin?.end()
+    await keeper.ended
+  }
+  try {
+    const init = await readInit(keeper.pipes[INFO_FD - ARGS_FD] as Duplex)
+    const started = await enter(cgroups, path, init, first)
+    const program = started.program()
+    const running = sandboxProcess(started, program, init)
+    return {
+      init,
+      program,
+      process: { ...running, pid: keeper.child.pid ?? -1, exited: running.exited.finally(close) }
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+function startBwrap(cgroups: Cgroups, path: string, { before, args, logFile }: Bubblewrap): Promise<Started> {
+  const filter = seccompProgram()
+  const all = [...args, '--cap-drop', 'ALL', '--info-fd', String(INFO_FD)]
+  if (filter !== undefined) all.push('--seccomp', String(SECCOMP_FD))
+  return start(cgroups, path, {
+    argv: [...before, tool('bwrap'), '--args', String(ARGS_FD), '--', '/bin/sh', '-c', KEEP_OPEN],
+    env: '',
+    stdout: 'ignore',
+    stderr: logFile,
+    more: [all.map((arg) => `${arg}\0`).join(''), filter ?? '', undefined]
+  })
+}
+
+/** Finds the sandbox's first process. bwrap writes `{"child-pid": N, …}`. */
+async function readInit(pipe: Duplex): Promise<ProcessId> {
+  const match = /"child-pid"\s*:\s*([0-9]+)\s*[,}]/.exec(await text(pipe))
+  const init = match === null ? undefined : identify(Number(match[1]))
+  if (init === undefined) throw new PrivilegedError('sandbox-failed', 'bubblewrap has no first process')
+  return init
+}
