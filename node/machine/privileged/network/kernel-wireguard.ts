@@ -2,12 +2,10 @@
  * Controls WireGuard in the kernel through `wg` from wireguard-tools. That program works with wireguard-go too, so this
  * file can be tested on hosts without the kernel module.
  */
-import { randomUUID } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { run, runIn } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
+import { NetShell, type ShellCommand } from './net-shell.ts'
 import type { UapiLines } from './uapi.ts'
 import type { PeerStats } from '../verbs.ts'
 
@@ -17,22 +15,15 @@ export async function createKernelDevice(names: Names): Promise<void> {
 }
 
 /**
- * Applies lines of the userspace API through `wg set`. `wg` reads keys only from files, and cannot open Node's pipes as
- * /dev/stdin. So each key goes into a file in the job's folder, with mode 0600, that is removed at once.
+ * Applies lines of the userspace API through `wg set`. `wg` reads keys only from files, and Ubuntu's AppArmor profile lets
+ * it open none but those in /etc/wireguard. So each key comes through a pipe, as in wg-quick. A shell makes the pipes,
+ * because Node's are sockets, which cannot be opened as /dev/stdin.
  * @param link the name by which `wg` knows the device
  */
 export async function kernelSet(names: Names, lines: UapiLines, link = TUNNEL_LINK): Promise<void> {
-  let folder: string | undefined
-  const keep = async (key: string): Promise<string> => {
-    folder ??= await mkdtemp(join(names.folder, '.keys-'))
-    const file = join(folder, randomUUID())
-    await writeFile(file, `${key}\n`, { flag: 'wx', mode: 0o600 })
-    return file
-  }
+  const shell = new NetShell(names.namespacePath)
   try {
-    const argv = await wgArguments(lines, keep)
-    if (argv.length === 0) return
-    await runIn(names.namespacePath, ['wg', 'set', link, ...argv])
+    await shell.run(wgCommands(link, lines))
   } catch (cause) {
     if (String(cause).includes('in use')) {
       throw new PrivilegedError(
@@ -43,7 +34,7 @@ export async function kernelSet(names: Names, lines: UapiLines, link = TUNNEL_LI
     }
     throw cause
   } finally {
-    if (folder !== undefined) await rm(folder, { recursive: true, force: true })
+    await shell.close()
   }
 }
 
@@ -82,20 +73,25 @@ const NAMES: Readonly<Record<string, string>> = {
   allowed_ip: 'allowed-ips'
 }
 
-/**
- * Translates lines of the userspace API into arguments of `wg set`.
- * @param keep puts a key into a file, and returns its path
- */
-export async function wgArguments(lines: UapiLines, keep: (key: string) => Promise<string>): Promise<string[]> {
-  const argv: string[] = []
+/** Translates lines of the userspace API into calls of `wg set`. Each reads at most one key, from its input. */
+export function wgCommands(link: string, lines: UapiLines): ShellCommand[] {
+  let command: ShellCommand = { argv: ['wg', 'set', link] }
+  const commands = [command]
   for (const line of lines) {
     const [key = '', value = ''] = line.split('=')
+    if (key === 'public_key' && command.input !== undefined) {
+      command = { argv: ['wg', 'set', link] }
+      commands.push(command)
+    }
+    const { argv } = command
     const name = NAMES[key]
     const base64 = Buffer.from(value, 'hex').toString('base64')
+    const isSecret = key === 'private_key' || key === 'preshared_key'
+    if (isSecret) command.input = base64
     if (key === 'remove') argv.push('remove')
     else if (key === 'allowed_ip' && argv.at(-2) === name) argv.push(`${argv.pop()},${value}`)
     else if (key === 'public_key') argv.push('peer', base64)
-    else if (name !== undefined) argv.push(name, /^pr.*_key$/.test(key) ? await keep(base64) : value)
+    else if (name !== undefined) argv.push(name, isSecret ? '/dev/stdin' : value)
   }
-  return argv
+  return commands
 }

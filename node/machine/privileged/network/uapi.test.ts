@@ -1,6 +1,6 @@
 import test from 'ava'
 import { hexKey, peerLines } from './peers.ts'
-import { parseDump, wgArguments } from './kernel-wireguard.ts'
+import { parseDump, wgCommands } from './kernel-wireguard.ts'
 import { parseStats } from './uapi.ts'
 import type { TunnelPeer } from '../verbs.ts'
 
@@ -45,30 +45,18 @@ test('counters are read from both kinds of device', (t) => {
   t.deepEqual(parseDump('priv\tpub\t51820\toff\n'), [])
 })
 
-test('lines of the userspace API become arguments of wg, with keys in files', async (t) => {
-  const files: string[] = []
-  const keep = async (text: string) => `/keys/${files.push(text)}`
+test('lines of the userspace API become calls of wg, with each secret key as the input of one', (t) => {
   const name = (byte: number): string => Buffer.from(key(byte)).toString('base64')
-  const lines = peerLines([peer(3)], [peer(1, { endpoint, presharedKey: key(9), allowedIps: ['a/32', 'b/128'] })])
-  const argv = await wgArguments([`private_key=${hexKey(key(8))}`, 'listen_port=51820', ...lines], keep)
-  t.deepEqual(files, [name(8), name(9)])
-  t.deepEqual(argv, [
-    'private-key',
-    '/keys/1',
-    'listen-port',
-    '51820',
-    'peer',
-    name(3),
-    'remove',
-    'peer',
-    name(1),
-    'preshared-key',
-    '/keys/2',
-    'allowed-ips',
-    'a/32,b/128',
-    'endpoint',
-    '10.0.0.2:51820',
-    'persistent-keepalive',
-    '25'
-  ])
+  const first = peer(1, { endpoint, presharedKey: key(9), allowedIps: ['a/32', 'b/128'] })
+  const lines = peerLines([peer(3)], [first, peer(2, { presharedKey: key(7), allowedIps: ['c/32'] })])
+  const commands = wgCommands('wg0', [`private_key=${hexKey(key(8))}`, 'listen_port=51820', ...lines])
+  const ofFirst = 'allowed-ips a/32,b/128 endpoint 10.0.0.2:51820 persistent-keepalive 25'
+  t.deepEqual(
+    commands.map(({ argv, input }) => [argv.join(' '), input]),
+    [
+      ['wg set wg0 private-key /dev/stdin listen-port 51820', name(8)],
+      [`wg set wg0 peer ${name(3)} remove peer ${name(1)} preshared-key /dev/stdin ${ofFirst}`, name(9)],
+      [`wg set wg0 peer ${name(2)} preshared-key /dev/stdin allowed-ips c/32`, name(7)]
+    ]
+  )
 })
