@@ -2,9 +2,11 @@
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
 import { type CgroupLayout, memoryVersion } from './cgroup.ts'
-import { findTool, lastLines, missingTools, runAny, tool } from './host/command.ts'
+import { findTool, lastLines, missingTools, runAny } from './host/command.ts'
 import { gateProblem } from './mounts/gate.ts'
-import { hasKernelWireguard } from './network/device.ts'
+import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
+import { isContainer, trialAdvice } from './trial-advice.ts'
+import { tryJob } from './trial.ts'
 import type { Capabilities } from './verbs.ts'
 
 /** Linux capabilities that the verbs need, by bit number: CAP_SETUID, CAP_NET_ADMIN, CAP_SYS_ADMIN. */
@@ -16,30 +18,45 @@ const NEEDED_BITS = [7n, 12n, 21n]
  */
 export async function probe(layout: CgroupLayout, stateDir?: string): Promise<Capabilities> {
   const root = hasPrivilege()
-  const [wireguard, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
-    probeWireguard(root),
+  const [needs, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
+    probeNeeds(root, layout),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
     root && stateDir !== undefined ? mountProblem('image', stateDir).catch(({ message }: Error) => message) : undefined,
     root && stateDir !== undefined ? libcForPackages(stateDir).catch(() => undefined) : undefined
   ])
-  const nftables = findTool('nft') !== undefined && (!root || (await runAny(['nft', 'list', 'tables'])).code === 0)
+  return { root, ...needs, attachMissing, gateMissing, imagesMissing, libc }
+}
+
+type Needs = Pick<Capabilities, 'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'missing'>
+
+/** Looks for what every job needs. If all of it is there, tries a job. */
+async function probeNeeds(root: boolean, layout: CgroupLayout): Promise<Needs> {
+  const [devices, nftMissing] = await Promise.all([deviceKinds(root), nftablesProblem(root)])
+  const [wireguard = 'none'] = devices
   const bubblewrap = findTool('bwrap') !== undefined
   const cgroup = memoryVersion(layout)
+  const getTun = isContainer() ? 'start the container with --device /dev/net/tun' : 'modprobe tun'
   const needs: Array<[isMissing: boolean, line: string]> = [
     [!root, 'root: run as root, or give CAP_NET_ADMIN and CAP_SYS_ADMIN to the container'],
     [wireguard === 'none', 'WireGuard: apt-get install wireguard-tools wireguard-go'],
-    [root && wireguard === 'wireguard-go' && !hasTun(), '/dev/net/tun: start the container with --device /dev/net/tun'],
-    [!nftables, 'nftables: apt-get install nftables'],
+    [root && wireguard === 'wireguard-go' && !hasTun(), `/dev/net/tun: ${getTun}`],
     [!bubblewrap, 'bubblewrap: apt-get install bubblewrap'],
     [cgroup === 'none', 'cgroups: mount cgroup2 at /sys/fs/cgroup with its memory controller']
   ]
   const missing = [
     ...needs.flatMap(([isMissing, line]) => (isMissing ? [line] : [])),
-    ...missingTools('ip', 'nsenter', 'setpriv', 'python3'),
-    ...(root && bubblewrap ? await sandboxProblem() : [])
+    ...nftMissing,
+    ...missingTools('ip', 'nsenter', 'setpriv', 'python3')
   ]
-  return { root, wireguard, nftables, bubblewrap, cgroup, missing, attachMissing, gateMissing, imagesMissing, libc }
+  const found: Needs = { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, missing }
+  if (missing.length > 0) return found
+  for (const device of devices) {
+    const failure = await tryJob(device)
+    if (failure?.step === 'tunnel' && device !== devices.at(-1)) continue
+    return { ...found, wireguard: device, missing: failure === undefined ? [] : [trialAdvice(failure, device)] }
+  }
+  return found
 }
 
 /** Where Debian and its relatives look for libraries, by the processor's name in Node. */
@@ -56,18 +73,18 @@ export async function libcForPackages(stateDir: string): Promise<string | undefi
   return /^glibc (\d+\.\d+)/.exec(stdout)?.[1]
 }
 
-async function probeWireguard(root: boolean): Promise<Capabilities['wireguard']> {
+/** What can make WireGuard devices here, the faster one first. */
+async function deviceKinds(root: boolean): Promise<DeviceKind[]> {
   const hasTools = findTool('ip') !== undefined && findTool('wg') !== undefined
-  if (root && hasTools && (await hasKernelWireguard())) return 'kernel'
-  return findTool('wireguard-go') === undefined ? 'none' : 'wireguard-go'
+  const kinds: DeviceKind[] = root && hasTools && (await hasKernelWireguard()) ? ['kernel'] : []
+  return findTool('wireguard-go') === undefined ? kinds : [...kinds, 'wireguard-go']
 }
 
-/** Many rented containers have root and all tools, and still may not mount anything. */
-async function sandboxProblem(): Promise<string[]> {
-  const sandbox = ['--unshare-pid', '--ro-bind', '/', '/', '--proc', '/proc', '--', tool('true')]
-  const { code, stderr } = await runAny(['bwrap', ...sandbox])
-  if (code === 0) return []
-  return [`permission to create sandboxes: start the container with --privileged (${lastLines(stderr)})`]
+async function nftablesProblem(root: boolean): Promise<string[]> {
+  if (findTool('nft') === undefined) return ['nftables: apt-get install nftables']
+  if (!root) return []
+  const { code, stderr } = await runAny(['nft', 'list', 'tables'])
+  return code === 0 ? [] : [`nftables in the kernel: modprobe nf_tables (${lastLines(stderr)})`]
 }
 
 function hasTun(): boolean {

@@ -51,6 +51,11 @@ export class Jobs implements JobHost {
     return this.#cgroups
   }
 
+  /** Makes further networks with the kind of device that a trial has shown to work. */
+  useDevice(kind: DeviceKind): void {
+    this.#device = Promise.resolve(kind)
+  }
+
   /** A job that has a network. */
   get(name: JobName): Job {
     const job = this.#jobs.get(name)

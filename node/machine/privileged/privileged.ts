@@ -41,7 +41,11 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
   const power = new PowerLimits(stateDir, smi)
   const egress = new EgressCheck()
   return {
-    capabilities: () => probe(jobs.cgroups.layout, stateDir),
+    async capabilities() {
+      const found = await probe(jobs.cgroups.layout, stateDir)
+      if (options.device === undefined && found.wireguard !== 'none') jobs.useDevice(found.wireguard)
+      return found
+    },
 
     createNetwork(spec) {
       checkNetwork(spec)
