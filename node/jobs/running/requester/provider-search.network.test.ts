@@ -1,7 +1,10 @@
 /** What a job that finds no provider learns about the nodes that there are. */
+import { join } from 'node:path'
 import test from 'ava'
+import { scratch, writeSet } from '../../../files/data/_sets.ts'
+import { writeProgram } from '../../../files/images/file/_builder.ts'
 import type { JobFunnel, JobSubmission } from '../../job.ts'
-import { needs, TestNetwork } from '../_network.ts'
+import { needs, TestNetwork, unit } from '../_network.ts'
 
 test('the funnel counts providers with other GPUs, in other regions and paused ones, but no mere requester', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
@@ -23,4 +26,20 @@ test('the funnel counts providers with other GPUs, in other regions and paused o
   const paused = await funnelOf({})
   t.deepEqual(reasons(paused), [1, '1 draining'])
   t.like(paused, { asked: 1, answered: 1 })
+})
+
+test.serial('a Dockerfile is built for the architecture of the providers that the node finds', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'arm64', images: true }
+  await network.start('one', 'provider', { settings: { units: [unit], diskMib: 10_000, versions } })
+  const requester = await network.start('asker', 'requester')
+  const submission = await network.submission(undefined, { needs: { ...needs, nodes: 1 }, waitMs: 60_000 })
+  await requester.wait((await requester.submit(submission)).job)
+  const folder = await scratch(t)
+  await writeSet(folder, { Dockerfile: 'FROM x' })
+  writeProgram(join(folder, 'bin'), 'docker', '#!/bin/sh\necho "$2"; exit 1')
+  const { PATH } = process.env
+  process.env['PATH'] = `${join(folder, 'bin')}:${PATH}`
+  t.teardown(() => void (process.env['PATH'] = PATH))
+  await t.throwsAsync(requester.pinImage(folder), { message: /: --platform=linux\/arm64\n/ })
 })
