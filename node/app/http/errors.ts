@@ -53,6 +53,14 @@ const STATUS = new Map(
   )
 )
 
+const DISK_FULL = 'free some space (`df -h` shows the full disk), then repeat the command'
+/** For errors of the system that no part has put into words. */
+const SYSTEM_HINTS = new Map([
+  ['ENOSPC', DISK_FULL],
+  ['EDQUOT', DISK_FULL],
+  ['EROFS', 'look for disk errors (sudo dmesg | tail) and mount the disk for writing, then repeat the command']
+])
+
 interface Coded {
   name?: string
   code?: unknown
@@ -71,7 +79,7 @@ export function describeError(error: unknown): { status: ContentfulStatusCode; b
       name: name ?? 'Error',
       code: text,
       message: message ?? 'unknown error',
-      hint: typeof hint === 'string' ? hint : ''
+      hint: typeof hint === 'string' ? hint : (SYSTEM_HINTS.get(text) ?? '')
     }
   }
 }

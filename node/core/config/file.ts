@@ -8,6 +8,7 @@ import type { Config, ConfigKey } from './table.ts'
 import { pastedJson } from '../text/pasted.ts'
 import { valueIn } from '../text/json.ts'
 import { damageOf, saveState } from '../disk/last-good.ts'
+import { checkDisk } from '../disk/unwritable.ts'
 
 /**
  * Reads config.json. A missing file counts as an empty object, and a damaged one as its last good copy.
@@ -43,8 +44,13 @@ export function patchConfigFile(path: string, patch: Partial<Config>): void {
     delete next[key]
     if (value !== undefined) next[key] = toJson(key, value)
   }
-  makeFolderSync(dirname(path), 0o700)
-  saveState(path, `${JSON.stringify(next, null, 2)}\n`)
+  try {
+    makeFolderSync(dirname(path), 0o700)
+    saveState(path, `${JSON.stringify(next, null, 2)}\n`)
+  } catch (error) {
+    checkDisk(dirname(path))
+    throw error
+  }
 }
 
 /** @throws ConfigError for a value that `patchConfigFile` would not accept */

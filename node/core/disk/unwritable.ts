@@ -22,7 +22,9 @@ export function diskProblem(dir: string): DiskProblem | undefined {
   for (let at = dir; ; at = dirname(at))
     try {
       accessSync(at, constants.W_OK)
-      const { bavail, bfree, bsize, files, ffree } = statfsSync(at)
+      const { blocks, bavail, bfree, bsize, files, ffree } = statfsSync(at)
+      // Some file systems do not say how large they are.
+      if (blocks === 0) return undefined
       // Root may also use the blocks that a file system reserves.
       if ((process.getuid?.() === 0 ? bfree : bavail) * bsize < FULL_BYTES) return full('', `df -h ${at}`)
       return files > 0 && ffree < FULL_FILES ? full(': it has no free inodes', `df -i ${at}`) : undefined

@@ -63,7 +63,7 @@ export class CachedBlob implements Holding, ChunkTarget {
     for (const [index, { chunkCount }] of manifest.files.entries()) {
       if (chunkCount === 0) await writeFile(blob.filePath(index), '', { mode: 0o644 })
     }
-    await writeFile(join(folder, 'manifest'), manifest.bytes).catch(asDiskError)
+    await replaceFile(join(folder, 'manifest'), manifest.bytes).catch(asDiskError)
     return blob
   }
 

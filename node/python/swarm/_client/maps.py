@@ -242,6 +242,9 @@ def start_map(
         notices.say(_files_left_behind(given))
         with open(_items_file(output, name), "wb") as file:
             file.writelines(base64.b64encode(each) + b"\n" for each in pickled.pickles)
+            # The node reads it for as long as the map runs, also after a power cut.
+            file.flush()
+            os.fsync(file.fileno())
         more = {"inputs": [_items_file(output, name)], "chunk": chunksize or max(1, -(-len(given) // _MAX_PIECES))}
     submission.submit_call(packed, {**fields, "name": name, "output": output}, **more)
     return Map(name, output, len(given), not fields.get("output"), packed.computed)
