@@ -9,8 +9,7 @@ import { answer, bytes, serverEvents } from '../../node/app/http/client.ts'
 import type { ReceiptJson } from '../../node/app/http/schema/receipts.ts'
 import type { LogEvent } from '../../node/core/events/events.ts'
 import type { JobView } from '../../node/jobs/job.ts'
-import { Cgroups } from '../../node/machine/privileged/cgroup.ts'
-import { probe } from '../../node/machine/privileged/capabilities.ts'
+import { findParts } from '../../node/machine/privileged/capabilities.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { checkHistory, describeViolation, type LogLine } from '../../protocol/checker/checker.ts'
 import { inventory } from './_inventory.ts'
@@ -25,10 +24,7 @@ import { Testnet } from './testnet.ts'
 
 const missing =
   process.platform === 'linux' && process.getuid?.() === 0
-    ? [
-        ...(await probe(new Cgroups().layout)).missing,
-        ...((await findEnvironment()) === undefined ? ['Ray is not installed'] : [])
-      ]
+    ? [...(await findParts()).missing, ...((await findEnvironment()) === undefined ? ['Ray is not installed'] : [])]
     : ['not root on Linux']
 
 /** AVA's serial test, which is skipped if this host cannot run jobs. */

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findEnvironment } from '../environment/environment.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
+import { findParts } from '../../machine/privileged/capabilities.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
@@ -22,7 +23,7 @@ export const HEAD = '100.64.255.1'
 /** Why real Ray cannot run here. Empty if it can. */
 export async function whyNot(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
-  const { missing } = await createPrivileged({ owner: 'probe', stateDir: '/nonexistent' }).capabilities()
+  const { missing } = await findParts()
   const python = (await findEnvironment()) === undefined ? ['Ray and its Python environment: npm run setup'] : []
   return [...missing, ...python].join('; ')
 }

@@ -8,8 +8,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Cgroups } from './cgroup.ts'
-import { probe } from './capabilities.ts'
+import { findParts } from './capabilities.ts'
 import { run, runAny } from './host/command.ts'
 import { NETNS_FOLDER } from './names.ts'
 import { allPids, commandLine } from './host/process-table.ts'
@@ -19,7 +18,8 @@ import { until } from './host/wait.ts'
 /** Why tests that need root and the host's tools cannot run here. Empty if they can. */
 export async function whyNot(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
-  const { missing } = await probe(new Cgroups().layout)
+  // No trial job: a fault in the code of jobs has to fail tests, and not skip them.
+  const { missing } = await findParts()
   return missing.join('; ')
 }
 

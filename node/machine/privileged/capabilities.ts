@@ -1,7 +1,7 @@
 /** Finds out what this host can do, by trying it, and how to get what is missing. */
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
-import { type CgroupLayout, memoryVersion } from './cgroup.ts'
+import { type CgroupLayout, detectLayout, memoryVersion } from './cgroup.ts'
 import { findTool, lastLines, missingTools, runAny } from './host/command.ts'
 import { gateProblem } from './mounts/gate.ts'
 import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
@@ -19,7 +19,7 @@ const NEEDED_BITS = [7n, 12n, 21n]
 export async function probe(layout: CgroupLayout, stateDir?: string): Promise<Capabilities> {
   const root = hasPrivilege()
   const [needs, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
-    probeNeeds(root, layout),
+    findParts(layout).then(tryParts),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
     root && stateDir !== undefined ? mountProblem('image', stateDir).catch(({ message }: Error) => message) : undefined,
@@ -30,8 +30,12 @@ export async function probe(layout: CgroupLayout, stateDir?: string): Promise<Ca
 
 type Needs = Pick<Capabilities, 'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'missing'>
 
-/** Looks for what every job needs. If all of it is there, tries a job. */
-async function probeNeeds(root: boolean, layout: CgroupLayout): Promise<Needs> {
+/** What the host has of the parts that every job needs, and the kinds of WireGuard device that it can make. */
+type Parts = Needs & { devices: DeviceKind[] }
+
+/** Looks for the tools and rights that every job needs, without trying a job. */
+export async function findParts(layout: CgroupLayout = detectLayout()): Promise<Parts> {
+  const root = hasPrivilege()
   const [devices, nftMissing] = await Promise.all([deviceKinds(root), nftablesProblem(root)])
   const [wireguard = 'none'] = devices
   const bubblewrap = findTool('bwrap') !== undefined
@@ -49,8 +53,12 @@ async function probeNeeds(root: boolean, layout: CgroupLayout): Promise<Needs> {
     ...nftMissing,
     ...missingTools('ip', 'nsenter', 'setpriv', 'python3')
   ]
-  const found: Needs = { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, missing }
-  if (missing.length > 0) return found
+  return { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, missing, devices }
+}
+
+/** If no part is missing, tries a job with each kind of device until one makes a tunnel. */
+async function tryParts({ devices, ...found }: Parts): Promise<Needs> {
+  if (found.missing.length > 0) return found
   for (const device of devices) {
     const failure = await tryJob(device)
     if (failure?.step === 'tunnel' && device !== devices.at(-1)) continue
