@@ -106,7 +106,9 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
 
   const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (one) => one.stop())
   const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf }), (one) => one.stop())
-  const invited = new Invited({ network: config.network, p2p, client, banned: () => people.banned, sign, verify })
+  // Until a recovery is confirmed, anybody's ban may be missing.
+  const isBanned = (peer: string): boolean => people.banned.includes(peer) || isOwnerOnly(config.dataDir)
+  const invited = new Invited({ network: config.network, p2p, client, isBanned, sign, verify })
   const { network } = config
   const proofs = new Proofs({ file: join(config.dataDir, 'broken-promises.json'), network, verify, now })
   const witness = new Witness({ network, verify, now, proofs })
@@ -128,9 +130,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     measure: async (from) => hosting.measure(from),
     promises: (request, from) => promises.answer(request, from),
     service: async (key, from) =>
-      projects.admit(key, from) ??
-      people.admit(key, from) ??
-      (isOwnerOnly(config.dataDir) ? undefined : await invited.admit(key, from)),
+      projects.admit(key, from) ?? people.admit(key, from) ?? (await invited.admit(key, from)),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
     spans: async (job, attempt) => await ownSpans(events, job, attempt),
     async data(job, attempt) {

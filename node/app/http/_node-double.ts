@@ -245,7 +245,7 @@ export function createNodeDouble(): NodeDouble {
           throw new Error('it is away')
         }
       },
-      banned: () => [],
+      isBanned: () => false,
       sign: identity.sign,
       verify: createVerify()
     }),

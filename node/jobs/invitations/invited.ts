@@ -18,8 +18,8 @@ export interface InvitedOptions {
   network: string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
-  /** Whom this machine's owner has banned. */
-  banned: () => readonly PeerId[]
+  /** Whether this machine's owner keeps somebody out, whatever key they have. */
+  isBanned: (peer: PeerId) => boolean
   sign: Sign
   verify: Verify
 }
@@ -66,7 +66,7 @@ export class Invited {
 
   /** Asks about a node that wants to come in. @throws TransferError refused */
   async admit(key: string, from: PeerId): Promise<(connection: Duplex) => void> {
-    const take = this.#options.banned().includes(from) ? undefined : await this.#admit(key, from)
+    const take = this.#options.isBanned(from) ? undefined : await this.#admit(key, from)
     if (take === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
     return take
   }

@@ -32,7 +32,7 @@ export class FakeNode implements ReplicaNode {
     network: 'fake',
     p2p: { self: this.identity.peer, addrs: () => [], learn: () => {} },
     client: { service: async (peer, key) => await this.#visit(peer, key) },
-    banned: () => [],
+    isBanned: () => false,
     sign: this.identity.sign,
     verify: createVerify()
   })

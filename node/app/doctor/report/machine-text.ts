@@ -10,10 +10,14 @@ const PATH = /(?<![\w/])~?\/(?:(?![:;,] )[^\n()'"`])*/g
 const SYSTEM_PATH =
   /^(?:\/dev\/(?:nvidia[\w/-]*|kfd|dri\/\w+|net\/tun)|\/sys\/fs\/cgroup|(?:\/usr)?\/(?:s?bin|lib(?:64)?(?:\/[\w]+-linux-gnu|\/wsl\/lib)?)\/[\w.+-]+)$/
 
+/** Otherwise the setting is a person's own name or relative path for a Python. */
+const PLAIN_PYTHON = /^(?:python)?[\d.]*$/
+
 export function machineText(text: string, { config, env }: Pick<CheckContext, 'config' | 'env'>): string {
   // These are known as a whole, whatever characters they have.
   const own = [ROOT, tmpdir(), ...Object.values(config), ...Object.values(env)]
     .filter((value): value is string => typeof value === 'string' && /^\/.+\//.test(value) && !SYSTEM_PATH.test(value))
+    .concat(config.python === undefined || PLAIN_PYTHON.test(config.python) ? [] : config.python)
     .sort((a, b) => b.length - a.length)
   const plain = shareable(own.reduce((rest, path) => rest.replaceAll(path, '/own'), text))
   return plain.replaceAll(PATH, (found) => {
