@@ -154,3 +154,20 @@ test('the program has the note of its job in a variable, unless its user gives t
     ['первая попытка', 'mine', undefined]
   )
 })
+
+test('a provider stops offering the internet while its firewall blocks jobs, and resumes by itself', async (t) => {
+  let problem: string | undefined
+  const privileged = { egressMissing: async () => problem } as unknown as Host['privileged']
+  const host = { privileged, environment: undefined, resources: undefined, missing: [], swept: [] }
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = (await network.start('one', 'provider', { host }, { egress: 'internet' })) as RunningNode
+  t.is(node.provider.view().settings.egress, 'internet')
+  problem = 'the firewall drops'
+  await node.provider.checkEgress()
+  t.like(node.provider.view().settings, { egress: '', offering: true })
+  t.regex((await node.status()).warnings.join(), /the firewall drops/)
+  problem = undefined
+  await node.provider.checkEgress()
+  t.is(node.provider.view().settings.egress, 'internet')
+  t.notRegex((await node.status()).warnings.join(), /firewall/)
+})

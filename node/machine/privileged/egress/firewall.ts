@@ -19,7 +19,11 @@ export interface Firewall {
 /** The files from which nftables.service loads its rules: Debian's and Fedora's. */
 const NFTABLES_FILES = ['/etc/nftables.conf', '/etc/sysconfig/nftables.conf']
 
-const DROPS = /\b(?:drop|reject)\b/i
+/** Not the names of chains such as `ufw-reject-input`, which stay when ufw is disabled. */
+const DROPS = /(?<!-)(?:drop|reject)/i
+/** A policy, or a rule without conditions, as nft and iptables-save print them. */
+const DROPS_BY_DEFAULT =
+  /policy drop|^\s*(?:(?:counter|log)\b.* )?(?:drop|reject|xt target "?REJECT)\b|^:\w+ DROP|^-A \S+ -j (?:DROP|REJECT)/m
 
 /** `ruleset` is all that nft lists, with Swarm's own tables. */
 export async function readFirewall(): Promise<{ firewall: Firewall; ruleset: string }> {
@@ -43,10 +47,13 @@ export function mayDrop({ tables, legacy }: Firewall): boolean {
 /** Commands that let the dropped traffic through each firewall in use, now and after a reboot. */
 export function allowCommands({ tables, legacy }: Firewall, dropped: readonly Traffic[]): string[] {
   const needs = { input: dropped.includes('names'), forward: dropped.some((kind) => kind !== 'names') }
+  // libvirt, fail2ban and VPNs have tables too, which drop only traffic of their own concern.
+  const isSomeStrict = [legacy, ...tables.map(({ text }) => text)].some((text) => DROPS_BY_DEFAULT.test(text))
+  const suspect = isSomeStrict ? DROPS_BY_DEFAULT : DROPS
   const commands = [
-    ...(DROPS.test(legacy) ? forIptables(legacy, iptablesName('legacy'), needs) : []),
+    ...(suspect.test(legacy) ? forIptables(legacy, iptablesName('legacy'), needs) : []),
     ...tables.flatMap(({ name, text }) => {
-      if (!DROPS.test(text)) return []
+      if (!suspect.test(text)) return []
       if (name === 'inet firewalld') return FIREWALLD
       const isOfIptables = name === 'ip filter' && /chain (?:INPUT|FORWARD) /.test(text)
       return isOfIptables ? forIptables(text, iptablesName('nft'), needs) : forNftables(name, text, needs)
