@@ -69,7 +69,7 @@ export interface ApiContext {
   steps: Pick<Steps, 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing'>
-  /** The settings that this node was started with, and where each comes from. */
+  /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
   /** Begins an orderly end of this process, or a new start of the node. Resolves when that is under way. */
   shutdown: (options?: { restart: boolean }) => Promise<void>

@@ -1,7 +1,16 @@
 /** Shows settings as flags of a command, and as the rows of `swarm config`. */
 import type { ConfigSource, LoadedConfig } from './load.ts'
 import { defaultOf, HIDDEN, settingOf } from './setting.ts'
-import { CONFIG_KEYS, flagOf, groupOf, HELP_HEADINGS, variableOf, type ConfigGroup, type ConfigKey } from './table.ts'
+import {
+  CONFIG_KEYS,
+  flagOf,
+  groupOf,
+  HELP_HEADINGS,
+  variableOf,
+  type Config,
+  type ConfigGroup,
+  type ConfigKey
+} from './table.ts'
 
 /** One flag, as commander's `new Option(flags, description)` takes it. */
 export interface ConfigOption {
@@ -66,19 +75,24 @@ export interface ConfigRow {
 /** The rows of `swarm config`. */
 export function listConfig({ config, sources }: LoadedConfig): ConfigRow[] {
   return CONFIG_KEYS.map((key) => {
-    const { kind, description } = settingOf(key)
-    const value = config[key]
-    const text = value === undefined ? '' : kind.isSecret === true ? HIDDEN : kind.write(value)
+    const { description } = settingOf(key)
     return {
       key,
       group: groupOf(key),
       variable: variableOf(key),
       flag: flagOf(key),
-      value: text === '' ? emptyText(key) : text,
+      value: shownValue(key, config[key]),
       source: sources[key],
       description
     }
   })
+}
+
+/** A setting's value as `swarm config` shows it. */
+export function shownValue(key: ConfigKey, value: Config[ConfigKey]): string {
+  const { kind } = settingOf(key)
+  const text = value === undefined ? '' : kind.isSecret === true ? HIDDEN : kind.write(value)
+  return text === '' ? emptyText(key) : text
 }
 
 /** What stands for an empty value. An empty list may replace a default that has entries. */

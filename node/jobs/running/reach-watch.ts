@@ -40,6 +40,7 @@ export class ReachWatch {
   #options: ReachWatchOptions
   #timer: NodeJS.Timeout | undefined
   #mapper: PortMapper | undefined
+  #hasAskedForMeshPort = false
   #loading: Promise<PortMapper> | undefined
   /** The line's address when the router was asked last. */
   #askedAs: string | undefined
@@ -123,6 +124,7 @@ export class ReachWatch {
   #look(): void {
     const view = this.view()
     if (view.seenAs !== undefined && !view.isPublic) this.#askRouter()
+    this.#askForMeshPort()
     this.#announce(view.seenAs)
     this.#list(view.isPublic)
     this.#last = { kind: view.kind, looks: this.#last.kind === view.kind ? this.#last.looks + 1 : 1 }
@@ -173,9 +175,17 @@ export class ReachWatch {
       void this.#mapper.open('tcp', port)
       // Others also ask this port from where their datagrams come (`node/network/paths/mirror.ts`).
       void this.#mapper.open('udp', port)
-      if (config.offer) void this.#mapper.open('udp', config.meshPorts.first)
+      this.#askForMeshPort()
       return this.#mapper
     })
+  }
+
+  /** Once, as soon as the machine is offered, which its owner can decide while the node runs. */
+  #askForMeshPort(): void {
+    const { config } = this.#options
+    if (this.#hasAskedForMeshPort || this.#mapper === undefined || !config.offer) return
+    this.#hasAskedForMeshPort = true
+    void this.#mapper.open('udp', config.meshPorts.first)
   }
 
   /** The port that others shall dial. Undefined if the node takes any free one, since nobody is meant to find it then. */

@@ -3,13 +3,14 @@ import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { checkConfigPatch } from '../../../core/config/file.ts'
+import { shownValue } from '../../../core/config/options.ts'
 import { given } from '../../../core/given.ts'
 import type { ApiContext } from '../context.ts'
 import { ProviderQuerySchema } from '../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../schema/status.ts'
 import { accept } from '../validate.ts'
 
-export function providerRoutes({ node }: ApiContext) {
+export function providerRoutes({ node, settings }: ApiContext) {
   return new Hono()
     .post('/providers/search', accept('json', ProviderQuerySchema), async (c) => {
       const { needs, limit, measure } = c.req.valid('json')
@@ -30,6 +31,9 @@ export function providerRoutes({ node }: ApiContext) {
       // Checked first, so that a refused request changes nothing. Numbers that are not saved may be outside a setting's range.
       checkConfigPatch(save === true ? savedOffer(patch) : given({ region: patch.region || undefined }))
       const view = await node.provider.set(patch)
+      // Otherwise `swarm config` would go on showing the flags of the start.
+      const changed = savedOffer(patch)
+      for (const row of settings) if (row.key in changed) row.value = shownValue(row.key, changed[row.key])
       if (save === true) patchConfigFile(configFileOf((await node.status()).dataDir), savedOffer(patch))
       return c.json(view)
     })
