@@ -1,6 +1,6 @@
 /** Waits until the disk has what was written, so that it is there after a power cut. */
 import { execFile } from 'node:child_process'
-import { closeSync, fsyncSync, openSync } from 'node:fs'
+import { closeSync, constants, fsyncSync, openSync } from 'node:fs'
 import { lstat, open, readdir, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
@@ -10,6 +10,9 @@ import { promisify } from 'node:util'
  * disk is full or failing.
  */
 const CANNOT_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM']
+
+/** A file was removed, or something else has taken its place or that of its folder. */
+const GONE = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO']
 
 /** Each sync waits for the disk. For more files than this, one sync of their whole file system is faster. */
 const MAX_SINGLE_SYNCS = 200
@@ -21,7 +24,8 @@ function throwIfFailing(error: unknown): void {
 /** Syncs the content of a file, or the names in a folder. */
 export async function syncToDisk(path: string | Buffer): Promise<void> {
   try {
-    await using handle = await open(path, 'r')
+    // A named pipe would otherwise wait for a writer.
+    await using handle = await open(path, constants.O_RDONLY | constants.O_NONBLOCK)
     await handle.sync()
   } catch (error) {
     throwIfFailing(error)
@@ -46,7 +50,7 @@ export async function syncAll(folder: string, paths: ReadonlyArray<string | Buff
   if (paths.length > MAX_SINGLE_SYNCS && (await syncFileSystem(folder))) return
   for (const path of paths)
     await syncToDisk(path).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT') throw error
+      if (!GONE.includes(error.code ?? '')) throw error
     })
 }
 
