@@ -180,8 +180,20 @@ export const DEFAULT_TERMS = Object.freeze({
   phaseTimeoutMs: 60_000,
   retentionMs: 86_400_000
 })
-/** Longest time from Lease to Started. */
+/** Longest time from Lease to Started, without the time for large downloads. */
 export const MAX_PHASE_TIMEOUT_MS = 1_800_000
+/** The slowest download of an image or of data that the start waits for: 4 Mbit/s. */
+const SLOWEST_START_BYTES_PER_MS = 500
+const MAX_START_MS = 8 * 3_600_000
+/**
+ * How long the start waits for members that say that they still prepare. They may only claim that, and their units are not
+ * billed meanwhile. So the limit follows from sizes that all parties have agreed on.
+ */
+export function longestStartMs({ image, data = [] }: { image?: Sized | undefined; data?: readonly Sized[] }): number {
+  const bytes = data.reduce((sum, { sizeBytes }) => sum + sizeBytes, image?.sizeBytes ?? 0)
+  return Math.min(MAX_START_MS, MAX_PHASE_TIMEOUT_MS + bytes / SLOWEST_START_BYTES_PER_MS)
+}
+type Sized = { sizeBytes: number }
 /**
  * The least and the largest value that a provider accepts for each term. With longer ones a requester could block units
  * without being billed.

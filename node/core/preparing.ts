@@ -1,4 +1,6 @@
 /** What a provider prepares, for people. Some lines say themselves what it is. */
 export function preparingText(line: string): string {
-  return /^(fetching|installing|packing) /.test(line) ? line : `building the environment: ${line}`
+  return /^(fetching|installing|packing|unpacking|starting Ray) /.test(line)
+    ? line
+    : `building the environment: ${line}`
 }

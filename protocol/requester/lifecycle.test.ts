@@ -159,6 +159,17 @@ test('while the lead says that an environment is being made, the attempt is not 
   t.not(script.job().state, 'forming')
 })
 
+test('a large image gets more than half an hour, but a lead that only claims progress is given up', (t) => {
+  const image = { name: 'large', manifest: { sha256: 'a'.repeat(64), sizeBytes: 100 }, sizeBytes: 900e6 }
+  const script = new Script().offered(['p1'], { ...specOf(), image })
+  script.grant('p1')
+  script.lease('p1')
+  const beat = { type: 'heartbeat', job: JOB, attempt: 1, epoch: 7, count: 0, preparing: 'fetching large' } as const
+  let seconds = 0
+  for (; seconds < 7200 && script.job().state === 'forming'; seconds += 10) script.receive('p1', beat).pass(10_000)
+  t.is(Math.round(seconds / 60), 60, '30 min, and 30 more for 900 MB at 4 Mbit/s')
+})
+
 test('if the lead refuses the Commit, the attempt is over at once', (t) => {
   const script = new Script().offered(['p1'])
   script.grant('p1')

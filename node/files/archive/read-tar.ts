@@ -1,7 +1,7 @@
 /** Decompresses an archive and reads its entries one after the other, within limits. */
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
-import { constants, createZstdDecompress } from 'node:zlib'
+import { constants } from 'node:zlib'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { formatMib, WINDOW_LOG_MAX } from './limits.ts'
 import {
@@ -13,6 +13,7 @@ import {
   type TarHeader,
   type TarOverrides
 } from './tar-header.ts'
+import { decompressZstd } from './zstd.ts'
 
 /** Length of an empty archive: a tar stream ends with two blocks of zeros. */
 const END_BYTES = 2 * BLOCK_BYTES
@@ -35,7 +36,7 @@ export async function readTar(
   onEntry: (entry: TarEntry) => Promise<void> | void
 ): Promise<void> {
   const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }
-  const zstd = createZstdDecompress({ params, chunkSize: PIECE_BYTES })
+  const zstd = decompressZstd({ params, chunkSize: PIECE_BYTES })
   const read = async (source: AsyncIterable<Buffer>): Promise<void> =>
     await readEntries(source, maxUnpackedBytes, onEntry)
   try {

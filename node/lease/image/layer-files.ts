@@ -45,7 +45,8 @@ export function realPathIn(layers: readonly string[], path: string): string {
   return real
 }
 
-function highest(layers: readonly string[], path: string): { layer: string; found: Stats } | undefined {
+/** The highest layer that has something at an absolute path without links on the way. */
+export function highest(layers: readonly string[], path: string): { layer: string; found: Stats } | undefined {
   for (const layer of layers) {
     const found = find(layer, path.slice(1))
     // A character device marks a deleted file.

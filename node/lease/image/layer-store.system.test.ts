@@ -1,9 +1,13 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { randomBytes } from 'node:crypto'
+import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { rawTar } from '../../files/archive/_tar.ts'
+import { miniImage } from '../../files/images/_mini-image.ts'
+import { savedImages } from '../../files/images/file/_saved.ts'
+import { findTool } from '../../machine/privileged/host/command.ts'
 import { whyNot } from '../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../machine/privileged/_sandboxes.ts'
 import { LayerStore } from './layer-store.ts'
@@ -118,4 +122,101 @@ real(`${NEEDS} layers that no job uses make room for others, the least recently 
   const { store: reopened } = await newStore(10e6, dir)
   t.is(reopened.usedBytes, store.usedBytes)
   t.false(readdirSync(dir).includes('unpacking-x'))
+})
+
+/** A file with a packed layer. */
+const layerFile = (name: string, bytes: Buffer) => {
+  const file = join(sandboxes.newFolder(), 'layer')
+  writeFileSync(file, bytes)
+  return { name, file }
+}
+
+real(`${NEEDS} layers that arrive together share the room, and may unpack to any multiple of their size`, async (t) => {
+  const { store } = await newStore(300e6)
+  const large = [{ path: 'zeros', content: Buffer.alloc(280e6) }]
+  const folders = await Promise.all([
+    add(store, large, { ending: '.zst' }),
+    ...['a', 'b'].map(async (path) => await add(store, [{ path, content: path }]))
+  ])
+  t.is(lstatSync(join(folders[0], 'zeros')).size, 280e6)
+  await t.throwsAsync(add(store, [{ path: 'more', content: Buffer.alloc(30e6) }], { ending: '.zst' }), {
+    code: 'ERR_IMAGE_FULL'
+  })
+  t.is(readdirSync(store.folder).length, 3)
+})
+
+real(`${NEEDS} a layer is unpacked although an earlier attempt has left its folder`, async (t) => {
+  const { store, dir } = await newStore()
+  const { store: late } = await newStore(1e9, dir)
+  const folder = await add(store, [{ path: 'file', content: 'x' }])
+  t.is(await add(late, [{ path: 'file', content: 'x' }]), folder)
+})
+
+real(
+  `${NEEDS} all members of a gzip layer are unpacked, and a layer that breaks between two files is refused`,
+  async (t) => {
+    const { store } = await newStore()
+    const tar = rawTar(['a', 'b'].map((path) => ({ path, content: Buffer.alloc(10_240 - 512, path) })))
+    const parts = [tar.subarray(0, 10_240), tar.subarray(10_240)]
+    const key = await store.add(
+      'gz',
+      layerFile('0.tar.gz', Buffer.concat(parts.map((part) => gzipSync(part)))),
+      'job',
+      signal
+    )
+    t.deepEqual(readdirSync(join(store.folder, key)).toSorted(), ['a', 'b'])
+    const cut = Buffer.concat([zstdCompressSync(parts[0]!), zstdCompressSync(parts[1]!).subarray(0, 8)])
+    await t.throwsAsync(store.add('cut', layerFile('0.tar.zst', cut), 'job', signal), { code: 'ERR_IMAGE_BROKEN' })
+  }
+)
+
+const withSkopeo = findTool('skopeo') === undefined ? test.serial.skip : real
+withSkopeo(`${NEEDS} [needs skopeo] a zstd:chunked layer has the files that tar finds in the original`, async (t) => {
+  const dir = sandboxes.newFolder()
+  const tar = rawTar(Array.from({ length: 300 }, (_, at) => ({ path: `lib/${at}`, content: randomBytes(at * 40) })))
+  writeFileSync(join(dir, 'in.tar'), savedImages('old docker', [miniImage([tar], { packing: 'none' })], ['a:1']))
+  const packing = ['--format', 'oci', '--dest-compress', '--dest-compress-format', 'zstd:chunked']
+  execFileSync('skopeo', ['copy', '-q', '--insecure-policy', ...packing, 'docker-archive:in.tar', 'dir:out'], {
+    cwd: dir
+  })
+  const { layers } = JSON.parse(readFileSync(join(dir, 'out/manifest.json'), 'utf8')) as {
+    layers: [{ digest: string }]
+  }
+  const { store } = await newStore()
+  const file = join(dir, 'out', layers[0].digest.replace('sha256:', ''))
+  const key = await store.add('chunked', { name: '0.tar.zst', file }, 'job', signal)
+  execFileSync('tar', ['-x'], { cwd: dir, input: tar })
+  t.is(execFileSync('diff', ['-r', join(dir, 'lib'), join(store.folder, key, 'lib')], { encoding: 'utf8' }), '')
+})
+
+real(`${NEEDS} a hard link to a file of a lower layer has that file's content, in each image its own`, async (t) => {
+  const { store } = await newStore()
+  const odd = "usr/it's: \\ é"
+  const upper = layerFile(
+    'layers/001.tar',
+    rawTar([
+      { path: 'bin/one', type: '1', target: 'lib/tool' },
+      { path: 'bin/two', type: '1', target: 'bin/one' },
+      { path: `${odd} too`, type: '1', target: `./${odd}` },
+      { path: 'lib64', type: '1', target: 'lib' },
+      { path: 'usr/.wh.tool', content: '' }
+    ])
+  )
+  for (const content of ['first', 'second']) {
+    const lower = await add(store, [
+      { path: 'usr/tool', content, mode: 0o750 },
+      { path: odd, content: 'odd' },
+      { path: 'lib', type: '2', target: '/usr' }
+    ])
+    const key = await store.addAbove([Promise.resolve(basename(lower))], 'upper', upper, 'job', signal)
+    const at = (path: string): string => join(store.folder, key, path)
+    t.deepEqual([readFileSync(at('bin/two'), 'utf8'), readFileSync(at(`${odd} too`), 'utf8')], [content, 'odd'])
+    t.like(lstatSync(at('bin/one')), { nlink: 2, mode: 0o100750 })
+    t.is(readlinkSync(at('lib64')), '/usr')
+    t.true(lstatSync(at('usr/tool')).isCharacterDevice())
+  }
+  await t.throwsAsync(store.addAbove([], 'upper', upper, 'job', signal), {
+    code: 'ERR_IMAGE_BROKEN',
+    message: /hard link to \/lib\/tool, which is not a file of the image/
+  })
 })

@@ -7,6 +7,7 @@
  *     sizes/KEY         the size of a layer in bytes; its modification time is that of the last use
  */
 import { createHash, randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -18,6 +19,7 @@ import { readJson } from '../../core/text/json.ts'
 import { Queue } from '../../core/turns.ts'
 import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
+import { MissingTargets } from './hard-links.ts'
 import { type PackedLayer, type PackedPackages, unpackLayer } from './unpack.ts'
 
 /** Unpacking goes on for this long after its job has ended, because another attempt may follow. */
@@ -26,9 +28,9 @@ const LINGER_MS = 5_000
 const UNPACKED_AT_ONCE = 3
 /** The longest that a timer can have. A job has deadlines of its own. */
 const TURN_MS = 2 ** 31 - 1
-/** Layers usually unpack to less than this many times their size. */
+/** Packages usually unpack to less than this many times their size. */
 const USUAL_RATIO = 3
-/** No honest layer unpacks to more than this, unless it is small. */
+/** No honest packages unpack to more than this, unless they are small. */
 const MOST_RATIO = 20
 const LEAST_ROOM_BYTES = 256 * 2 ** 20
 const UNPACKING = 'unpacking-'
@@ -45,7 +47,6 @@ export interface StoredImage {
 interface Layer {
   sizeBytes: number
   usedAt: number
-  holders: Set<string>
 }
 
 export interface LayerStoreOptions {
@@ -64,8 +65,11 @@ export class LayerStore {
   readonly #unpacking = new SharedWork<void>(LINGER_MS)
   readonly #changes = new Queue()
   readonly #turns = new Semaphore(UNPACKED_AT_ONCE)
-  /** For layers that are being unpacked. */
-  #reservedBytes = 0
+  /** The keys that each holder uses or waits for. */
+  readonly #held = new Map<string, Set<string>>()
+  readonly #lastRuns = new Map<string, Promise<void>>()
+  /** What the layers that are being unpacked take so far. */
+  #arrivingBytes = 0
 
   constructor(options: LayerStoreOptions) {
     this.#options = options
@@ -102,7 +106,7 @@ export class LayerStore {
     for (const key of complete) {
       const file = join(dir, 'sizes', key)
       const [sizeBytes, { mtimeMs }] = await Promise.all([readFile(file, 'utf8').then(Number), stat(file)])
-      if (sizeBytes > 0) this.#layers.set(key, { sizeBytes, usedAt: mtimeMs, holders: new Set() })
+      if (sizeBytes > 0) this.#layers.set(key, { sizeBytes, usedAt: mtimeMs })
     }
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
@@ -131,9 +135,39 @@ export class LayerStore {
   ): Promise<string> {
     const key = createHash('sha256').update(content).digest().subarray(0, 12).toString('base64url')
     for (;;) {
+      signal.throwIfAborted()
       const isHere = await this.#changes.run(async () => await this.#hold(key, holder))
       if (isHere) return key
-      await this.#unpacking.join(key, async (ended) => await this.#unpack(key, layer, ended), signal)
+      const run = { isOwn: false }
+      const start = async (ended: AbortSignal): Promise<void> => {
+        run.isOwn = true
+        await this.#unpack(key, layer, ended)
+      }
+      await this.#unpacking.join(key, start, signal).catch((error: unknown) => {
+        // The run of another lease fails if that lease's files go with it.
+        if (run.isOwn) throw error
+      })
+    }
+  }
+
+  /**
+   * Like `add`, for a layer of an image. One with hard links to lower layers is unpacked again once those are here.
+   * @param below the keys of the lower layers, the lowest first
+   */
+  async addAbove(
+    below: ReadonlyArray<Promise<string>>,
+    content: string,
+    layer: PackedLayer,
+    holder: string,
+    signal: AbortSignal
+  ): Promise<string> {
+    try {
+      return await this.add(content, layer, holder, signal)
+    } catch (error) {
+      if (!(error instanceof MissingTargets)) throw error
+      const keys = await Promise.all(below)
+      const targets = { paths: error.targets, layers: keys.map((key) => join(this.folder, key)).toReversed() }
+      return await this.add([content, ...keys].join(' '), { ...layer, targets }, holder, signal)
     }
   }
 
@@ -146,8 +180,7 @@ export class LayerStore {
 
   async release(holder: string): Promise<void> {
     await this.#changes.run(async () => {
-      const used = [...this.#layers.values()].filter(({ holders }) => holders.delete(holder))
-      if (used.length > 0) await this.#makeRoom(0)
+      if (this.#held.delete(holder)) await this.#makeRoom(0)
     })
   }
 
@@ -159,69 +192,73 @@ export class LayerStore {
     return join(this.#options.dir, 'removed')
   }
 
+  /** Returns whether the layer is here. One that comes later is held too. */
   async #hold(key: string, holder: string): Promise<boolean> {
+    this.#held.set(holder, (this.#held.get(holder) ?? new Set<string>()).add(key))
     const layer = this.#layers.get(key)
     if (layer === undefined) return false
-    layer.holders.add(holder)
     layer.usedAt = Date.now()
     const at = new Date(layer.usedAt)
     await utimes(join(this.#options.dir, 'sizes', key), at, at).catch(() => {})
     return true
   }
 
+  /** A run that was given up may still be at work on the same folder, so this waits for it. */
   async #unpack(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
-    // Packages are unpacked as they arrive, and would keep a turn for as long as a slow line takes.
-    if (!('file' in layer)) return await this.#unpackNow(key, layer, signal)
-    if (!(await this.#turns.acquire(1, TURN_MS, signal))) throw signal.reason
-    try {
-      await this.#unpackNow(key, layer, signal)
-    } finally {
-      this.#turns.release()
-    }
+    const run = Promise.allSettled([this.#lastRuns.get(key)]).then(async () => {
+      if (this.#layers.has(key)) return
+      // Packages are unpacked as they arrive, and would keep a turn for as long as a slow line takes.
+      if (!('file' in layer)) return await this.#unpackNow(key, layer, signal)
+      if (!(await this.#turns.acquire(1, TURN_MS, signal))) throw signal.reason
+      await this.#unpackNow(key, layer, signal).finally(() => this.#turns.release())
+    })
+    this.#lastRuns.set(key, run)
+    await run.finally(() => this.#lastRuns.get(key) === run && this.#lastRuns.delete(key))
   }
 
+  /** Takes room piece by piece, since nobody knows to how much a layer unpacks. */
   async #unpackNow(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
     const { dir, privileged } = this.#options
-    const packedBytes = 'file' in layer ? (await stat(layer.file)).size : layer.sizeBytes
-    const maxBytes = await this.#changes.run(async () => await this.#reserve(packedBytes))
-    let sizeBytes: number
-    try {
-      sizeBytes = await unpackLayer(layer, {
-        privileged,
-        folder: join(dir, `${UNPACKING}${randomUUID()}`),
-        target: join(this.folder, key),
-        maxBytes,
-        signal
+    const target = join(this.folder, key)
+    let claimedBytes = 0
+    const claim = async (bytes: number): Promise<boolean> =>
+      await this.#changes.run(async () => {
+        if ((await this.#makeRoom(bytes)) < bytes) return false
+        claimedBytes += bytes
+        this.#arrivingBytes += bytes
+        return true
       })
-    } finally {
-      this.#reservedBytes -= maxBytes
-    }
-    await this.#changes.run(async () => {
+    try {
+      let { maxBytes } = this.#options
+      if (!('file' in layer)) {
+        // Their program counts by itself, so they get their room ahead.
+        const usualBytes = USUAL_RATIO * layer.sizeBytes
+        const leftBytes = await this.#changes.run(async () => await this.#makeRoom(usualBytes))
+        maxBytes = Math.max(0, Math.min(leftBytes, Math.max(LEAST_ROOM_BYTES, MOST_RATIO * layer.sizeBytes)))
+        await claim(Math.min(usualBytes, maxBytes))
+      }
+      // A run that failed at its very end has left its folder.
+      if (existsSync(target)) await removeFolder(target, this.#trash)
+      const folder = join(dir, `${UNPACKING}${randomUUID()}`)
+      const sizeBytes = await unpackLayer(layer, { privileged, folder, target, maxBytes, claim, signal })
       await replaceFile(join(dir, 'sizes', key), String(sizeBytes))
-      this.#layers.set(key, { sizeBytes, usedAt: Date.now(), holders: new Set() })
-    })
+      this.#layers.set(key, { sizeBytes, usedAt: Date.now() })
+    } finally {
+      this.#arrivingBytes -= claimedBytes
+    }
   }
 
-  /** Reserves room for a new layer, so that several at a time do not fill the disk together. Returns how much. */
-  async #reserve(packedBytes: number): Promise<number> {
-    const leftBytes = await this.#makeRoom(USUAL_RATIO * packedBytes)
-    const bytes = Math.max(0, Math.min(leftBytes, Math.max(LEAST_ROOM_BYTES, MOST_RATIO * packedBytes)))
-    this.#reservedBytes += bytes
-    return bytes
-  }
-
-  /** Removes layers that nobody uses until there is room for a new one. Returns the room that is left. */
+  /** Removes layers that nobody uses until there is room for so many more bytes. Returns the room that is left. */
   async #makeRoom(newBytes: number): Promise<number> {
     const { dir, maxBytes } = this.#options
-    const leftBytes = async (): Promise<number> =>
-      Math.min(maxBytes - this.usedBytes, await usableBytes(dir)) - this.#reservedBytes
-    const idle = [...this.#layers].filter(([, { holders }]) => holders.size === 0)
-    idle.sort(([, a], [, b]) => a.usedAt - b.usedAt)
-    for (const [key] of idle) {
-      if ((await leftBytes()) >= newBytes) break
-      await this.#remove(key)
+    for (;;) {
+      const leftBytes = Math.min(await usableBytes(dir), maxBytes - this.usedBytes - this.#arrivingBytes)
+      if (leftBytes >= newBytes) return leftBytes
+      const held = new Set([...this.#held.values()].flatMap((keys) => [...keys]))
+      const [oldest] = [...this.#layers].filter(([key]) => !held.has(key)).sort(([, a], [, b]) => a.usedAt - b.usedAt)
+      if (oldest === undefined) return leftBytes
+      await this.#remove(oldest[0])
     }
-    return await leftBytes()
   }
 
   async #remove(key: string): Promise<void> {

@@ -7,9 +7,12 @@ import { join } from 'node:path'
 import { Duplex, PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { createGunzip } from 'node:zlib'
+import { decompressZstd } from '../../files/archive/zstd.ts'
+import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
+import { type LinkTargets, MissingTargets, offerTargets } from './hard-links.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 const OF_LAYER = readFileSync(new URL('unpack.py', import.meta.url), 'utf8')
@@ -21,11 +24,14 @@ const LIMITS = { memoryMib: 1024, cpus: 2, pids: 32, shmMib: 1, tmpMib: 0 }
 /** Node's usual pieces of 16 and 64 KiB take several times as long. */
 const PIECE_BYTES = 512 * 1024
 
+/** Unpacking is given up if it gets no further for this long. */
+const STANDSTILL_MS = 10 * 60_000
+
 /** How a layer is packed, by the ending of its name. */
 const PACKINGS: Readonly<Record<string, () => NodeJS.ReadWriteStream>> = {
   '.tar': () => new PassThrough(),
   '.tar.gz': () => createGunzip({ chunkSize: PIECE_BYTES }),
-  '.tar.zst': () => createZstdDecompress({ chunkSize: PIECE_BYTES })
+  '.tar.zst': () => Duplex.from(decompressZstd({ chunkSize: PIECE_BYTES }))
 }
 
 export interface PackedLayer {
@@ -33,6 +39,8 @@ export interface PackedLayer {
   name: string
   /** Host file with it. */
   file: string
+  /** What `MissingTargets` asked for. */
+  targets?: LinkTargets
 }
 
 /** Packages that become one layer for the system of a provider. */
@@ -52,27 +60,47 @@ export interface Unpacking {
   target: string
   /** The most that it may take. */
   maxBytes: number
+  /** Asks for room before each piece of a layer is written. Resolves with false if there is none. */
+  claim?: (bytes: number) => Promise<boolean>
   signal: AbortSignal
 }
 
 /**
  * Unpacks a layer as a user without rights, in a sandbox without network. Returns its size.
- * @throws ImageUseError `broken`, or `full` if it is larger than allowed
+ * @throws ImageUseError `broken`, or `full` if it is larger than allowed; MissingTargets
  */
 export async function unpackLayer(
   layer: PackedLayer | PackedPackages,
-  { privileged, folder, target, maxBytes, signal }: Unpacking
+  { privileged, folder, target, maxBytes, claim, signal: wanted }: Unpacking
 ): Promise<number> {
   const { name } = layer
   if (privileged.build === undefined || privileged.adopt === undefined)
     throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot unpack images')
-  const { program, input, sizeOf } = 'file' in layer ? layerInput(layer, maxBytes) : packagesInput(layer, maxBytes)
+  const stalled = new AbortController()
+  const signal = AbortSignal.any([wanted, stalled.signal])
+  const stall = `${name} made no progress for ${STANDSTILL_MS / 60_000} min while it was unpacked`
+  using standstill = new AwakeTimer(
+    () => stalled.abort(new ImageUseError(ImageUseErrorCode.failed, stall)),
+    STANDSTILL_MS
+  )
+  // Packages wait for their download, which has deadlines of its own.
+  if (!('file' in layer)) standstill.clear()
+  let bytes = 0
+  // A small layer can unpack to more than any disk.
+  const count = async (more: number): Promise<void> => {
+    if (bytes + more > maxBytes) throw tooLarge(name, maxBytes)
+    if ((await claim?.(more)) === false) throw tooLarge(name, bytes)
+    bytes += more
+    standstill.refresh()
+  }
   const build = randomBytes(5).toString('hex')
   const log = `${folder}.log`
   await mkdir(folder, { recursive: true, mode: 0o700 })
   // The program may have all its input, and still be busy with it.
   using _ = addAbortListener(signal, () => void privileged.destroy(build).catch(() => {}))
   try {
+    if ('file' in layer && layer.targets !== undefined) await offerTargets(layer.targets, folder, count)
+    const { program, input } = 'file' in layer ? layerInput(layer, count) : packagesInput(layer, maxBytes)
     const child = await privileged.build({
       name: build,
       limits: LIMITS,
@@ -86,13 +114,20 @@ export async function unpackLayer(
     const said = text(child.stdout as Readable)
     const fed = pipeline([...input, child.stdin], { signal }).catch((error: Error) => error)
     const [problem, { code }, output] = await Promise.all([fed, child.exited, said])
+    standstill.clear()
     signal.throwIfAborted()
     if (problem instanceof ImageUseError) throw problem
     if (output.trim() === 'full') throw tooLarge(name, maxBytes)
-    if (code !== 0 || output.trim() === '') {
+    // To tar, a stream that breaks between two files looks complete.
+    if (code !== 0 || output.trim() === '' || ('file' in layer && problem !== undefined)) {
       const reason = (await readFile(log, 'utf8')).trim().split('\n').at(-1) || (problem?.message ?? `exit ${code}`)
-      throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: ${reason}`)
+      const isFull = /(No space left on device|Disk quota exceeded)$/.test(reason)
+      throw new ImageUseError(
+        isFull ? ImageUseErrorCode.full : ImageUseErrorCode.broken,
+        `${name} cannot be unpacked: ${reason}`
+      )
     }
+    if (output.startsWith('[')) throw new MissingTargets(name, (JSON.parse(output) as unknown[]).map(String))
     await privileged.destroy(build)
     const made = join(folder, 'layer')
     // A stranger's file may have got hold of the program. A link would lead root to files of this host.
@@ -100,7 +135,7 @@ export async function unpackLayer(
       throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it produced no directory`)
     await privileged.adopt(made)
     await moveIntoPlace(made, target)
-    return sizeOf(output)
+    return 'file' in layer ? bytes : Number(output)
   } finally {
     await privileged.destroy(build)
     await Promise.all([folder, log].map(async (path) => await rm(path, { recursive: true, force: true })))
@@ -112,25 +147,20 @@ interface Input {
   program: string[]
   /** What passes its bytes on, from first to last. */
   input: Array<Readable | NodeJS.ReadWriteStream>
-  /** The size of what it has made. */
-  sizeOf: (output: string) => number
 }
 
-function layerInput({ name, file }: PackedLayer, maxBytes: number): Input {
+function layerInput({ name, file }: PackedLayer, count: (bytes: number) => Promise<void>): Input {
   const [ending = ''] = /\.tar(\.\w+)?$/.exec(name) ?? []
   const unpacked = PACKINGS[ending]
   if (unpacked === undefined) throw new ImageUseError(ImageUseErrorCode.broken, `this host cannot unpack ${name}`)
-  let bytes = 0
-  // A small layer can unpack to more than any disk.
-  const count = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const counted = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const part of parts) {
-      bytes += part.length
-      if (bytes > maxBytes) throw tooLarge(name, maxBytes)
+      await count(part.length)
       yield part
     }
   }
-  const input = [createReadStream(file, { highWaterMark: PIECE_BYTES }), unpacked(), Duplex.from(count)]
-  return { program: [OF_LAYER], input, sizeOf: () => bytes }
+  const input = [createReadStream(file, { highWaterMark: PIECE_BYTES }), unpacked(), Duplex.from(counted)]
+  return { program: [OF_LAYER], input }
 }
 
 /** The program counts itself, since Node cannot unpack them. */
@@ -142,7 +172,7 @@ function packagesInput({ files }: PackedPackages, maxBytes: number): Input {
     }
   }
   const input = [Readable.from(packages(), { objectMode: false })]
-  return { program: [OF_PACKAGES, String(maxBytes)], input, sizeOf: Number }
+  return { program: [OF_PACKAGES, String(maxBytes)], input }
 }
 
 function tooLarge(name: string, maxBytes: number): ImageUseError {

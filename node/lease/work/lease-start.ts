@@ -2,6 +2,7 @@
 import type { Effect } from '../../../protocol/machine.ts'
 import { canWaitForRay } from '../runtime/driver.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
+import { whileSaying } from './parts/reports.ts'
 
 export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>
@@ -52,6 +53,7 @@ export class LeaseStart {
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
     this.#isAheadOfRay = this.#mayStartAhead(env)
+    let waitsOnlyForRay = false
     const others = (): Array<Promise<void>> => {
       void this.#startProgramAhead(steps.work).catch(() => {})
       const door = this.#openDoor(token)
@@ -66,6 +68,7 @@ export class LeaseStart {
           () => this.#ready(),
           () => {}
         )
+      void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
     const workerAhead = !parts.environment.mayReplaceRayPackages
@@ -73,7 +76,15 @@ export class LeaseStart {
     // Without Ray there is nothing that has to wait for the image, but for the program.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
     const start = { role: effect.role, token, env: { ...env, ...identity }, image, ...ahead }
-    await parts.reports.timeStep('ray', async () => await parts.ray.start(start, others))
+    // Ray starts after its image, which may have used up the time for the start. It has a deadline of its own.
+    const say = (): void => {
+      if (image !== undefined && waitsOnlyForRay)
+        parts.reports.send({ type: 'preparing', line: 'starting Ray in the image' })
+    }
+    await parts.reports.timeStep(
+      'ray',
+      async () => await whileSaying(say, async () => await parts.ray.start(start, others))
+    )
     this.#ready()
   }
 
@@ -119,10 +130,10 @@ export class LeaseStart {
     parts.data?.addMembers(others, () => parts.door.headers)
   }
 
-  /** What the environment says about its progress comes first. */
+  /** What the environment and the image say about their progress comes first. */
   async #dataReady(): Promise<void> {
-    const { environment, data, reports } = this.#options.parts
-    await environment.ready
+    const { environment, image, data, reports } = this.#options.parts
+    await Promise.all([environment.ready, image.settings(), image.packages()])
     await data?.ready((line) => reports.send({ type: 'preparing', line }))
   }
 }

@@ -1,4 +1,5 @@
 import test from 'ava'
+import type { Commit } from '../../messages/messages.ts'
 import { JOB, peers } from '../_fixtures.ts'
 import { Net, programExits } from '../_net.ts'
 
@@ -6,10 +7,10 @@ const [a, b, c] = peers as [string, string, string]
 const lease = `${JOB}/1`
 
 /** A gang in which one member, neither head nor lead, has not made its environment yet. */
-function waitingGang(): { net: Net; prepare: (seconds: number) => void; epoch: number } {
+function waitingGang(fields: Partial<Commit> = {}): { net: Net; prepare: (seconds: number) => void; epoch: number } {
   const net = new Net(3)
   net.withhold = (effect, node) => effect.type === 'startWork' && node === c
-  net.form()
+  net.form(undefined, {}, fields)
   const epoch = net.node(c).row()?.epoch ?? 0
   const prepare = (seconds: number): void => {
     for (let at = 0; at < seconds; at += 5)
@@ -42,6 +43,15 @@ test('a member that no longer makes its environment is waited for no longer', (t
 test('nobody can hold the units of others for ever by saying that it makes an environment', (t) => {
   const { net, prepare } = waitingGang()
   prepare(1_790)
+  t.is(net.node(a).row()?.phase, 'leased')
+  prepare(60)
+  t.is(net.node(a).row()?.phase, 'ended')
+})
+
+test('members wait longer for a large download, as long as it takes at 4 Mbit/s', (t) => {
+  const data = [{ name: 'model', manifest: { sha256: 'a'.repeat(64), sizeBytes: 100 }, sizeBytes: 150e6 }]
+  const { net, prepare } = waitingGang({ data })
+  prepare(2_090)
   t.is(net.node(a).row()?.phase, 'leased')
   prepare(60)
   t.is(net.node(a).row()?.phase, 'ended')

@@ -2,7 +2,7 @@
  * The start of an attempt waits for members that make an environment, also beyond the phase timeout (README, section
  * 8.1), and its result for those that pack a large output. They say so in their heartbeats, and the lead passes it on.
  */
-import { PACKING_MS, PREPARING_FRESH_MS, TERMS_BOUNDS } from '../../limits.ts'
+import { longestStartMs, PACKING_MS, PREPARING_FRESH_MS } from '../../limits.ts'
 import type { Heartbeat } from '../../messages/messages.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import type { Gang, LeaseRow, Preparing } from '../state.ts'
@@ -32,8 +32,7 @@ export function notePreparing(turn: Turn, row: LeaseRow, { preparing }: Heartbea
 /** Whether the phase timeout has to wait. Not for ever, because these units are not billed. */
 export function waitsForPreparation(turn: Turn, row: LeaseRow): boolean {
   const { preparing, othersPreparing } = turn.member(row.lease)
-  const [, mostMs] = TERMS_BOUNDS.phaseTimeoutMs
-  const isWithinBounds = turn.at.monoMs - row.sinceMono < mostMs
+  const isWithinBounds = turn.at.monoMs - row.sinceMono < longestStartMs(row.commit ?? {})
   return isWithinBounds && (isFresh(turn, preparing) || isFresh(turn, othersPreparing))
 }
 

@@ -1,5 +1,5 @@
 /** The Commit: from the holds of a gang to its leases. */
-import { MAX_PHASE_TIMEOUT_MS, PREPARING_FRESH_MS } from '../../limits.ts'
+import { longestStartMs, PREPARING_FRESH_MS } from '../../limits.ts'
 import type {
   Commit,
   JobId,
@@ -96,7 +96,7 @@ export function onCommitTimeout(turn: Turn, job: Job): void {
 export function onFormingTimeout(turn: Turn, job: Job): void {
   const { preparing, enteredMonoMs } = turn.live(job.job)
   const isPreparing = preparing !== undefined && turn.at.monoMs - preparing.monoMs < PREPARING_FRESH_MS
-  if (isPreparing && turn.at.monoMs - enteredMonoMs < MAX_PHASE_TIMEOUT_MS)
+  if (isPreparing && turn.at.monoMs - enteredMonoMs < longestStartMs(job.spec))
     return turn.timer(PREPARING_FRESH_MS, job.job, 'phase')
   const outcome = outcomeOf(EndCause.notStarted, 'the gang did not start within its phase timeout')
   failAttempt(turn, job.job, { outcome, soft: [], hard: [], counted: true, settled: false })

@@ -5,10 +5,11 @@
 import { type BigIntStats, createReadStream, createWriteStream } from 'node:fs'
 import { lstat, open, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Readable, Transform } from 'node:stream'
+import { Duplex, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { createGunzip } from 'node:zlib'
 import { SwarmError } from '../../../../protocol/errors.ts'
+import { decompressZstd, ZSTD_START } from '../../archive/zstd.ts'
 import { buildManifest } from '../../blob/chunker.ts'
 import { BlobError, BlobErrorCode } from '../../blob/errors.ts'
 import { asDiskError } from '../../blob/file-io.ts'
@@ -19,11 +20,11 @@ import type { LocalImage, StoredImages } from '../stored-images.ts'
 import { INDEX, listTar, type PlaceOf, readSavedImage } from './saved-image.ts'
 
 /** How archives are packed, by their first bytes. Node unpacks the first two. */
-const PACKED: Array<{ magic: string; unpack: (() => Transform) | string }> = [
-  { magic: '1f8b', unpack: createGunzip },
-  { magic: '28b52ffd', unpack: createZstdDecompress },
-  { magic: 'fd377a58', unpack: 'xz -dk' },
-  { magic: '425a68', unpack: 'bzip2 -dk' }
+const PACKED: Array<{ magic: RegExp; unpack: (() => Duplex) | string }> = [
+  { magic: /^1f8b/, unpack: createGunzip },
+  { magic: ZSTD_START, unpack: () => Duplex.from(decompressZstd()) },
+  { magic: /^fd377a58/, unpack: 'xz -dk' },
+  { magic: /^425a68/, unpack: 'bzip2 -dk' }
 ]
 
 /**
@@ -112,11 +113,11 @@ async function statOf(path: string): Promise<BigIntStats> {
   })
 }
 
-async function packingOf(path: string): Promise<(() => Transform) | undefined> {
+async function packingOf(path: string): Promise<(() => Duplex) | undefined> {
   await using handle = await open(path)
   const { buffer, bytesRead } = await handle.read(Buffer.alloc(4), 0, 4, 0)
   if (bytesRead === 0) throw new Error('it is empty')
-  const unpack = PACKED.find(({ magic }) => buffer.toString('hex').startsWith(magic))?.unpack
+  const unpack = PACKED.find(({ magic }) => magic.test(buffer.toString('hex')))?.unpack
   if (typeof unpack === 'string') throw new Error(`decompress it first with \`${unpack} ${path}\``)
   return unpack
 }

@@ -5,6 +5,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { posix } from 'node:path'
 import * as z from 'zod'
+import { ZSTD_START } from '../../archive/zstd.ts'
 import { valueIn } from '../../../core/text/json.ts'
 import {
   BLOCK_BYTES,
@@ -105,7 +106,7 @@ async function withEndings({
     await using handle = await open(place.file)
     const start = await readExactly(handle, place.start, Math.min(4, place.sizeBytes))
     const magic = Buffer.from(start ?? []).toString('hex')
-    const ending: LayerEnding = magic.startsWith('1f8b') ? 'tar.gz' : magic === '28b52ffd' ? 'tar.zst' : 'tar'
+    const ending: LayerEnding = magic.startsWith('1f8b') ? 'tar.gz' : ZSTD_START.test(magic) ? 'tar.zst' : 'tar'
     return { ...place, ending }
   })
   return { ...image, layers: await Promise.all(known) }

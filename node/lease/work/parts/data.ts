@@ -169,8 +169,9 @@ export class LeaseData {
    * @param say called every few seconds with what has arrived, so that the attempt waits
    */
   async ready(say: (line: string) => void): Promise<void> {
-    const tell = (): void => say(this.#sets.map(arrivedText).join(', '))
-    await whileSaying(tell, async () => await Promise.all(this.#sets.map(async (set) => await set.whenReady())))
+    const sets = this.#sets.filter((set) => set !== this.#image)
+    const tell = (): void => say(sets.map(arrivedText).join(', '))
+    await whileSaying(tell, async () => await Promise.all(sets.map(async (set) => await set.whenReady())))
   }
 
   /** The progress of each data set. */
@@ -228,7 +229,7 @@ export class LeaseData {
   }
 }
 
-function arrivedText(set: ArrivingSet): string {
+export function arrivedText(set: ArrivingSet): string {
   const { name, haveBytes, sizeBytes } = set.progress()
   const { waitsFor } = set
   const percent = sizeBytes === 0 ? 100 : Math.floor((100 * haveBytes) / sizeBytes)

@@ -53,10 +53,12 @@ const run = async (tars: Buffer[], { config = {}, architecture = 'amd64', comman
       ({
         manifest: async () => manifest,
         whenComplete: async () => {},
+        haveBytes: () => 0,
         path: (file: number) => join(folder, String(file))
       }) as never,
     sandbox: async () => {},
     work: async () => {},
+    onPreparing: () => {},
     gpuCount: gpus,
     signal: new AbortController().signal,
     timeStep: async (_, work) => await work()

@@ -16,14 +16,16 @@ import { hiddenByUpload, layOut } from '../../image/own-files.ts'
 import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { Inside } from '../../sandbox/spec.ts'
+import { arrivedText } from './data.ts'
 import type { LeaseContext } from './parts.ts'
+import { whileSaying } from './reports.ts'
 
 /** The name of the image's own settings among its files. All others are layers. */
 const SETTINGS = 'config.json'
 
 /** What `LeaseImage` needs. */
 export interface LeaseImageOptions
-  extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep'> {
+  extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
   privileged: Pick<Privileged, 'attachImage' | 'attachPackages' | 'exec'>
   /** Absent on a host that keeps none. */
   layers: LayerStore | undefined
@@ -45,6 +47,9 @@ export class LeaseImage {
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
   #workdir: string | undefined
+  #arriving: ArrivingSet | undefined
+  /** How far the unpacking is, for people. */
+  #unpacking = 'unpacking system packages'
 
   constructor(options: LeaseImageOptions) {
     this.#options = options
@@ -84,7 +89,7 @@ export class LeaseImage {
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
       (await layers.find(asked.manifest.sha256, lease)) ??
-      (await timeStep('image', () => this.#fetchImage(layers, asked)))
+      (await timeStep('image', () => whileSaying(this.#say, () => this.#fetchImage(layers, asked))))
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: own, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
@@ -122,12 +127,20 @@ export class LeaseImage {
     const config = await readFile(set.path(at) ?? '', 'utf8')
     // Another provider may have the right processor, and nothing more has to arrive to know it.
     readSettings(config, [])
-    const keys = files.map(async ({ path: name }, file) => {
-      if (file === at) return []
+    const keys: Array<Promise<string>> = []
+    let done = 0
+    const tell = (): void => void (this.#unpacking = `unpacking the image: ${done} of ${files.length - 1} layers`)
+    const add = async (name: string, file: number, below: typeof keys): Promise<string> => {
       await set.whenComplete(file)
-      return await layers.add(contentOf({ files, chunks }, file), { name, file: set.path(file) ?? '' }, lease, signal)
-    })
-    const stored = { layers: (await Promise.all(keys)).flat(), config }
+      const layer = { name, file: set.path(file) ?? '' }
+      const key = await layers.addAbove(below, contentOf({ files, chunks }, file), layer, lease, signal)
+      done++
+      tell()
+      return key
+    }
+    tell()
+    for (const [file, { path }] of files.entries()) if (file !== at) keys.push(add(path, file, [...keys]))
+    const stored = { layers: await Promise.all(keys), config }
     await layers.save(digest, stored)
     return stored
   }
@@ -140,7 +153,7 @@ export class LeaseImage {
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot install system packages')
     const [layer = ''] =
       (await layers.find(packages.manifest.sha256, lease))?.layers ??
-      (await timeStep('packages', async () => await this.#fetchPackages(layers, packages)))
+      (await timeStep('packages', () => whileSaying(this.#say, () => this.#fetchPackages(layers, packages))))
     await sandbox()
     signal.throwIfAborted()
     await privileged.attachPackages(name, { store: layers.folder, layer })
@@ -163,10 +176,18 @@ export class LeaseImage {
     return [key]
   }
 
+  /** The start waits while this is said. A download or an unpacking that stands still fails by itself. */
+  readonly #say = (): void => {
+    const set = this.#arriving
+    const isFetching = set !== undefined && set.haveBytes() < set.sizeBytes
+    this.#options.onPreparing(isFetching ? arrivedText(set) : this.#unpacking)
+  }
+
   #fetch(wanted: Dataset): ArrivingSet {
     const set = this.#options.fetch(wanted)
     if (set === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not download images or system packages')
+    this.#arriving = set
     return set
   }
 
