@@ -5,7 +5,7 @@
 import type { Effect, Report } from '../machine.ts'
 import type { Commit, Message, MessageType, PeerId, Terms } from '../messages/messages.ts'
 import { Bench } from './_bench.ts'
-import { awardOf, commitOf, named, peers, REQUESTER, SETTINGS, signedBy, TERMS } from './_fixtures.ts'
+import { awardOf, commitOf, named, NEEDS, peers, REQUESTER, SETTINGS, signedBy, TERMS } from './_fixtures.ts'
 
 interface Sent {
   from: PeerId
@@ -52,7 +52,8 @@ export class Net {
    * first, the lead second.
    */
   form(order: PeerId[] = [...this.nodes.keys()], terms: Partial<Terms> = {}, fields: Partial<Commit> = {}): Commit {
-    for (const peer of order) this.say(peer, awardOf(this.named))
+    const dataBytes = (fields.data ?? []).reduce((sum, { sizeBytes }) => sum + sizeBytes, NEEDS.dataBytes)
+    for (const peer of order) this.say(peer, awardOf({ ...this.named, needs: { ...NEEDS, dataBytes } }))
     const grants = order.map((peer) => signedBy(peer, this.last('leaseGrant', peer)))
     const commit = commitOf(grants, { ...this.named, terms: { ...TERMS, ...terms }, ...fields })
     for (const peer of order) this.say(peer, commit)
