@@ -1,6 +1,7 @@
 /** Finds a Python for the managed environment. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { HELPER_MS } from '../../machine/privileged/host/awake.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { LOCKED_PYTHONS } from './python-lock.ts'
 import { OLDEST_PYTHON } from './versions.ts'
@@ -67,7 +68,7 @@ print(json.dumps({
 
 /** Runs a script, which prints JSON, with the packages of this Python. */
 export async function askPython<T>(python: string, script: string, ...args: string[]): Promise<T> {
-  const { stdout } = await run(python, ['-I', '-c', script, ...args], { timeout: 30_000 })
+  const { stdout } = await run(python, ['-I', '-c', script, ...args], { timeout: HELPER_MS })
   return JSON.parse(stdout) as T
 }
 

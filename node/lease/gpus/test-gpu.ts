@@ -4,6 +4,7 @@
  */
 import { readFile } from 'node:fs/promises'
 import { aborted } from 'node:util'
+import { HELPER_MS } from '../../machine/privileged/host/awake.ts'
 import { fieldsIn } from '../../core/text/json.ts'
 import { within } from '../../core/waiting.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
@@ -28,7 +29,7 @@ export interface GpuVerdict {
  * A healthy card needs a second, and some seconds more if the driver has to wake it first (without persistence mode).
  * Nobody waits for a test, so a slow machine gets time.
  */
-const LIMIT_MS = 30_000
+const LIMIT_MS = HELPER_MS
 
 /** A line of `units.py`: the step that begins, or the result. */
 interface Line {

@@ -68,8 +68,8 @@ export class LayerStore {
   /** The keys that each holder uses or waits for. */
   readonly #held = new Map<string, Set<string>>()
   readonly #lastRuns = new Map<string, Promise<void>>()
-  /** What the layers that are being unpacked take so far. */
-  #arrivingBytes = 0
+  /** What each layer that is being unpacked takes so far. */
+  readonly #arriving = new Set<{ bytes: number }>()
 
   constructor(options: LayerStoreOptions) {
     this.#options = options
@@ -188,6 +188,10 @@ export class LayerStore {
     await this.#unpacking.settle()
   }
 
+  get #arrivingBytes(): number {
+    return [...this.#arriving].reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
   get #trash(): string {
     return join(this.#options.dir, 'removed')
   }
@@ -220,12 +224,12 @@ export class LayerStore {
   async #unpackNow(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
     const { dir, privileged } = this.#options
     const target = join(this.folder, key)
-    let claimedBytes = 0
+    const claimed = { bytes: 0 }
+    this.#arriving.add(claimed)
     const claim = async (bytes: number): Promise<boolean> =>
       await this.#changes.run(async () => {
         if ((await this.#makeRoom(bytes)) < bytes) return false
-        claimedBytes += bytes
-        this.#arrivingBytes += bytes
+        claimed.bytes += bytes
         return true
       })
     try {
@@ -244,7 +248,7 @@ export class LayerStore {
       await replaceFile(join(dir, 'sizes', key), String(sizeBytes))
       this.#layers.set(key, { sizeBytes, usedAt: Date.now() })
     } finally {
-      this.#arrivingBytes -= claimedBytes
+      this.#arriving.delete(claimed)
     }
   }
 

@@ -30,10 +30,15 @@ interface Kind {
   command: string[]
   gpus?: number
   hasFiles?: boolean
+  /** The layers arrive only once the lease has reported that they are on their way. */
+  onPreparing?: (line: string) => void
 }
 
 /** Runs a command in an image of these layers, and resolves with what it printed. */
-const run = async (tars: Buffer[], { config = {}, architecture = 'amd64', command, gpus = 0, hasFiles }: Kind) => {
+const run = async (
+  tars: Buffer[],
+  { config = {}, architecture = 'amd64', command, gpus = 0, hasFiles, onPreparing }: Kind
+) => {
   const { name, spec } = await sandboxes.create()
   const folder = sandboxes.newFolder()
   const settings = JSON.stringify({ os: 'linux', architecture, config })
@@ -46,19 +51,26 @@ const run = async (tars: Buffer[], { config = {}, architecture = 'amd64', comman
     chunks,
     files: paths.map((path, firstChunk) => ({ path, firstChunk, chunkCount: 1 }))
   }
+  const reported = Promise.withResolvers<void>()
+  if (onPreparing === undefined) reported.resolve()
   const image = new LeaseImage({
     ...{ lease: name, name, privileged, layers, workDir: hasFiles === false ? sandboxes.newFolder() : spec.workDir },
     info: () => ({ requester: 'asker', driver: 'me', command, image: { manifest: { sha256: name } } }) as never,
     fetch: () =>
       ({
         manifest: async () => manifest,
-        whenComplete: async () => {},
-        haveBytes: () => 0,
+        whenComplete: async () => await reported.promise,
+        sizeBytes: 4e9,
+        haveBytes: () => 1e9,
+        progress: () => ({ name: 'tool:1', sizeBytes: 4e9, haveBytes: 1e9 }),
         path: (file: number) => join(folder, String(file))
       }) as never,
     sandbox: async () => {},
     work: async () => {},
-    onPreparing: () => {},
+    onPreparing: (line) => {
+      onPreparing?.(line)
+      reported.resolve()
+    },
     gpuCount: gpus,
     signal: new AbortController().signal,
     timeStep: async (_, work) => await work()
@@ -104,6 +116,19 @@ real(`${NEEDS} Python at another place, and hundreds of names for one program as
   const { output } = await run([system(), moved, tools], { config, command })
   t.is(output, '/opt/conda/bin/python3\nI am tool-299\n')
 })
+
+real(
+  `${NEEDS} a slow download is reported, so that the start waits, and a hard link may lead into a lower layer`,
+  async (t) => {
+    const lines: string[] = []
+    const tars = [system(), layerOf({ first: 'below' }), layerOf({ second: { type: '1', target: 'first' } })]
+    const command = ['python3', '-c', 'print(open("/second").read())']
+    // The lease's own timer does not keep a process alive.
+    using _ = setInterval(() => {}, 1000)
+    const { output } = await run(tars, { command, onPreparing: (line) => lines.push(line) })
+    t.deepEqual([output, lines[0]], ['below\n', 'fetching tool:1: 25 % of 4.0 GB'])
+  }
+)
 
 const MUSL = '/lib/ld-musl-x86_64.so.1'
 const ofMusl = existsSync(MUSL) ? real : test.serial.skip

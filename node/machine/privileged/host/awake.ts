@@ -24,14 +24,16 @@ export class AwakeTimer implements Disposable {
     this.#wait(ms)
   }
 
-  /** Begins to count again. */
+  /** Begins to count again, unless it was cleared. */
   refresh(): void {
+    if (this.#timer === undefined) return
     this.clear()
     this.#wait(this.#ms)
   }
 
   clear(): void {
     clearTimeout(this.#timer)
+    this.#timer = undefined
   }
 
   [Symbol.dispose](): void {

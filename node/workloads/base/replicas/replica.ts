@@ -268,16 +268,18 @@ export class Replica {
 
   async #watch(): Promise<void> {
     const { now, plan } = this.#options
-    for (let answeredAt = now(); !this.#over.signal.aborted; ) {
+    for (let silentMs = 0, checkedAt = now(); !this.#over.signal.aborted; ) {
       this.#lookForLeave()
-      if (await this.#check()) {
-        answeredAt = now()
+      const isAnswering = await this.#check()
+      // A round takes longer only if this process stood still, which is not the replica's fault.
+      silentMs = isAnswering ? 0 : silentMs + Math.min(now() - checkedAt, CHECK_TIMEOUT_MS + READY_CHECK_MS)
+      checkedAt = now()
+      if (isAnswering) {
         // Some programs answer before they have loaded their models. Those that never name any are soon left alone.
         if (this.models.length === 0 && !this.isProven) await this.#learnModels()
-        this.#answeredAt ??= answeredAt
+        this.#answeredAt ??= checkedAt
         this.#become(ReplicaState.ready)
       } else if (this.hasAnswered) this.#become(ReplicaState.silent)
-      const silentMs = now() - answeredAt
       // Some programs do one thing at a time, and are silent while they work.
       const maxSilentMs = this.load.underWay > 0 ? MAX_WORKING_MS : MAX_SILENT_MS
       if (silentMs > (this.hasAnswered ? maxSilentMs : plan.loadMs))
