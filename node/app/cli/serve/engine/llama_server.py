@@ -23,6 +23,9 @@ OWN_BYTES = 200 << 20
 NO_CHAT = "{% if asked %}{{ raise_exception('this model only completes text: use /v1/completions') }}{% endif %}"
 
 name, *settings = sys.argv[1:]
+# llama.cpp would compute on the CPU without a message.
+if "MODEL_ON_GPUS" in os.environ and not any("GPU" in device["type"].name for device in xllamacpp.get_device_info()):
+    sys.exit("this build of xllamacpp finds no GPU: list a build for CUDA in the --requirements file, or remove --gpus")
 folder = os.path.join(os.environ["SWARM_DATA"], "model")
 params = xllamacpp.CommonParams()
 found = sorted(glob.glob(os.path.join(folder, "**", "*.gguf"), recursive=True))

@@ -46,9 +46,10 @@ export function llamaService(wanted: Wanted, requirements: string): Service {
       workingDir: PROGRAMS
     },
     command: ['python', 'llama_server.py', repository, cache, ...words],
-    ...(flags.gpus === undefined
-      ? { variables: { MODEL_MEMORY_MIB: String(memoryMib(flagLabel('memory'), memory)) } }
-      : {})
+    variables:
+      flags.gpus === undefined
+        ? { MODEL_MEMORY_MIB: String(memoryMib(flagLabel('memory'), memory)) }
+        : { MODEL_ON_GPUS: '1' }
   }
 }
 
