@@ -237,6 +237,9 @@ export namespace swarm {
         /** GpuRequest codeBelow. */
         codeBelow: string;
 
+        /** GpuRequest compatDrivers. */
+        compatDrivers: string;
+
         /**
          * Encodes the specified GpuRequest message. Does not implicitly {@link swarm.GpuRequest.verify|verify} messages.
          * @param message GpuRequest message or plain object to encode
@@ -304,6 +307,9 @@ export namespace swarm {
 
             /** GpuRequest codeBelow */
             codeBelow?: (string|null);
+
+            /** GpuRequest compatDrivers */
+            compatDrivers?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -375,6 +375,7 @@ GpuRequest.prototype.minCompute = "";
 GpuRequest.prototype.driverIfKnown = false;
 GpuRequest.prototype.codeFrom = "";
 GpuRequest.prototype.codeBelow = "";
+GpuRequest.prototype.compatDrivers = "";
 
 GpuRequest.encode = function (message, writer, _depth) {
 if (!writer)
@@ -404,6 +405,8 @@ if (message.codeFrom != null && $Object.hasOwnProperty.call(message, "codeFrom")
 writer.uint32(74).string(message.codeFrom);
 if (message.codeBelow != null && $Object.hasOwnProperty.call(message, "codeBelow") && message.codeBelow !== "")
 writer.uint32(82).string(message.codeBelow);
+if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compatDrivers") && message.compatDrivers !== "")
+writer.uint32(90).string(message.compatDrivers);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -526,6 +529,15 @@ else
 delete message.codeBelow;
 continue;
 }
+case 11: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.compatDrivers = value;
+else
+delete message.compatDrivers;
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -563,6 +575,7 @@ object.minCompute = "";
 object.driverIfKnown = false;
 object.codeFrom = "";
 object.codeBelow = "";
+object.compatDrivers = "";
 }
 if (message.models && message.models.length) {
 object.models = $Array(message.models.length);
@@ -587,6 +600,8 @@ if (message.codeFrom != null && $Object.hasOwnProperty.call(message, "codeFrom")
 object.codeFrom = message.codeFrom;
 if (message.codeBelow != null && $Object.hasOwnProperty.call(message, "codeBelow"))
 object.codeBelow = message.codeBelow;
+if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compatDrivers"))
+object.compatDrivers = message.compatDrivers;
 return object;
 };
 

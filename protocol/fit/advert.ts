@@ -51,7 +51,7 @@ export function advertMismatch(needs: Requirements, advert: ResourceAdvert): Mis
     versionMismatch(needs, advert) ??
     diskMismatch(needs, advert) ??
     unitMismatch(needs, advert.units) ??
-    driverMismatch(needs.gpus, advert.versions) ??
+    driverMismatch(needs.gpus, advert.versions, advert.units) ??
     unreadIndex(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
     imageMismatch(needs, advert.versions) ??

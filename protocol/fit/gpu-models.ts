@@ -123,6 +123,11 @@ export function isAmdClass(model: string): boolean {
   return /^(mi\d|rx\d|w\d{4}|r9\d{3}|v(520|620|710)$|8\d{3}s$)/.test(model)
 }
 
+/** Whether a class is one of NVIDIA's data center GPUs, on which CUDA's forward compatibility works. */
+export function isDataCenterClass(model: string): boolean {
+  return /^(p40?|[pv]100s?|t4g?|a(2|10g?|16|30|40)|l(4|20|40s?)|[ah][18]00|h20|g?h200|g?b[123]00)(mig)?$/.test(model)
+}
+
 /**
  * The marketed size in GB of a card that reports `vramMib`. For a known model it is the nearest of its own sizes. For
  * others it is the smallest common size that is at least the reported one and at most a tenth above it, or else the

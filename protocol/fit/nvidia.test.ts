@@ -3,8 +3,9 @@ import { driverMismatch, isAtLeast, isVersion, mismatchText, reaches } from './n
 
 const gpus = (change = {}) => ({ models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ...change })
 /** What a person reads about a driver that does not fit. */
-const textOf = (needs: object, versions: object): string | undefined => {
-  const mismatch = driverMismatch(gpus(needs), versions)
+const textOf = (needs: object, versions: object, ...models: string[]): string | undefined => {
+  const units = [{ unit: 'cpu:0', model: 'cpu' }, ...models.map((model, at) => ({ unit: `gpu:${at}`, model }))]
+  const mismatch = driverMismatch(gpus(needs), versions, units)
   return mismatch && mismatchText(mismatch)
 }
 
@@ -45,7 +46,17 @@ test('a provider that does not say its driver fits only if the job takes it', (t
 })
 
 test('a job without GPUs needs no driver', (t) => {
-  t.is(driverMismatch(undefined, {}), undefined)
+  t.is(driverMismatch(undefined, {}, []), undefined)
   t.true(reaches(undefined, ''))
   t.false(reaches('', '8.0'))
+})
+
+test('forward compatibility admits the listed branches, on data center GPUs only', (t) => {
+  const needs = { minCuda: '13.0', compatDrivers: '535,570' }
+  const versions = { driver: '570.172.08', cuda: '12.8' }
+  for (const model of ['h100', 'a100mig', 'l40s', 't4', 'gb200']) t.is(textOf(needs, versions, model), undefined, model)
+  for (const models of [['rtx4090'], ['a6000'], ['gb10'], ['h100', 'rtx3090']])
+    t.is(textOf(needs, versions, ...models), 'needs a driver for CUDA 13.0, has 12.8')
+  t.truthy(textOf(needs, { driver: '560.35.03', cuda: '12.6' }, 'h100'))
+  t.truthy(textOf({ minCuda: '13.0' }, versions, 'h100'))
 })

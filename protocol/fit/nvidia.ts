@@ -1,5 +1,6 @@
 /** Whether a provider's NVIDIA driver is new enough for a job. What its GPUs can do is compared in `units.ts`. */
-import { type GpuRequest, RefusalCode, type Versions } from '../messages/messages.ts'
+import { type GpuRequest, RefusalCode, type UnitOffer, type Versions } from '../messages/messages.ts'
+import { isDataCenterClass } from './gpu-models.ts'
 import type { Mismatch } from './mismatch.ts'
 
 /** What a person reads if a provider does not say which driver it has, as those of older versions. */
@@ -30,15 +31,26 @@ export type DriverVersions = Pick<Versions, 'driver' | 'cuda'>
  * Why the driver does not fit, or undefined if it does. A provider that does not say which one it has does not fit,
  * unless the job takes it (`driverIfKnown`).
  */
-export function driverMismatch(gpus: GpuRequest | undefined, versions: DriverVersions): Mismatch | undefined {
+export function driverMismatch(
+  gpus: GpuRequest | undefined,
+  versions: DriverVersions,
+  units: ReadonlyArray<Pick<UnitOffer, 'unit' | 'model'>>
+): Mismatch | undefined {
   if (gpus === undefined) return undefined
   const { minDriver = '', minCuda = '', driverIfKnown = false } = gpus
   const { driver = '', cuda = '' } = versions
   if (!(driver === '' && driverIfKnown) && !reaches(driver, minDriver))
     return { code: RefusalCode.driver, field: 'driver', asked: minDriver, have: driver || UNSTATED }
-  if (!reaches(cuda, minCuda))
+  const isDataCenter = (): boolean =>
+    units.every(({ unit, model }) => unit.startsWith('cpu:') || isDataCenterClass(model))
+  if (!reaches(cuda, minCuda) && !(hasCompatFor(driver, gpus) && isDataCenter()))
     return { code: RefusalCode.driver, field: 'cuda', asked: minCuda, have: cuda || UNSTATED }
   return undefined
+}
+
+/** Whether the job's image has forward compatibility libraries for the branch of this driver. */
+export function hasCompatFor(driver: string, { compatDrivers = '' }: Partial<GpuRequest>): boolean {
+  return driver !== '' && compatDrivers.split(',').some((branch) => driver.startsWith(`${branch}.`))
 }
 
 /** Whether a version that is told reaches the one that is asked for. An empty request, or 0, accepts any, also none. */

@@ -41,7 +41,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     return mismatch(RefusalCode.gpuCount, 'gpus.count', count, different)
   const hardware =
     unitMismatch(needs, units) ??
-    driverMismatch(needs.gpus, versions) ??
+    driverMismatch(needs.gpus, versions, units) ??
     unreadIndex(needs, versions) ??
     hubMismatch(needs, versions) ??
     imageMismatch(needs, versions)

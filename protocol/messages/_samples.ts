@@ -61,7 +61,8 @@ const needs: Requirements = {
     minCompute: '7.5',
     driverIfKnown: true,
     codeFrom: '7.0',
-    codeBelow: '10.0'
+    codeBelow: '10.0',
+    compatDrivers: ''
   },
   cpus: 2,
   memoryMib: 4096,

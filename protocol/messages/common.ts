@@ -63,6 +63,11 @@ export interface GpuRequest {
    */
   codeFrom?: string
   codeBelow?: string
+  /**
+   * Driver branches such as `535,570` that fit in spite of `minCuda` if the GPUs are data center models. The job's image has
+   * CUDA's forward compatibility libraries for them.
+   */
+  compatDrivers?: string
 }
 
 /** A GPU or CPU that can be leased, as adverts and bids describe it. */

@@ -146,7 +146,12 @@ const CONFIG = z.object({
   /** As images name it: `amd64`, `arm64`. */
   architecture: z.string(),
   os: z.string(),
-  config: z.object({ Env: TEXTS, Entrypoint: TEXTS, Cmd: TEXTS, WorkingDir: TEXT, User: TEXT }).catch({})
+  config: z.object({ Env: TEXTS, Entrypoint: TEXTS, Cmd: TEXTS, WorkingDir: TEXT, User: TEXT }).catch({}),
+  /** The steps of its build, and of those of its base images. */
+  history: z
+    .array(z.object({ created_by: TEXT }))
+    .optional()
+    .catch(undefined)
 })
 export type ImageConfig = z.infer<typeof CONFIG>
 

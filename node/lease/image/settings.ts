@@ -18,6 +18,8 @@ export interface ImageSettings {
   /** For the worker of a map: its Python, and the image's WORKDIR without links. */
   worker?: { python: string; workdir: string }
   variables: Readonly<Record<string, string>>
+  /** Its folder with CUDA's forward compatibility libraries, if this provider's driver needs them. */
+  cudaCompat?: string | undefined
   /** Where its programs start. */
   folder: string
   user: ImageUser

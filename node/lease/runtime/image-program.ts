@@ -11,18 +11,18 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 
 /** Variables for every program in the image. Those of the job come before its own. */
 function variablesOf(
-  { variables, user }: ImageSettings,
+  { variables, user, cudaCompat }: ImageSettings,
   { env, own = {} }: Pick<DriverOptions, 'env' | 'own'>,
   hasGpus: boolean
 ): Record<string, string> {
   const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...env }
-  const joined = (name: string, ours: string): Record<string, string> => ({
-    [name]: [all[name as keyof typeof all], ours].filter(Boolean).join(':')
+  const joined = (name: string, last: string, first?: string): Record<string, string> => ({
+    [name]: [first, all[name as keyof typeof all], last].filter(Boolean).join(':')
   })
   return {
     ...all,
     ...joined('PYTHONPATH', Inside.swarm),
-    ...(hasGpus ? joined('LD_LIBRARY_PATH', DRIVER_FOLDER) : {}),
+    ...(hasGpus ? joined('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
     ...SERVICES
   }
 }

@@ -160,7 +160,7 @@ export function needsProblem(settings: ProviderSettings, needs: Requirements): R
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
   }
-  const hardware = unitMismatch(needs, settings.units) ?? driverMismatch(gpus, versions)
+  const hardware = unitMismatch(needs, settings.units) ?? driverMismatch(gpus, versions, settings.units)
   if (hardware !== undefined) return hardware
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)

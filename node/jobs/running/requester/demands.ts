@@ -22,7 +22,8 @@ import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { familyOf } from './family.ts'
-import { imageNeed, packagesNeed, withImageCuda } from './image-demands.ts'
+import { withImageCuda } from './image-cuda.ts'
+import { imageNeed, packagesNeed } from './image-demands.ts'
 import { given } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 
@@ -100,9 +101,8 @@ export function demandsOf(
   })
   if (image !== undefined) {
     // Packages, Python and the rest are those of the image, whatever a provider has.
-    const gpus = needs.gpus && withImageCuda(needs.gpus, image)
+    const { gpus, reason: driverReason } = (needs.gpus && withImageCuda(needs.gpus, image)) ?? {}
     const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
-    const driverReason = gpus === needs.gpus ? undefined : `the image is built for CUDA ${gpus?.minCuda}`
     return [{ needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }]
   }
   const demands = ({ packed, python }: Wish): Demands => {

@@ -1,6 +1,6 @@
 /** What a job asks of its providers because of its container image, or of packages for their own systems. */
 import { basename } from 'node:path'
-import type { GpuRequest, ImageNeed } from '../../../../protocol/messages/messages.ts'
+import type { ImageNeed } from '../../../../protocol/messages/messages.ts'
 import { ImageError, ImageErrorCode } from '../../../files/images/errors.ts'
 import { RELEASE } from '../../../files/debian/release.ts'
 import { nodeArchitecture } from '../../../files/images/image-manifest.ts'
@@ -24,16 +24,6 @@ export function refuseBoth({ image, apt }: { image?: string | undefined; apt?: s
       ImageErrorCode.kind,
       'an image has its own packages: install them in its Dockerfile, and build it with --image .'
     )
-}
-
-/**
- * The GPUs with the CUDA version that the image asks for in `NVIDIA_REQUIRE_CUDA`, as NVIDIA's own images do. One that the
- * user names replaces it, also 0, which stands for any.
- */
-export function withImageCuda(gpus: GpuRequest, { config }: Pick<PinnedImage, 'config'>): GpuRequest {
-  const asked = (config.config.Env ?? []).find((variable) => variable.startsWith('NVIDIA_REQUIRE_CUDA='))
-  const [, minCuda] = /\bcuda>=(\d{1,3}\.\d{1,3})\b/.exec(asked ?? '') ?? []
-  return minCuda === undefined || gpus.minCuda !== undefined ? gpus : { ...gpus, minCuda }
 }
 
 /** Names by which images of Alpine are known: `alpine:3.20`, `python:3.12-alpine`. */

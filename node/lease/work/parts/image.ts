@@ -5,10 +5,12 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Dataset } from '../../../../protocol/messages/messages.ts'
+import { given } from '../../../core/given.ts'
 import { contentOf } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { CALL_FOLDER, inPlaceOfPython, isWrapper } from '../../image/calls.ts'
+import { compatFolder } from '../../image/cuda-compat.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
@@ -83,7 +85,7 @@ export class LeaseImage {
 
   async #attachImage(): Promise<ImageSettings | undefined> {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
-    const { image: asked, command = [], data = [] } = info() ?? {}
+    const { image: asked, command = [], data = [], gpus, cards } = info() ?? {}
     if (asked === undefined) return undefined
     if (layers === undefined || privileged.attachImage === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
@@ -93,6 +95,7 @@ export class LeaseImage {
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: own, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
+    const cudaCompat = compatFolder(folders, gpus, cards?.driver)
     await work()
     signal.throwIfAborted()
     // As with Docker, a program without files of its own starts where its image says.
@@ -102,7 +105,7 @@ export class LeaseImage {
     if (startsPython && own.entrypoint.length > 0)
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
-    const { settings: laidOut, workdir, hidden, ...places } = layOut(own, folders, job)
+    const { settings: laidOut, workdir, hidden, ...places } = layOut({ ...own, ...given({ cudaCompat }) }, folders, job)
     hidden.push(...(await hiddenByUpload(folders, places.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
     // Each data set is then mounted by itself.

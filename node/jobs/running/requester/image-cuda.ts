@@ -1,0 +1,70 @@
+/** Which NVIDIA drivers and GPUs can run a container image, by what the image says of itself. */
+import { isAmdClass } from '../../../../protocol/fit/gpu-models.ts'
+import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
+import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
+import { given } from '../../../core/given.ts'
+import type { PinnedImage } from '../../../files/images/images.ts'
+import { cudaNeed } from '../../../lease/environment/packages/cuda.ts'
+
+type Image = Pick<PinnedImage, 'name' | 'config'>
+
+/** The older drivers for which NGC's images have forward compatibility libraries, from each version of CUDA on. Newest first. */
+const NGC_DRIVERS: ReadonlyArray<readonly [cuda: string, branches: string]> = [
+  ['13.2', '535,570'],
+  ['13.0', '535,550,570,575'],
+  ['12.9', ''],
+  ['12.0', '470']
+]
+
+/**
+ * The GPUs that a job asks for, with what its image needs, and the reason if that adds anything. A CUDA version that the user
+ * names replaces the image's, and 0 stands for any driver and GPU.
+ */
+export function withImageCuda(gpus: GpuRequest, image: Image): { gpus: GpuRequest; reason?: string } {
+  const isAmd = gpus.models.length > 0 && gpus.models.every(isAmdClass)
+  const isUnchecked = /^(1|t|true)$/i.test(variable(image, 'NVIDIA_DISABLE_REQUIRE') ?? '')
+  const required = isUnchecked ? '' : (variable(image, 'NVIDIA_REQUIRE_CUDA') ?? '')
+  const declared = /\bcuda>=(\d{1,3}\.\d{1,3})\b/.exec(required)?.[1] ?? ''
+  const built = builtFor(image) ?? declared
+  if (built === '' || isAmd || gpus.minCuda === '0') return { gpus }
+  // Programs also run with an earlier driver of the same major version, unless the image says otherwise. NGC's all say 9.0.
+  const major = `${Number.parseInt(built, 10)}.0`
+  const minCuda = isAtLeast(declared, major) ? declared : major
+  const added = {
+    ...(gpus.minCuda === undefined ? given({ minCuda, compatDrivers: compatDrivers(image, required, built) }) : {}),
+    ...(gpus.minCompute === '0' ? {} : codeOf(image, built))
+  }
+  if (Object.keys(added).length === 0) return { gpus }
+  return { gpus: { ...gpus, ...added }, reason: `the image is built for CUDA ${built}` }
+}
+
+/** PyTorch's images set no variable: the version is an argument of their build, and a part of their tag. */
+function builtFor(image: Image): string | undefined {
+  const steps = (image.config.history ?? []).map(({ created_by: step = '' }) => step).reverse()
+  const found = [
+    /^(\d{1,2})\.(\d)\b/.exec(variable(image, 'CUDA_VERSION') ?? ''),
+    ...steps.map((step) => /^(?:ARG|RUN \|\d+(?: \w+=\S*)*?) CUDA_VERSION=(\d\d)\.(\d)\b/.exec(step)),
+    /:(?:[\w.-]*[-_])?(?:cuda-?(\d\d)\.|cu(\d\d))(\d)(?!\d)[^/]*$/.exec(image.name)
+  ].find((match) => match !== null)
+  return found?.slice(1).filter(Boolean).join('.')
+}
+
+/** NVIDIA's base images list these branches, as in `brand=tesla,driver>=535,driver<536`. NGC's do not. */
+function compatDrivers(image: Image, required: string, built: string): string | undefined {
+  const listed = [...required.matchAll(/\bdriver>=(\d{3}),driver<\d{3}\b/g)].map(([, branch]) => branch)
+  if (listed.length > 0) return [...new Set(listed)].slice(0, 16).join(',')
+  if (variable(image, '_CUDA_COMPAT_PATH') === undefined) return undefined
+  return NGC_DRIVERS.find(([cuda]) => isAtLeast(built, cuda))?.[1] || undefined
+}
+
+/** For which GPUs the image has code. Images that are based on PyTorch's may have replaced its build of torch. */
+function codeOf({ name }: Image, built: string): Pick<GpuRequest, 'codeFrom' | 'codeBelow'> {
+  const torch = /^docker\.io\/pytorch\/pytorch:(\d+\.\d+\.\d+)-/.exec(name)?.[1]
+  const known = torch === undefined ? { name: 'cuda-toolkit', version: built } : { name: 'torch', version: torch }
+  const { codeFrom, codeBelow } = cudaNeed([known], built) ?? {}
+  return given({ codeFrom, codeBelow })
+}
+
+function variable({ config }: Image, name: string): string | undefined {
+  return config.config.Env?.findLast((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1)
+}
