@@ -33,6 +33,7 @@ const COMMANDS = {
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
   'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },
+  'test:vm': { needs: 'provider', run: ['testnet/vm/main.ts'], root: true },
   check: { needs: 'packages', run: ['scripts/check.ts'] },
   bench: { needs: 'what there is', run: ['scripts/bench/main.ts'] },
   'bench:data': { needs: 'what there is', run: ['scripts/bench/main.ts', '--group=data'] },

@@ -1,0 +1,90 @@
+/** `npm run test:vm`: uses Swarm's npm package on Debian machines under qemu. */
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { Argument, Command, Option } from 'commander'
+import { findTool } from '../../node/machine/privileged/host/command.ts'
+import { type Suite, SUITES } from './build/base.ts'
+import { CACHE } from './build/cache.ts'
+import { packCheckout } from './build/package.ts'
+import { diskFor, type Result, runSuite } from './runner.ts'
+import type { Scenario } from './scenario.ts'
+import { SCENARIOS } from './scenarios/all.ts'
+import { say, Shell } from './shell.ts'
+
+/** The programs that the test needs, and their Debian packages. */
+const TOOLS = {
+  'qemu-system-x86_64': 'qemu-system-x86',
+  debootstrap: 'debootstrap',
+  mke2fs: 'e2fsprogs',
+  ssh: 'openssh-client',
+  skopeo: 'skopeo',
+  'docker-registry': 'docker-registry'
+}
+
+interface Flags {
+  suite?: Suite
+  package?: string
+  buildOnly?: true
+  json?: true
+}
+
+const list = SCENARIOS.map(({ name, shows }) => `  ${name.padEnd(17)}${shows}`).join('\n')
+const command: Command = new Command('npm run test:vm --')
+  .description("Use Swarm's npm package on Debian machines under qemu, as their owner would.")
+  .addArgument(new Argument('[scenario...]', 'default: all').choices(SCENARIOS.map(({ name }) => name)))
+  .addOption(new Option('--suite <SUITE>', 'default: all, or trixie for named scenarios').choices(Object.keys(SUITES)))
+  .option('--package <FILE>', 'test this package file (default: npm pack of the files that git tracks)')
+  .option('--build-only', 'build the disks, and boot nothing')
+  .option('--json', 'print the results as JSON')
+  .addHelpText('after', `\nScenarios:\n${list}\n\nDisks are kept in ${CACHE}. Delete it to get the newest Debian.`)
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+  .parse()
+const flags = command.opts<Flags>()
+const names = command.args
+
+const missing = Object.entries(TOOLS).flatMap(([tool, name]) => (findTool(tool) === undefined ? [name] : []))
+if (missing.length > 0) command.error(`programs are missing; type: sudo apt-get install ${missing.join(' ')}`)
+if (process.arch !== 'x64') command.error('the guests are built with their own programs, which needs an x86-64 machine')
+// npm runs scripts in the repository's folder.
+const given = flags.package === undefined ? undefined : resolve(process.env['INIT_CWD'] ?? '', flags.package)
+if (given !== undefined && !existsSync(given)) command.error(`there is no file ${given}; \`npm pack\` creates one`)
+
+function scenariosOf(suite: Suite): Scenario[] {
+  if (suite !== (flags.suite ?? (names.length > 0 ? 'trixie' : suite))) return []
+  if (names.length > 0) return SCENARIOS.filter(({ name }) => names.includes(name))
+  return SCENARIOS.filter(({ everywhere }) => suite === 'trixie' || everywhere)
+}
+
+const interrupt = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupt.abort())
+
+// Not in /tmp, which may be in memory.
+const [scratch, logs] = [mkdtempSync('/var/tmp/swarm-vm-'), mkdtempSync('/var/tmp/swarm-vm-logs-')]
+const shell = new Shell(join(logs, 'commands.log'), interrupt.signal)
+const results: Result[] = []
+try {
+  say(`all commands and their output: ${shell.log}`)
+  const run = { shell, scratch, logs, file: given ?? (await packCheckout(shell)) }
+  for (const suite of Object.keys(SUITES) as Suite[]) {
+    if (flags.buildOnly) for (const scenario of scenariosOf(suite)) await diskFor(run, suite, scenario)
+    else
+      for await (const result of runSuite(run, suite, scenariosOf(suite))) {
+        const { scenario, seconds, error } = result
+        say(error === undefined ? `  ✓ ${scenario} (${seconds} s)` : `  ✗ ${scenario} (${seconds} s): ${error}`)
+        results.push(result)
+      }
+  }
+  process.exitCode = results.some(({ error }) => error !== undefined) ? 1 : 0
+} catch (error) {
+  say(interrupt.signal.aborted ? 'interrupted' : (error as Error).message)
+  process.exitCode = interrupt.signal.aborted ? 130 : 1
+} finally {
+  rmSync(scratch, { recursive: true, force: true })
+}
+
+const failed = results.filter(({ error }) => error !== undefined)
+if (process.exitCode === 0) rmSync(logs, { recursive: true })
+else say(`the logs are in ${logs}`)
+for (const { suite, scenario } of failed) say(`to repeat: npm run test:vm -- --suite ${suite} ${scenario}`)
+if (flags.json) console.log(JSON.stringify({ results }))
+else if (!flags.buildOnly) console.log(`${results.length - failed.length} passed, ${failed.length} failed`)

@@ -1,0 +1,73 @@
+/** Runs scenarios on one suite, on as few boots as they allow. */
+import { join } from 'node:path'
+import { type Suite, SUITES } from './build/base.ts'
+import { type Disk, diskWith } from './build/disk.ts'
+import { packRelease } from './build/package.ts'
+import type { Scenario } from './scenario.ts'
+import { say, type Shell } from './shell.ts'
+import { Site } from './site.ts'
+
+export interface Run {
+  shell: Shell
+  /** The package under test. */
+  file: string
+  /** For the copies of disks. */
+  scratch: string
+  logs: string
+}
+
+export interface Result {
+  suite: Suite
+  scenario: string
+  seconds: number
+  /** Missing if the scenario passed. */
+  error?: string
+}
+
+export async function diskFor({ shell, file }: Run, suite: Suite, { fromRelease }: Scenario): Promise<Disk> {
+  if (fromRelease) return await diskWith(shell, suite, 'released', await packRelease(shell))
+  return await diskWith(shell, suite, 'current', file)
+}
+
+export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scenario[]): AsyncGenerator<Result> {
+  const { shell } = run
+  let site: Site | undefined
+  let logs = ''
+  /** If a guest with the package under test does not come up, trying again for each scenario would take hours. */
+  let isBroken = false
+  const close = async (): Promise<void> => {
+    await site?.close()
+    site = undefined
+  }
+  try {
+    for (const scenario of scenarios) {
+      const { name, shows, fromRelease, spoilsGuest } = scenario
+      say(`${SUITES[suite]}: ${name}: ${shows}`)
+      let start = performance.now()
+      let error: string | undefined
+      let isUp = site !== undefined && !fromRelease
+      try {
+        if (site === undefined || !isUp) {
+          await close()
+          if (isBroken && !fromRelease) throw new Error('the guest did not come up; see above')
+          logs = join(run.logs, `${suite}-${name}`)
+          site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs)
+          await site.installService()
+          isUp = true
+          start = performance.now()
+        }
+        await scenario.run(site, run.file)
+      } catch (thrown) {
+        shell.signal.throwIfAborted()
+        if (!isUp && !fromRelease) isBroken = true
+        error = thrown instanceof Error ? thrown.message : String(thrown)
+        await site?.saveLogs(logs)
+      }
+      const seconds = Math.round((performance.now() - start) / 1000)
+      yield { suite, scenario: name, seconds, ...(error === undefined ? {} : { error }) }
+      if (!isUp || spoilsGuest === 'always' || (spoilsGuest === 'failure' && error !== undefined)) await close()
+    }
+  } finally {
+    await close()
+  }
+}

@@ -1,0 +1,19 @@
+/** One thing that an owner or a requester does. It starts with the service running and idle, and throws if anything is wrong. */
+import type { Site } from './site.ts'
+
+export interface Scenario {
+  name: string
+  /** What has been shown if it passes. */
+  shows: string
+  /** Runs on every suite, not only on Debian 13. */
+  everywhere?: true
+  /** The guest has the last release, not the package under test. */
+  fromRelease?: true
+  /**
+   * When the next scenario needs a new guest. Without this field, the scenario changes nothing.
+   * - `failure`: it undoes its changes only if it passes.
+   */
+  spoilsGuest?: 'failure' | 'always'
+  /** @param file the package under test */
+  run: (site: Site, file: string) => Promise<void>
+}

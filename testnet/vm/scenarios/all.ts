@@ -1,0 +1,28 @@
+/** All scenarios, in the order in which they run. Those that need a new guest afterward come last. */
+import type { Scenario } from '../scenario.ts'
+import { apt, datasets, image, requirements } from './contents.ts'
+import { removal, update } from './installation.ts'
+import { memory, ray, sharedJob } from './jobs.ts'
+import { egress, firewall } from './network.ts'
+import { doctor, ownJobs, service, setup } from './owner.ts'
+import { powerCut, reboot } from './restarts.ts'
+
+export const SCENARIOS: readonly Scenario[] = [
+  setup,
+  doctor,
+  service,
+  sharedJob,
+  ray,
+  memory,
+  datasets,
+  requirements,
+  image,
+  apt,
+  egress,
+  firewall,
+  ownJobs,
+  reboot,
+  powerCut,
+  removal,
+  update
+]

@@ -1,0 +1,56 @@
+/** What a job brings along: datasets, Python packages, an image, Debian packages. The servers are in _servers-main.ts. */
+import assert from 'node:assert/strict'
+import { createHash, randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { IMAGE } from '../addresses.ts'
+import type { Scenario } from '../scenario.ts'
+import { succeeded } from '../shell.ts'
+
+export const datasets: Scenario = {
+  name: 'datasets',
+  shows: 'a dataset arrives whole, /work is an overlay, and the result comes back',
+  async run(site) {
+    const bytes = randomBytes(20_000_000)
+    const flags = ['--data', `set=${site.host.folderWith({ part: bytes })}`]
+    const command = ['sh', '-ec', 'sha256sum < "$SWARM_DATA/set/part" > sum; stat -fc "work is %T" /work']
+    const ended = await site.submit({ flags, command, files: { 'notes.txt': 'uploaded' } })
+    assert.match(succeeded('swarm run', ended).stdout, /work is overlay/)
+    const sum = readFileSync(join(ended.output, 'guest', 'sum'), 'utf8')
+    assert.equal(sum, `${createHash('sha256').update(bytes).digest('hex')}  -\n`)
+  }
+}
+
+const VERSIONS = `
+import greeter, greeted
+from importlib.metadata import version
+print('versions', version('greeter'), version('greeted'))
+`
+
+export const requirements: Scenario = {
+  name: 'requirements',
+  shows: "a package and its dependency are installed from the owner's index",
+  async run(site) {
+    const files = { 'requirements.txt': 'greeter\n', 'main.py': VERSIONS }
+    assert.match(await site.run({ files }), /versions 1\.2 3\.4$/m)
+  }
+}
+
+export const image: Scenario = {
+  name: 'image',
+  shows: 'a job runs in an image from docker-registry, with its entry point and its Python',
+  async run(site) {
+    const files = { 'main.py': "import os; print(os.environ['FLAVOUR'], open('/etc/greeting').read())" }
+    const printed = await site.run({ flags: ['--image', IMAGE], files, command: ['python3', 'main.py'] })
+    assert.match(printed, /entered\n.*plain hello from the registry/)
+  }
+}
+
+export const apt: Scenario = {
+  name: 'apt',
+  shows: '`--apt` gives a job a package and its dependency, and changes nothing outside it',
+  async run(site) {
+    assert.match(await site.run({ flags: ['--apt', 'greet'], command: ['greet'] }), /good morning, world/)
+    await site.guest.run('test ! -e /usr/bin/greet')
+  }
+}

@@ -1,0 +1,56 @@
+/** Updating and uninstalling, as docs/install.md says. */
+import assert from 'node:assert/strict'
+import { install } from '../build/disk.ts'
+import { RELEASE } from '../build/package.ts'
+import type { Scenario } from '../scenario.ts'
+import { say } from '../shell.ts'
+import { DATA_DIR } from '../site.ts'
+import { expectTunnel } from './jobs.ts'
+import { leaveMarks } from './restarts.ts'
+
+export const update: Scenario = {
+  name: 'update',
+  shows: `a provider of ${RELEASE.version} gets jobs; after \`swarm update\` it keeps its identity, settings and bans`,
+  fromRelease: true,
+  spoilsGuest: 'always',
+  async run(site, file) {
+    const { guest, shell } = site
+    const running = async () => (await site.status()).installed?.running ?? ''
+    assert.match(await running(), new RegExp(RELEASE.commit))
+    await site.expectWorking()
+    const expectMarks = await leaveMarks(site)
+    await guest.shutDown('poweroff')
+
+    // An update downloads Node.js and Python, so it runs on the disk, like the installation.
+    say('  swarm update')
+    await install(shell, guest.disk.image, 'rm /etc/pip.conf; swarm update /root/swarm.tgz', file)
+    await guest.boot()
+    await site.offered()
+    const source = await shell.run(['tar', '-xOf', file, 'package/dist/source.json'])
+    assert.match(await running(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
+    await expectMarks()
+    await expectTunnel(site)
+  }
+}
+
+/** Prints all that would be left of Swarm. */
+const LEFTOVERS = `
+systemctl list-unit-files --no-legend 'swarm*' || true
+command -v swarm bwrap wg wireguard-go || true
+find ${DATA_DIR} /root/.local/state/swarm /usr/local/lib/node_modules/swarm /run/netns ! -type d 2> /dev/null | head
+find /sys/fs/cgroup -name 'swarm*'
+ip -o link | grep -v -e ' lo:' -e ' en' || true
+grep swarm /proc/mounts || true
+pgrep -a 'node|python|MainThread' || true`
+
+export const removal: Scenario = {
+  name: 'removal',
+  shows: 'uninstalling leaves no unit, process, package, cgroup, interface or data',
+  spoilsGuest: 'always',
+  async run({ guest }) {
+    await guest.asOwner('sudo swarm service remove')
+    await guest.asOwner('sudo swarm setup --remove --data')
+    await guest.asOwner('sudo npm uninstall --global --offline swarm')
+    assert.equal(await guest.run(LEFTOVERS.trim()), '')
+  }
+}

@@ -1,0 +1,65 @@
+/** The internet for jobs, without and behind ufw. */
+import assert from 'node:assert/strict'
+import { GUEST, HOST, INTERNET, WEB_NAME } from '../addresses.ts'
+import type { Job } from '../host.ts'
+import type { Scenario } from '../scenario.ts'
+import type { Site } from '../site.ts'
+import { diagnose } from './diagnosis.ts'
+import { expectTunnel } from './jobs.ts'
+
+/** Something listens at each of the addresses: the web site, the guest's sshd, and the host's node. */
+const PROBE = `
+import socket
+for name, at in ('web', ('${WEB_NAME}', 80)), ('address', ('${INTERNET}', 80)), ('provider', ('${GUEST}', 22)), ('lan', ('${HOST}', 4101)):
+    try:
+        socket.create_connection(at, 20)
+        print('reached', name)
+    except OSError as error:
+        print('missed', name, error)
+`
+const WITHOUT_EGRESS: Job = { files: { 'main.py': PROBE } }
+const WITH_EGRESS: Job = { ...WITHOUT_EGRESS, flags: ['--egress', 'internet'] }
+
+async function expectReached(site: Site, job: Job, names: readonly string[]): Promise<void> {
+  const printed = await site.run(job)
+  assert.equal(printed.match(/(reached|missed) /g)?.length, 4, printed)
+  assert.deepEqual(printed.match(/(?<=reached )\w+/g) ?? [], names, printed)
+}
+
+export const egress: Scenario = {
+  name: 'egress',
+  shows: 'a job reaches the internet only if it asks to, and never the provider or its LAN',
+  async run(site) {
+    await expectReached(site, WITH_EGRESS, ['web', 'address'])
+    await expectReached(site, WITHOUT_EGRESS, [])
+    await site.expectNothingLeft()
+  }
+}
+
+export const firewall: Scenario = {
+  name: 'firewall',
+  shows: "ufw, switched on later, is noticed before a job is taken; tunnels pass it; doctor's ufw commands open it",
+  spoilsGuest: 'failure',
+  async run(site) {
+    const { guest } = site
+    await guest.asOwner('sudo ufw --force enable')
+    const refused = await site.submit(WITH_EGRESS)
+    assert.equal(refused.code, 121, refused.all)
+    await expectTunnel(site)
+
+    const closed = await diagnose(guest)
+    assert.ok(closed.can.provide, 'jobs without egress can still run')
+    const advice = closed.of('egress')[0]?.fix ?? ''
+    assert.match(advice, /ufw route allow/)
+    await guest.asOwner(advice)
+    const opened = (await diagnose(guest)).of('egress')
+    assert.deepEqual(
+      opened.map(({ severity }) => severity),
+      ['ok'],
+      JSON.stringify(opened)
+    )
+    await site.offered(WITH_EGRESS.flags)
+    await expectReached(site, WITH_EGRESS, ['web', 'address'])
+    await guest.asOwner('sudo ufw disable')
+  }
+}

@@ -1,0 +1,120 @@
+/** A booted guest and the host's node beside it, with the steps that scenarios share. */
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { shellWord } from '../../node/app/cli/format/text.ts'
+import type { NodeStatus } from '../../node/jobs/node.ts'
+import { HOST, NODE_FLAGS } from './addresses.ts'
+import { PIP_CONF } from './build/base.ts'
+import { copyDisk, type Disk } from './build/disk.ts'
+import { Guest } from './guest.ts'
+import { Host, type Job } from './host.ts'
+import { Lan } from './lan.ts'
+import { type Ended, failure, say, type Shell, succeeded } from './shell.ts'
+
+/** What the guest offers, and so the limit of a job there. */
+export const MEMORY_MIB = 1500
+export const DATA_DIR = '/root/.local/share/swarm'
+export const ON_GUEST = ['--region', 'guest']
+
+export class Site {
+  readonly shell: Shell
+  readonly guest: Guest
+  readonly host: Host
+  readonly #resources: AsyncDisposableStack
+
+  private constructor(shell: Shell, guest: Guest, host: Host, resources: AsyncDisposableStack) {
+    this.shell = shell
+    this.guest = guest
+    this.host = host
+    this.#resources = resources
+  }
+
+  /** Boots a copy of the disk. It lies in a new folder in `parent`. */
+  static async open(shell: Shell, disk: Disk, parent: string, logs: string): Promise<Site> {
+    await using resources = new AsyncDisposableStack()
+    mkdirSync(logs, { recursive: true })
+    const folder = mkdtempSync(join(parent, 'site-'))
+    resources.defer(() => rmSync(folder, { recursive: true, force: true }))
+    const lan = resources.adopt(new Lan(folder, logs), (lan) => lan.close())
+    const image = join(folder, 'disk.img')
+    await copyDisk(shell, disk.image, image)
+    await lan.ready(shell)
+    const host = resources.adopt(new Host(shell, lan, folder, logs), (host) => host.close())
+    const guest = resources.adopt(new Guest(shell, lan, { ...disk, image }, logs), (guest) => guest.cutPower())
+    await guest.boot()
+    return new Site(shell, guest, host, resources.move())
+  }
+
+  async close(): Promise<void> {
+    await this.#resources.disposeAsync()
+  }
+
+  async installService(): Promise<void> {
+    say('  sudo swarm service install')
+    await this.guest.run(`printf %s ${shellWord(PIP_CONF)} > /etc/pip.conf`)
+    const { peer } = await this.host.status()
+    const flags = [
+      ...[...NODE_FLAGS, '--name', 'guest', ...ON_GUEST, '--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`],
+      ...['--allow', peer, '--egress', 'internet', '--memory-mib', MEMORY_MIB, '--deadline', '10s']
+    ]
+    await this.guest.asOwner(`sudo swarm service install ${flags.join(' ')}`)
+    await this.offered()
+  }
+
+  /** Waits until the service's node runs, and the host can place a job with these flags on it. */
+  async offered(flags: readonly string[] = []): Promise<void> {
+    const isUp = `id=$(systemctl show --value -p InvocationID swarm); journalctl -o cat INVOCATION_ID=$id + _SYSTEMD_INVOCATION_ID=$id`
+    await this.shell.until("the guest's node runs", async () => {
+      const log = await this.guest.run(isUp)
+      if (log.includes('Failed with result')) throw failure('the service does not start', log)
+      return /^running/m.test(log)
+    })
+    const hasPlan = async () => (await this.submit({ flags: ['--dry-run', ...flags], command: ['true'] })).code === 0
+    await this.shell.until('the guest offers itself', hasPlan, 5 * 60_000)
+  }
+
+  async status(): Promise<NodeStatus> {
+    return JSON.parse((await this.guest.asOwner('sudo swarm status --json')).stdout) as NodeStatus
+  }
+
+  /** Submits a job for the guest alone. */
+  async submit(job: Job): Promise<Ended & { output: string }> {
+    return await this.host.submit({ ...job, flags: [...ON_GUEST, ...(job.flags ?? [])] })
+  }
+
+  /** Returns what a job on the guest has printed. @throws if it fails */
+  async run(job: Job): Promise<string> {
+    return succeeded('swarm run', await this.submit(job)).stdout
+  }
+
+  /** Starts a job that saves the file `kept` and then sleeps. Returns once it sleeps. */
+  async startSleeper(): Promise<{ id: string; output: string }> {
+    const command = ['sh', '-c', 'echo kept > "$SWARM_OUTPUT/kept"; echo asleep; exec sleep 1500']
+    const started = await this.submit({ flags: ['--detach'], command })
+    const id = succeeded('swarm run', started).stdout.trim()
+    const sleeps = async () => /asleep$/m.test((await this.host.attempt('job', 'logs', id)).stdout)
+    await this.shell.until('the job runs', sleeps, 5 * 60_000)
+    return { id, output: started.output }
+  }
+
+  async expectWorking(): Promise<void> {
+    assert.match(await this.run({ command: ['python', '-c', 'print(6 * 7)'] }), /\b42$/m)
+  }
+
+  /** One network namespace is no leftover: a node keeps it ready for the next job. */
+  async expectNothingLeft(): Promise<void> {
+    const leftovers = `ls /run/netns 2> /dev/null | tail -n +2; nft list tables | grep swarm || true; pgrep -a bwrap || true
+      find /sys/fs/cgroup -path '*swarm-*/*' -name cgroup.procs`
+    await this.shell.until('nothing is left of the job', async () => (await this.guest.run(leftovers)) === '', 120_000)
+  }
+
+  /** Keeps what only the guest knows, if it still answers. */
+  async saveLogs(folder: string): Promise<void> {
+    const scripts = { 'journal.log': 'journalctl -o short-precise', 'guest.ndjson': `cat ${DATA_DIR}/events.ndjson` }
+    for (const [name, script] of Object.entries(scripts)) {
+      const ended = await this.guest.attempt(script, { deadlineMs: 60_000, quiet: true }).catch(() => undefined)
+      if (ended?.code === 0) writeFileSync(join(folder, name), ended.stdout)
+    }
+  }
+}
