@@ -1,5 +1,6 @@
 /** All scenarios, in the order in which they run. Those that need a new guest afterward come last. */
 import type { Scenario } from '../scenario.ts'
+import { ubuntuProfiles } from './apparmor.ts'
 import { apt, datasets, image, requirements } from './contents.ts'
 import { removal, update } from './installation.ts'
 import { memory, ray, sharedJob } from './jobs.ts'
@@ -21,6 +22,7 @@ export const SCENARIOS: readonly Scenario[] = [
   egress,
   firewall,
   ownJobs,
+  ubuntuProfiles,
   reboot,
   powerCut,
   removal,
