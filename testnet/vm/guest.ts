@@ -12,7 +12,7 @@ import { type Ended, type RunOptions, say, type Shell, succeeded } from './shell
 /** All but the first three only save time under emulation, or allow for it. */
 const KERNEL_FLAGS =
   'root=/dev/vda ro console=ttyS0 quiet mitigations=off cryptomgr.notests nowatchdog tsc=reliable ' +
-  'systemd.show_status=1 systemd.default_timeout_start_sec=600'
+  'norandmaps init_on_alloc=0 preempt=none systemd.show_status=1 systemd.default_timeout_start_sec=600'
 
 /** Nehalem is the oldest processor on which NumPy runs, and the fastest to emulate. */
 const MACHINE = [

@@ -44,7 +44,8 @@ export const firewall: Scenario = {
     const { guest } = site
     await guest.asOwner('sudo ufw --force enable')
     const refused = await site.submit(WITH_EGRESS)
-    assert.equal(refused.code, 121, refused.all)
+    // Nobody bids, or the guest finds out before it starts the program.
+    assert.ok(refused.code === 121 || refused.code === 122, refused.all)
     await expectTunnel(site)
 
     const closed = await diagnose(guest)

@@ -36,7 +36,6 @@ export const doctor: Scenario = {
 export const service: Scenario = {
   name: 'service',
   shows: "jobs stay in the unit's cgroup, also after a reload; `swarm status` without sudo points to the service",
-  spoilsGuest: 'failure',
   async run(site) {
     const { guest, host } = site
     const { id } = await site.startSleeper()
@@ -48,7 +47,7 @@ export const service: Scenario = {
     assert.match(cgroup, /^\/system\.slice\/swarm\.service\/./)
     assert.ok(limits.split('\n').includes(String(MEMORY_MIB * 2 ** 20)), `the job's memory limits are ${limits}`)
     assert.equal(await guest.run('systemctl show --value -p Delegate swarm'), 'yes')
-    assert.match((await guest.attemptAsOwner('swarm status')).all, /sudo swarm status/)
+    assert.match((await guest.attemptAsOwner('swarm status')).all, /runs as root[^]*sudo swarm /)
   }
 }
 
