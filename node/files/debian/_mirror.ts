@@ -1,4 +1,5 @@
 /** For tests: a mirror of Debian on loopback, with small packages that are made on the spot. */
+import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { type RawEntry, rawTar } from '../archive/_tar.ts'
@@ -8,6 +9,8 @@ import { RELEASE } from './release.ts'
 export interface MiniPackage {
   name: string
   version?: string
+  /** Where it is published, if not in the release itself. Their lists are packed with the program xz. */
+  suite?: 'updates' | 'security'
   /** Fields as the index has them, such as `Depends`. */
   fields?: Record<string, string>
   files?: RawEntry[]
@@ -24,6 +27,8 @@ export interface TestMirror {
   publish: (packages: readonly MiniPackage[]) => void
   /** What it answers in place of its files, by path. */
   wrong: Map<string, Buffer>
+  /** Paths that it does not have. */
+  absent?: RegExp
   close: () => void
 }
 
@@ -34,7 +39,7 @@ export async function testMirror(packages: readonly MiniPackage[], port = 0): Pr
     const path = decodeURIComponent(request.url ?? '').slice(1)
     mirror.asked.push(path)
     const bytes = mirror.wrong.get(path) ?? files.get(path)
-    if (bytes === undefined) return void response.writeHead(404).end()
+    if (bytes === undefined || mirror.absent?.test(path) === true) return void response.writeHead(404).end()
     sendFile(request, response, bytes)
   }, port)
   const mirror: TestMirror = {
@@ -49,20 +54,38 @@ export async function testMirror(packages: readonly MiniPackage[], port = 0): Pr
 }
 
 function filesOf(packages: readonly MiniPackage[]): Map<string, Buffer> {
+  return new Map(
+    ([undefined, 'updates', 'security'] as const).flatMap((suite) => {
+      const files = suiteFiles(
+        packages.filter((one) => one.suite === suite),
+        suite
+      )
+      return [...files].map(
+        ([path, bytes]) => [suite === 'security' ? `debian-security/${path}` : path, bytes] as const
+      )
+    })
+  )
+}
+
+function suiteFiles(packages: readonly MiniPackage[], suite: MiniPackage['suite']): Map<string, Buffer> {
   const files = new Map<string, Buffer>()
+  const pool = suite === 'security' ? 'pool/updates' : 'pool'
   const rows = packages.map((one) => {
     const { name, version = '1.0-1', fields = {} } = one
-    const path = `pool/main/${name[0]}/${name}/${name}_${version}_${RELEASE.debianArch}.deb`
+    const path = `${pool}/main/${name[0]}/${name}/${name}_${version.replace(/^\d+:/, '')}_${RELEASE.debianArch}.deb`
     const deb = debOf(one)
     files.set(path, deb)
     const all = { Package: name, Version: version, ...fields, Filename: path, Size: deb.length, SHA256: digestOf(deb) }
     return Object.entries(all).map(([field, value]) => `${field}: ${value}\n`)
   })
-  const index = gzipSync(rows.map((lines) => lines.join('')).join('\n'))
+  const text = rows.map((lines) => lines.join('')).join('\n')
+  const isXz = suite !== undefined && packages.length > 0
+  const index = isXz ? execFileSync('xz', { input: text }) : gzipSync(text)
+  const dist = `dists/${RELEASE.suite}${suite === undefined ? '' : `-${suite}`}`
   const folder = `main/binary-${RELEASE.debianArch}`
-  files.set(`dists/${RELEASE.suite}/${folder}/by-hash/SHA256/${digestOf(index)}`, index)
-  const digests = `SHA256:\n ${digestOf(index)} ${index.length} ${folder}/Packages.gz\n`
-  files.set(`dists/${RELEASE.suite}/Release`, Buffer.from(`Suite: oldstable\nAcquire-By-Hash: yes\n${digests}`))
+  files.set(`${dist}/${folder}/by-hash/SHA256/${digestOf(index)}`, index)
+  const digests = `SHA256:\n ${digestOf(index)} ${index.length} ${folder}/Packages.${isXz ? 'xz' : 'gz'}\n`
+  files.set(`${dist}/Release`, Buffer.from(`Suite: oldstable\nAcquire-By-Hash: yes\n${digests}`))
   return files
 }
 

@@ -21,6 +21,8 @@ const PATH = /^pool\/[\w.+~/-]+\.deb$/
 /** What packages take unpacked, compared with their files. */
 const UNPACKED_RATIO = 5
 const MAX_NAME_CHARS = 250
+/** It is part of the name, so that it is shown wherever the packages are. */
+const NO_SECURITY = ' (without security updates: set SWARM_APT_MIRROR to a mirror that has debian-security)'
 /** To look names up again takes a second, which the next run of the same program need not wait. */
 const KNOWN_MS = 3600_000
 /** The next trial of a study or replica of a service finds its packages for this long. */
@@ -49,7 +51,7 @@ export class DebianPackages implements PackageFinder {
   constructor(options: DebianPackagesOptions) {
     this.#options = options
     this.#lists = new StoredImages(options.dir, KEPT_MS)
-    this.#foreign = new Mirror(options.mirror)
+    this.#foreign = new Mirror(options.mirror, { spoolDir: options.dir })
   }
 
   /**
@@ -102,14 +104,14 @@ export class DebianPackages implements PackageFinder {
   }
 
   async #lookUp(names: readonly string[], signal: AbortSignal): Promise<Manifest> {
-    const index = await this.#ownMirror().index(this.#options.dir, signal)
+    const { index, hasSecurity } = await this.#ownMirror().index(this.#options.dir, signal)
     const packages = closureOf(index, names)
     const files = packages.map(({ path, sizeBytes, sha256 }) => ({
       path,
       sizeBytes,
       sha256: new Uint8Array(Buffer.from(sha256, 'hex'))
     }))
-    return sealListed(files, nameOf(packages, names), HUB)
+    return sealListed(files, nameOf(packages, names, hasSecurity ? '' : NO_SECURITY), HUB)
   }
 
   #holding(list: Manifest): Holding {
@@ -117,15 +119,16 @@ export class DebianPackages implements PackageFinder {
   }
 
   #ownMirror(): Mirror {
-    const { mirror, env = {}, onWait } = this.#options
-    this.#own ??= new Mirror(mirror, { ...ownWebOptions(env), onWait })
+    const { dir, mirror, env = {}, onWait } = this.#options
+    this.#own ??= new Mirror(mirror, { ...ownWebOptions(env), onWait, spoolDir: dir })
     return this.#own
   }
 }
 
 /** `ffmpeg 7:5.1.6-0+deb12u1, git 1:2.39.5-0+deb12u2` */
-function nameOf(packages: readonly IndexedPackage[], names: readonly string[]): string {
+function nameOf(packages: readonly IndexedPackage[], names: readonly string[], note: string): string {
   const asked = packages.filter(({ name }) => names.includes(name))
   const text = asked.map(({ name, version }) => `${name} ${version}`).join(', ')
-  return text.length <= MAX_NAME_CHARS ? text : names.join(', ').slice(0, MAX_NAME_CHARS)
+  const room = MAX_NAME_CHARS - note.length
+  return (text.length <= room ? text : names.join(', ').slice(0, room)) + note
 }

@@ -3,6 +3,7 @@ import { nearestName } from '../../core/config/errors.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { PackageError, PackageErrorCode } from './errors.ts'
 import { RELEASE } from './release.ts'
+import { compareVersions } from './version.ts'
 
 /** One package, as the index describes it. */
 export interface IndexedPackage {
@@ -18,17 +19,24 @@ export interface IndexedPackage {
 
 export class PackageIndex {
   readonly #text: string
-  /** Where the description of each package begins. */
+  /** Where the description of each package's newest version begins. */
   readonly #places = new Map<string, number>()
   /** The packages that stand for a name which no package has. */
   readonly #providers = new Map<string, string[]>()
 
-  constructor(text: string) {
+  /** @param lists those of the release and of its updates. Of equal versions, the first counts. */
+  constructor(lists: readonly string[]) {
+    const text = lists.join('\n\n')
     this.#text = text
-    for (const { index, 1: name = '' } of text.matchAll(/^Package: (\S+)$/gm))
-      if (!this.#places.has(name)) this.#places.set(name, index)
+    const versionAt = (start: number): string => field(this.#partAt(start), 'Version')
+    for (const { index, 1: name = '' } of text.matchAll(/^Package: (\S+)$/gm)) {
+      const known = this.#places.get(name)
+      if (known === undefined || compareVersions(versionAt(index), versionAt(known)) > 0) this.#places.set(name, index)
+    }
     for (const { index, 1: provided = '' } of text.matchAll(/^Provides: (.+)$/gm)) {
       const provider = this.#nameAt(index)
+      // What an older version provides does not count.
+      if (this.#places.get(provider) !== text.lastIndexOf(`Package: ${provider}\n`, index)) continue
       for (const [name = ''] of groupsOf(provided))
         this.#providers.set(name, [...(this.#providers.get(name) ?? []), provider])
     }
@@ -37,8 +45,7 @@ export class PackageIndex {
   find(name: string): IndexedPackage | undefined {
     const start = this.#places.get(name)
     if (start === undefined) return undefined
-    const end = this.#text.indexOf('\n\n', start)
-    const part = this.#text.slice(start, end === -1 ? undefined : end)
+    const part = this.#partAt(start)
     return {
       name,
       version: field(part, 'Version'),
@@ -66,6 +73,11 @@ export class PackageIndex {
       (other) => other[0] === name[0] && Math.abs(other.length - name.length) <= 3
     )
     return nearestName(name, alike)
+  }
+
+  #partAt(start: number): string {
+    const end = this.#text.indexOf('\n\n', start)
+    return this.#text.slice(start, end === -1 ? undefined : end)
   }
 
   /** The package to whose description a place belongs. */
@@ -102,7 +114,8 @@ export function closureOf(index: PackageIndex, names: readonly string[]): Indexe
 
 /** The packages, and what they need and a system may lack. */
 function withNeeds(index: PackageIndex, asked: readonly IndexedPackage[]): Map<string, IndexedPackage> {
-  const everywhere = systemPackages(index)
+  // What the essential packages need differs between releases: Debian 13 has no libgcrypt20. Providers report their C library.
+  const everywhere = new Set([...index.essential, 'libc6'])
   const found = new Map(asked.map((one) => [one.name, one]))
   // A map also gives what is added while it is read.
   for (const { needs } of found.values())
@@ -112,14 +125,6 @@ function withNeeds(index: PackageIndex, asked: readonly IndexedPackage[]): Map<s
       const chosen = choices.map((name) => index.find(name)).find((one) => one !== undefined)
       if (chosen !== undefined) found.set(chosen.name, chosen)
     }
-  return found
-}
-
-/** What every system has. Of packages that can replace each other, nobody knows which one it is. */
-function systemPackages(index: PackageIndex): Set<string> {
-  const found = new Set(index.essential)
-  for (const name of found)
-    for (const [needed = '', ...others] of index.find(name)?.needs ?? []) if (others.length === 0) found.add(needed)
   return found
 }
 
