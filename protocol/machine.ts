@@ -154,6 +154,8 @@ export interface ProviderSettings {
   indexes?: string[]
   /** Digests of requirements files whose environment is already built here. Default: none. */
   environments?: string[]
+  /** Those of `versions.pythons` that are installed, each with its own `environments`. Default: none. */
+  installedPythons?: Record<string, string[]>
   /** How long a build takes here, judged by earlier ones. Default: a minute. */
   buildMs?: number
   /** Where images of jobs may come from: `on` for everywhere, `off`, or registries (`protocol/fit/image.ts`). Default: on. */
@@ -334,6 +336,8 @@ export type Effect =
       egress?: Egress
       /** The program needs no Ray. Default: it does. */
       withoutRay?: boolean
+      /** The minor version of Python that the job asks for. Default: the provider's own. */
+      python?: string
     }
   /** After the Commit: sets this member's address, which follows from its index. The head also gets 100.64.255.1. */
   | {

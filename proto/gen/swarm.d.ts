@@ -1028,6 +1028,9 @@ export namespace swarm {
         /** Versions libc. */
         libc: string;
 
+        /** Versions pythons. */
+        pythons: string[];
+
         /**
          * Encodes the specified Versions message. Does not implicitly {@link swarm.Versions.verify|verify} messages.
          * @param message Versions message or plain object to encode
@@ -1101,6 +1104,9 @@ export namespace swarm {
 
             /** Versions libc */
             libc?: (string|null);
+
+            /** Versions pythons */
+            pythons?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1910,6 +1910,7 @@ return Dataset;
 swarm.Versions = (function() {
 
 const Versions = function (properties) {
+this.pythons = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1928,6 +1929,7 @@ Versions.prototype.hub = false;
 Versions.prototype.dataFiles = "";
 Versions.prototype.images = false;
 Versions.prototype.libc = "";
+Versions.prototype.pythons = $util.emptyArray;
 
 Versions.encode = function (message, writer, _depth) {
 if (!writer)
@@ -1960,6 +1962,9 @@ if (message.images != null && $Object.hasOwnProperty.call(message, "images") && 
 writer.uint32(88).bool(message.images);
 if (message.libc != null && $Object.hasOwnProperty.call(message, "libc") && message.libc !== "")
 writer.uint32(98).string(message.libc);
+if (message.pythons != null && message.pythons.length)
+for (let i = 0; i < message.pythons.length; ++i)
+writer.uint32(106).string(message.pythons[i]);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2101,6 +2106,14 @@ else
 delete message.libc;
 continue;
 }
+case 13: {
+if (wireType !== 2)
+break;
+if (!(message.pythons && message.pythons.length))
+message.pythons = [];
+message.pythons.push(reader.stringVerify());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2126,6 +2139,8 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
+if (options.arrays || options.defaults)
+object.pythons = [];
 if (options.defaults) {
 object.swarm = "";
 object.ray = "";
@@ -2164,6 +2179,11 @@ if (message.images != null && $Object.hasOwnProperty.call(message, "images"))
 object.images = message.images;
 if (message.libc != null && $Object.hasOwnProperty.call(message, "libc"))
 object.libc = message.libc;
+if (message.pythons && message.pythons.length) {
+object.pythons = $Array(message.pythons.length);
+for (let j = 0; j < message.pythons.length; ++j)
+object.pythons[j] = message.pythons[j];
+}
 return object;
 };
 

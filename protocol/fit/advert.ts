@@ -5,7 +5,7 @@ import { driverMismatch, mismatchText } from './nvidia.ts'
 import { unitMismatch } from './units.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../messages/messages.ts'
-import { satisfiesMinor } from './versions.ts'
+import { pythonMismatch, satisfiesMinor } from './versions.ts'
 
 /** The region in keys and topics that stands for all regions. */
 export const ANY_REGION = 'any'
@@ -74,11 +74,10 @@ export function countMismatches(needs: Requirements, adverts: readonly ResourceA
 
 function versionMismatch(needs: Requirements, { versions }: ResourceAdvert): Mismatch | undefined {
   for (const field of ['ray', 'python'] as const) {
-    const [asked, have] = [needs[field], versions[field]]
-    if (have === '') return mismatch(RefusalCode.noRuntime, field, asked || 'any', 'none')
-    if (!satisfiesMinor(asked, have)) return mismatch(RefusalCode.versions, field, asked, have)
+    if (versions[field] === '') return mismatch(RefusalCode.noRuntime, field, needs[field] || 'any', 'none')
   }
-  return undefined
+  if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)
+  return pythonMismatch(needs, versions)
 }
 
 function diskMismatch(needs: Requirements, advert: ResourceAdvert): Mismatch | undefined {

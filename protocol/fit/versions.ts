@@ -1,6 +1,7 @@
 /** Which versions of Ray and Python fit together. */
-import type { Requirements, Versions } from '../messages/messages.ts'
+import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { hasOwnSystem } from './image.ts'
+import { type Mismatch, mismatch } from './mismatch.ts'
 
 /** The value of `needs.ray` for a program that needs no Ray. None is started, and any provider's version is fine. */
 export const NO_RAY = 'none'
@@ -13,6 +14,23 @@ export function minorVersion(version: string): string {
 /** Whether a version has the requested minor version. An empty request accepts any. */
 export function satisfiesMinor(asked: string, have: string): boolean {
   return asked === '' || asked === NO_RAY || minorVersion(asked) === minorVersion(have)
+}
+
+/** The minor versions of Python that a provider can run, its own first. */
+export function pythonsOf({ python, pythons = [] }: Versions): string[] {
+  return [minorVersion(python), ...pythons]
+}
+
+/** Why a provider cannot run the Python that a job asks for, or undefined if it can. */
+export function pythonMismatch({ python }: Pick<Requirements, 'python'>, versions: Versions): Mismatch | undefined {
+  if (python === '' || pythonsOf(versions).includes(minorVersion(python))) return undefined
+  return mismatch(RefusalCode.versions, 'python', python, [versions.python, ...(versions.pythons ?? [])].join(', '))
+}
+
+/** A provider's versions for a job that fits it. They name the Python that the job gets, as older requesters expect. */
+export function versionsFor({ python }: Pick<Requirements, 'python'>, versions: Versions): Versions {
+  const { pythons: _, ...rest } = versions
+  return satisfiesMinor(python, versions.python) ? rest : { ...rest, python: minorVersion(python) }
 }
 
 /** What of a job decides which versions its members may have. */
@@ -34,4 +52,26 @@ export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Ver
   if (needs.requirements === '') return [groupBy(rows, versionKey)]
   const able = rows.filter((row) => versionsOf(row).mixedArch === true)
   return [groupBy(rows, (row) => `${versionKey(row)} on ${versionsOf(row).arch}`), groupBy(able, versionKey)]
+}
+
+/**
+ * As `versionGroups`, but providers also join the Python of another one if they can run it. Those that have it as their own
+ * come first, so that few have to install it and the head need not.
+ */
+export function joinedGroups<T>(rows: readonly T[], versionsOf: (row: T) => Versions, needs: VersionNeeds): T[][][] {
+  const byOwn = Map.groupBy(rows, (row) => minorVersion(versionsOf(row).python))
+  if (byOwn.size < 2 || hasOwnSystem(needs.image)) return []
+  const all = [...byOwn].map(([python, owners]) => {
+    const joining = rows.filter((row) => !owners.includes(row) && pythonsOf(versionsOf(row)).includes(python))
+    return versionGroups([...owners, ...joining], (row) => ({ ...versionsOf(row), python }), needs)
+  })
+  return [0, 1].map((choice) => all.flatMap((groups) => groups[choice] ?? []))
+}
+
+/** The Python for which these providers are asked, so that all run the same. Empty if they do without being asked. */
+export function sharedPython(all: readonly Versions[], needs: VersionNeeds): string {
+  const own = new Set(all.map(({ python }) => minorVersion(python)))
+  if (own.size < 2 || hasOwnSystem(needs.image)) return ''
+  const isShared = (python: string): boolean => all.every((versions) => pythonsOf(versions).includes(python))
+  return [...own, ...all.flatMap(pythonsOf)].find(isShared) ?? ''
 }

@@ -1,5 +1,5 @@
 /** Chooses the providers that form a gang from ranked bids. */
-import { type VersionNeeds, versionGroups } from '../fit/versions.ts'
+import { joinedGroups, type VersionNeeds, versionGroups } from '../fit/versions.ts'
 import { type AreApart, joinableGroups, type JoinTest, joinTests } from './joinable.ts'
 import type { RankedBid } from './ranker.ts'
 
@@ -106,5 +106,6 @@ export function countExcluded(
 }
 
 function groupsOf(bids: RankedBid[], needs: VersionNeeds): RankedBid[][][] {
-  return versionGroups(bids, ({ bid }) => bid.versions, needs)
+  const versionsOf = ({ bid }: RankedBid) => bid.versions
+  return [...versionGroups(bids, versionsOf, needs), ...joinedGroups(bids, versionsOf, needs)]
 }

@@ -37,7 +37,8 @@ const versions: Versions = {
   hub: false,
   dataFiles: 'waits',
   images: true,
-  libc: '2.36'
+  libc: '2.36',
+  pythons: []
 }
 const unit: UnitOffer = {
   unit: 'GPU-5f0c',

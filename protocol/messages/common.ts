@@ -198,7 +198,10 @@ export interface DataHolder {
 export interface Versions {
   swarm: string
   ray: string
+  /** In an advert, the one for jobs that ask for none. In a bid or grant, the one that this job gets. */
   python: string
+  /** Other minor versions of Python that it has or installs on request. Absent or empty in grants and older versions. */
+  pythons?: string[]
   arch: string
   /** The NVIDIA driver, such as `580.65.06`. Absent or empty: there is none, or it is not known. */
   driver?: string

@@ -6,6 +6,7 @@ import type { LeaseRow } from './state.ts'
 import type { RefusalReason } from '../messages/make.ts'
 import { EGRESS_NOTE } from '../fit/advert.ts'
 import { mismatch } from '../fit/mismatch.ts'
+import { minorVersion, satisfiesMinor } from '../fit/versions.ts'
 import { hasOwnSystem, registryMismatch } from '../fit/image.ts'
 
 const MIB = 1024 * 1024
@@ -17,6 +18,9 @@ export const MAX_REQUIREMENTS_BYTES = 256 * 1024
  */
 export const ASSUMED_BUILD_MS = 60_000
 
+/** Expected time to install a Python with Ray, in ms. It downloads about 200 MB. */
+export const ASSUMED_PYTHON_MS = 90_000
+
 /** Why this provider cannot make the job's environment, or undefined. */
 export function environmentProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
   if (needs.requirements === '') return undefined
@@ -26,8 +30,12 @@ export function environmentProblem(settings: ProviderSettings, needs: Requiremen
 
 /** The value of `Bid.startWaitMs`. 0 if there is nothing to build or it is already built. */
 export function startWaitMs(settings: ProviderSettings, needs: Requirements): number {
-  const { environments = [], buildMs = ASSUMED_BUILD_MS } = settings
-  return needs.requirements === '' || environments.includes(needs.requirements) ? 0 : buildMs
+  const { versions, environments = [], installedPythons = {}, buildMs = ASSUMED_BUILD_MS } = settings
+  const built = satisfiesMinor(needs.python, versions.python)
+    ? environments
+    : installedPythons[minorVersion(needs.python)]
+  const isBuilt = needs.requirements === '' || built?.includes(needs.requirements) === true
+  return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : buildMs)
 }
 
 /** Why this provider cannot give the job the internet access that it asks for. The offer and the Commit must both say it. */

@@ -18,8 +18,8 @@ export function relax(turn: Turn, id: JobId, why: string): boolean {
   const [next] = job.spec.otherwise ?? []
   if (job.stopAsked || lastStarted(job) > 0 || next === undefined || !keepsPackages(job, next)) return false
   turn.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
-  const { requirements } = turn.job(id).spec
-  turn.emit(job, 'job:relaxed', { why, packages: requirements !== undefined })
+  // In 0.3.0 `packages` was false if the job gave its packages up.
+  turn.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 

@@ -1,4 +1,4 @@
-/** Providers with different versions of Python. All members of a job must have the same one. */
+/** Providers whose own versions of Python differ, and which have both installed. All members of a job get the same one. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -69,27 +69,21 @@ async function run(nodes: number, ...flags: string[]) {
   return { ...ended, view: result.view }
 }
 
-it(`${NEEDS} a job for Python ${NEW} runs on the two providers that have it, with an environment for that version`, async (t) => {
-  const { code, stderr, view } = await run(2, '--python', NEW)
+it(`${NEEDS} a job for Python ${NEW} gets it on all members, with an environment for that version`, async (t) => {
+  const { code, stderr, view } = await run(3, '--python', NEW)
   t.is(code, 0, stderr)
   const log = readFileSync(join(view?.output ?? '', 'log.txt'), 'utf8')
   t.regex(log, /^driver 3\.12\.\d+ 7$/m)
-  t.is(log.match(/^member 3\.12\.\d+ 7$/gm)?.length, 2, log)
-  const having = stage.providers.slice(0, 2).map((node) => stage.peerOf(node))
-  t.deepEqual(view?.members.map(({ peer }) => peer).sort(), having.sort())
+  t.is(log.match(/^member 3\.12\.\d+ 7$/gm)?.length, 3, log)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
 })
 
-it(`${NEEDS} a refusal counts providers with another Python, if one was asked for or if members would differ`, async (t) => {
-  const asked = await run(3, '--python', NEW)
-  t.is(asked.code, 121, asked.stderr)
-  t.regex(asked.stderr, /1 × versions: .*python: asked 3\.12, have 3\.11/)
-  const mixed = await run(3)
-  t.is(mixed.code, 121, mixed.stderr)
-  t.regex(
-    mixed.stderr,
-    /3 × versions: .*all providers of a job need the same minor versions of Ray and Python/,
-    'no three providers have the same'
-  )
+it(`${NEEDS} a job that asks for no Python gets one version on all members`, async (t) => {
+  const { code, stderr, view } = await run(3)
+  t.is(code, 0, stderr)
+  const log = readFileSync(join(view?.output ?? '', 'log.txt'), 'utf8')
+  const versions = log.match(/^member 3\.\d+/gm) ?? []
+  t.is(versions.length, 3, log)
+  t.is(new Set(versions).size, 1, log)
 })

@@ -72,7 +72,11 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
     { head: 'REGION', leaveOut: 7, cell: ({ advert }) => plain(advert.region) },
     { head: 'PRICE/h', right: true, leaveOut: 9, cell: ({ advert }) => credits(advert.priceMicroPerGpuHour) },
     { head: 'RAY', leaveOut: 4, cell: ({ advert }) => plain(advert.versions.ray) },
-    { head: 'PYTHON', leaveOut: 3, cell: ({ advert }) => plain(advert.versions.python) },
+    {
+      head: 'PYTHON',
+      leaveOut: 3,
+      cell: ({ advert: { versions } }) => plain([versions.python, ...((isWide && versions.pythons) || [])].join(', '))
+    },
     { head: 'SEEN', leaveOut: 6, cell: ({ issuedAt }) => ago(issuedAt, Date.now()) }
   ]
   const free = (left: number, all: number): string => (left === 0 ? colors.yellow(`0/${all}`) : `${left}/${all}`)

@@ -52,7 +52,7 @@ export interface JobFields {
   envFile?: string | Array<string> | undefined
   /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** Python version, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
@@ -145,7 +145,7 @@ export interface TrialJob {
   envFile?: string | Array<string> | undefined
   /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** Python version, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
@@ -228,7 +228,7 @@ export interface ReplicaJob {
   envFile?: string | Array<string> | undefined
   /** Ray version, or none to run without Ray, which starts faster (default: any) */
   ray?: string | number | boolean | undefined
-  /** Python version, like 3.12 (default: any) */
+  /** Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11) */
   python?: string | number | boolean | undefined
   /** stop the job after this time (default: 24h) */
   maxTime?: string | undefined
@@ -716,11 +716,13 @@ export interface ProviderState {
       cuda?: string | undefined
       libc?: string | undefined
       dataFiles?: string | undefined
+      pythons?: Array<string> | undefined
       indexes?: boolean | undefined
       mixedArch?: boolean | undefined
       hub?: boolean | undefined
       images?: boolean | undefined
     }
+    installedPythons?: Record<string, Array<string>> | undefined
     addrs: Array<string>
     notes: Record<string, string>
     egress?: '' | 'internet' | undefined
@@ -1075,6 +1077,7 @@ export interface Operations {
             cuda?: string | undefined
             libc?: string | undefined
             dataFiles?: string | undefined
+            pythons?: Array<string> | undefined
             indexes?: boolean | undefined
             mixedArch?: boolean | undefined
             hub?: boolean | undefined

@@ -378,6 +378,12 @@ const provider = {
     topic: 'environment',
     description: 'Version, name or path of the Python for jobs that request no version'
   }),
+  installPythons: setting<boolean>({
+    kind: kinds.boolean,
+    default: true,
+    topic: 'environment',
+    description: 'Install another Python version, from 3.11 to 3.14, when a job requests it; each takes about 0.7 GB'
+  }),
   condaMirror: optional<string>({
     kind: kinds.text(/^(https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?|none)$/, 'the address of a conda channel, or none', 'URL'),
     defaultText: 'conda-forge itself',

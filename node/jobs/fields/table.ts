@@ -169,11 +169,15 @@ export const PROGRAM_FIELDS = {
     'Ray version, or none to run without Ray, which starts faster (default: any)',
     { topic: 'environment', to: 'needs.ray', unset: '' }
   ),
-  python: field(kinds.release('3.12'), 'Python version, like 3.12 (default: any)', {
-    topic: 'environment',
-    to: 'needs.python',
-    unset: ''
-  })
+  python: field(
+    kinds.release('3.12'),
+    "Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11)",
+    {
+      topic: 'environment',
+      to: 'needs.python',
+      unset: ''
+    }
+  )
 }
 
 /** How long a job may run if nobody says, as people write it. */

@@ -54,7 +54,8 @@ if __name__ == "__main__":
     try:
         asyncio.run(main(*sys.argv[1:]))
     except Exception as error:
-        print(" ".join(str(error).split()))
+        what, *causes = " ".join(str(error).split()).split(" Caused by: ")
+        print(": ".join([what, *causes[-1:]]))
         status = 1
     sys.stdout.flush()
     # rattler's threads may still call into Python while it shuts down.

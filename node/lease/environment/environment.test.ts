@@ -141,13 +141,15 @@ test('a Python can be chosen by version, name or path, and only its environments
   })
   const dataDir = await mkdtemp(join(tmpdir(), 'swarm-environment-'))
   t.teardown(() => rm(dataDir, { recursive: true }))
-  for (const minor of ['3.11', '3.12']) {
+  for (const [builtAt, minor] of ['3.14', '3.12', '3.11'].entries()) {
     const key = environmentKey(minor, 'x86_64')
     const path = join(dataDir, 'environments', key)
     await mkdir(join(path, 'bin'), { recursive: true })
     const stamp = { key, path, python: join(path, 'bin', 'python'), pythonMinor: minor }
     await writeFile(stamp.python, '')
     await writeFile(join(path, 'swarm-environment.json'), JSON.stringify(stamp))
+    await utimes(join(path, 'swarm-environment.json'), builtAt, builtAt)
+    if (minor === '3.12') t.like(await findEnvironment({ dataDir }), { pythonMinor: '3.14' }, 'the first one stays')
   }
   t.like(await findEnvironment({ dataDir }), { pythonMinor: '3.11' })
   t.like(await findEnvironment({ dataDir, python: '3.12' }), { pythonMinor: '3.12' })

@@ -35,14 +35,14 @@ export interface EnvironmentOptions {
 /**
  * Finds an existing environment in about a millisecond. Undefined if there is none. If `options.python` is set, the
  * environment has its minor version. That Python is started only if its name does not contain the version, as in `3.12`
- * or `/opt/bin/python3.12`. Otherwise one of `DEFAULT_PYTHON` is preferred.
+ * or `/opt/bin/python3.12`. Otherwise it is that of `DEFAULT_PYTHON`, or else the first that was built.
  */
 export async function findEnvironment(options: EnvironmentOptions = {}): Promise<PythonEnvironment | undefined> {
   const root = environmentsDir(options)
   const minor = options.python === undefined ? '' : await minorOf(options.python)
   if (minor === undefined) return undefined
   const prefix = `${environmentKey('', '').split('-py')[0] ?? ''}-py${minor === '' ? '' : `${minor}-`}`
-  const names = (await readdir(root).catch(() => [])).filter((name) => name.startsWith(prefix)).sort()
+  const names = await oldestFirst(root, prefix)
   // An environment of another lock works too, but its packages differ from those of other providers.
   const tag = lockTag()
   const byLock = [...names.filter((each) => each.endsWith(tag)), ...names]
@@ -51,6 +51,14 @@ export async function findEnvironment(options: EnvironmentOptions = {}): Promise
     if (found !== undefined) return found
   }
   return undefined
+}
+
+/** By age, so that a version that a job has requested does not replace the one that the owner set up. */
+async function oldestFirst(root: string, prefix: string): Promise<string[]> {
+  const names = (await readdir(root).catch(() => [])).filter((name) => name.startsWith(prefix)).sort()
+  const stamps = await Promise.all(names.map((name) => stat(join(root, name, STAMP_FILE)).catch(() => undefined)))
+  const builtMs = (name: string): number => stamps[names.indexOf(name)]?.mtimeMs ?? 0
+  return names.toSorted((a, b) => builtMs(a) - builtMs(b))
 }
 
 /** Finds the environment of a node with these settings: that of its user, or one in the node's own data folder. */

@@ -79,7 +79,7 @@ async function download(minor: string, name: string, options: StandaloneOptions)
     const python = await installRattler(scratch, signal)
     // An owner who needs a proxy may have told only pip about it.
     const proxy = (await pipSettings({ python }, process.env)).env['PIP_PROXY']
-    const env = proxy === undefined ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }
+    const env: Record<string, string> = proxy === undefined ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }
     onProgress(`looking up Python ${minor} in ${condaMirror}`)
     // From 3.13 the channel also has builds without the GIL, for which Ray has no wheels.
     const specs = [
@@ -105,7 +105,9 @@ async function installRattler(scratch: string, signal: AbortSignal | undefined):
   const python = join(venv, 'bin', 'python')
   await writeFile(list, RATTLER)
   await command(executable, ['-I', '-m', 'venv', venv], { signal })
-  await command(python, [...PIP_INSTALL, '--no-compile', ...LOCKED, list], { signal })
+  await command(python, [...PIP_INSTALL, '--no-compile', ...LOCKED, list], { signal }).catch((cause: unknown) => {
+    throw new Error(`pip could not install its tool py-rattler: ${lastLineOf(cause)}`, { cause })
+  })
   return python
 }
 

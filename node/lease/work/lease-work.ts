@@ -93,7 +93,10 @@ export class LeaseWork {
       .then(async () => await this.parts.files.make())
       .then(async () => await this.parts.data?.make())
     const ready = Promise.all([network, this.#folders])
-    const launched = ready.then(async () => {
+    const python = this.parts.python().then(() => {})
+    // With this cause the requester may ask again, as it does when it can do without its project's Python.
+    this.parts.reports.watch(python, EndCause.notStarted)
+    const launched = Promise.all([ready, python]).then(async () => {
       await this.parts.reports.timeStep('launcher', async () => await this.#makeSandbox())
     })
     this.#sandbox = Promise.all([launched, ready.then(async () => await this.limitPower())]).then(() => {})

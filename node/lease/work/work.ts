@@ -28,7 +28,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
   const prepare = (effect: Extract<WorkEffect, { type: 'prepareWork' }>): void => {
     if (works.has(effect.lease)) return
     const name = jobName(options.self, effect.job, effect.attempt)
-    const ray = options.ray(effect.lease, (event) => work.onRay(event))
+    const ray = options.ray(effect.lease, (event) => work.onRay(event), effect.python)
     const info = (): LeaseInfo | undefined => options.leaseInfo(effect.lease)
     const work: LeaseWork = new LeaseWork({ ...options, ray, effect, name, info })
     works.set(effect.lease, work)

@@ -6,7 +6,7 @@ import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { mismatch } from '../../fit/mismatch.ts'
-import { minorVersion, satisfiesMinor } from '../../fit/versions.ts'
+import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
   type JobOffer,
   type MessageOf,
@@ -92,13 +92,14 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     attempt: body.attempt,
     units,
     priceMicroPerGpuHour: settings.priceMicroPerGpuHour,
-    // The units are ready, else the offer is refused as busy. Only an environment or an image may still be missing.
+    // The units are ready, else the offer is refused as busy. Only a Python, an environment or an image may still be missing.
     startWaitMs: startWaitMs(settings, body.needs) + imageWaitMs(settings, body.needs, transferBytesPerSecond),
     transferBytesPerSecond,
     validMs: BID_VALID_MS,
     name: settings.name,
     region: settings.region,
-    versions: settings.versions,
+    // A job that asks for no Python may get any of them, if its other providers need that.
+    versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
     ...udpWord(settings),
     ...(speeds.length === 0 ? {} : { speeds }),
@@ -170,10 +171,8 @@ export function needsProblem(settings: ProviderSettings, needs: Requirements): R
   if (needs.termMs < 1 || !fitsIn(needs, maxTermMs))
     return mismatch(RefusalCode.term, 'termMs', needs.termMs, maxTermMs)
   if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)
-  if (needs.python !== '' && minorVersion(needs.python) !== minorVersion(versions.python)) {
-    return mismatch(RefusalCode.versions, 'python', needs.python, versions.python)
-  }
   return (
+    pythonMismatch(needs, versions) ??
     egressProblem(settings, needs) ??
     environmentProblem(settings, needs) ??
     archiveProblem(settings, needs.archiveBytes) ??

@@ -2,7 +2,7 @@
 import { mismatch } from '../../fit/mismatch.ts'
 import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../machine.ts'
-import { NO_RAY } from '../../fit/versions.ts'
+import { minorVersion, NO_RAY, versionsFor } from '../../fit/versions.ts'
 import {
   type LeaseGrant,
   type MessageOf,
@@ -152,7 +152,7 @@ function grantHold(
     epoch,
     holdTtlMs: HOLD_TTL_MS,
     priceMicroPerGpuHour: body.priceMicroPerGpuHour,
-    versions: settings.versions,
+    versions: versionsFor(needs, settings.versions),
     addrs: settings.addrs,
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
@@ -168,7 +168,8 @@ function grantHold(
   })
   turn.send(from, grant)
   const work = { lease, epoch, requester: from, units, archive, job, attempt, trace, egress: needs.egress }
-  turn.effects.push({ type: 'prepareWork', ...work, ...(needs.ray === NO_RAY ? { withoutRay: true } : {}) })
+  const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }
+  turn.effects.push({ type: 'prepareWork', ...work, ...python, ...(needs.ray === NO_RAY ? { withoutRay: true } : {}) })
   turn.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
   turn.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
   turn.emit('work:preparing', about, { units: [...wanted] })

@@ -2,7 +2,7 @@
 import { GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
 import { bidFault } from '../../market/bid.ts'
 import { isTie } from '../../market/ranker.ts'
-import { versionGroups } from '../../fit/versions.ts'
+import { sharedPython, versionGroups } from '../../fit/versions.ts'
 import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release } from '../attempt.ts'
@@ -171,12 +171,18 @@ function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | un
 function awardOf(job: Job, row: PlanRow): Award {
   const { name, needs, archive } = job.spec
   const { job: id, attempt, trace } = job
+  const python =
+    needs.python ||
+    sharedPython(
+      job.plan.map(({ versions }) => versions),
+      needs
+    )
   return {
     type: 'award',
     job: id,
     attempt,
     name,
-    needs,
+    needs: { ...needs, python },
     priceMicroPerGpuHour: row.priceMicroPerGpuHour,
     archive,
     trace

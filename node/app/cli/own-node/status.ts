@@ -137,6 +137,7 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
   // A node of version 0.1.0 gives no reason.
   if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
+  const others = settings.versions.pythons?.join(', ') ?? ''
   return {
     offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})`,
     'not offered': (settings.withheld ?? []).map((unit) => plain(withheldText(unit))).join('\n'),
@@ -145,7 +146,7 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
         ? ''
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
     price: `${credits(settings.priceMicroPerGpuHour)} credits per hour${region}`,
-    runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}`,
+    runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
     environments:
       settings.builds === true
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`

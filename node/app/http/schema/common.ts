@@ -49,6 +49,7 @@ const { perNode, egress, minNodes, ...required } = apiShape('needs')
 export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles'),
+  pythons: z.array(z.string()).optional(),
   ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images')
 })
 

@@ -26,6 +26,7 @@ const Settings: z.ZodType<ProviderSettings> = z.object({
   powerLimit: z.string().optional(),
   ...all(Count.optional(), 'imageMib', 'dataMib', 'buildMs', 'relays', 'leasesEndAt', 'offeredAgainAt'),
   versions: VersionsSchema,
+  installedPythons: z.record(z.string(), z.array(z.string())).optional(),
   addrs: z.array(z.string()),
   notes: z.record(z.string(), z.string()),
   egress: z.enum(Egress).optional(),

@@ -22,7 +22,7 @@ export async function openHosting(
   const options: HostingOptions = {
     ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
     leased: () => leasedUnits(link.stateOf()),
-    makeWork(host, { layers, cards, imageLayers }) {
+    makeWork(host, { layers, pythons, cards, imageLayers }) {
       cards?.samples.subscribe((samples) => {
         measureGpus(metrics.gpus, samples)
         machineUsage.addGpus(gpuLevels(host.resources, samples))
@@ -30,6 +30,7 @@ export async function openHosting(
       return makeWork({
         ...{ ...context, host, publicAddresses: () => p2p.publicAddresses() },
         ...(layers && { layers }),
+        ...(pythons && { pythons }),
         ...(imageLayers && { images: { registries, packages, layers: imageLayers } }),
         ...(cards && { cards: cards.samples, cardFaults: cards.faults })
       })

@@ -22,6 +22,7 @@ import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { type Environments, openEnvironments } from './environments.ts'
 import { type Host, hostWarnings, workFolder } from './host.ts'
+import type { Pythons } from './pythons.ts'
 import { type HostingChange, hostSettings, type HostSettings } from './settings.ts'
 
 const MIB = 2 ** 20
@@ -30,6 +31,8 @@ const MIB = 2 ** 20
 export interface HostParts {
   /** The Python environments of jobs. */
   layers?: Layers | undefined
+  /** The versions of Python besides its own. */
+  pythons?: Pythons | undefined
   cards?: Gpus | undefined
   /** The unpacked layers of container images. */
   imageLayers?: LayerStore | undefined
@@ -55,6 +58,7 @@ export class Hosting {
   #host: Host
   #work: WorkRuntime
   #environments: Environments | undefined
+  #pythons: Pythons | undefined
   #cards: Gpus | undefined
   #imageLayers: LayerStore | undefined
   #onChange = (): void => {}
@@ -103,7 +107,11 @@ export class Hosting {
 
   /** What this machine cannot do although the settings allow it, one sentence each. */
   warnings(settings: Pick<ProviderSettings, 'offering' | 'runtimeMissing'>): string[] {
-    return [...hostWarnings(this.#options.config, this.#host, settings), ...this.#warnings]
+    return [
+      ...hostWarnings(this.#options.config, this.#host, settings),
+      ...this.#warnings,
+      ...(this.#pythons?.warnings ?? [])
+    ]
   }
 
   /** The provider's settings that depend on this machine. */
@@ -114,11 +122,18 @@ export class Hosting {
 
   /** Those of them that can change while it is offered. */
   async changing(): Promise<HostingChange> {
-    const environments = await this.#environments?.settings()
+    const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
     // The GPUs are looked at last, because one that fails while the environments are read must not be offered.
     const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#cards?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
     return { units, withheld, testing: [...testing, ...this.#ownUnits.measured], heldImages, ...environments }
+  }
+
+  async #pythonSettings(): Promise<Partial<Pick<ProviderSettings, 'versions' | 'installedPythons'>>> {
+    if (this.#pythons === undefined) return {}
+    const { config, version } = this.#options
+    const { pythons, installedPythons } = await this.#pythons.settings()
+    return { versions: { ...hostSettings(config, this.#host, version).versions, pythons }, installedPythons }
   }
 
   /** Examines the machine again if it could not run jobs, and prepares it if now it can. */
@@ -144,11 +159,12 @@ export class Hosting {
     await bulk.openCache()
     this.#environments = await openEnvironments(config, host, clock)
     this.#environments?.subscribe(() => this.#onChange())
+    this.#pythons = await openPythons(this.#options, host, () => this.#onChange())
     this.#cards = await openCards(this.#options, host)
     this.#cards?.subscribe(() => this.#onChange())
     this.#imageLayers = await openImageLayers(config, host, () => this.#onChange())
     const { layers } = this.#environments ?? {}
-    this.#work = makeWork(host, { layers, cards: this.#cards, imageLayers: this.#imageLayers })
+    this.#work = makeWork(host, { layers, pythons: this.#pythons, cards: this.#cards, imageLayers: this.#imageLayers })
     this.#host = host
   }
 
@@ -192,8 +208,24 @@ export class Hosting {
     await this.#retrying?.catch(() => {})
     await this.#host.privileged?.keepReady?.(0)
     await Promise.all([this.#work.close(), this.#cards?.close()])
-    await Promise.all([this.#environments?.close(), this.#imageLayers?.close()])
+    await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
   }
+}
+
+async function openPythons(
+  { config, clock }: HostingOptions,
+  host: Host,
+  onChange: () => void
+): Promise<Pythons | undefined> {
+  if (host.environment === undefined) return undefined
+  const { installsPythons, Pythons } = await import('./pythons.ts')
+  return await Pythons.open({
+    own: host.environment,
+    installs: installsPythons(config),
+    condaMirror: config.condaMirror,
+    openEnvironments: async (environment) => await openEnvironments(config, { ...host, environment }, clock),
+    onChange
+  })
 }
 
 /** A machine without GPUs loads none of this. */

@@ -3,6 +3,7 @@ import type { LeaseKey } from '../../../../protocol/machine.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { limitsFor } from '../../../core/offering/power-limit.ts'
+import type { RayHost } from '../../../lease/runtime/runtime.ts'
 import type { WorkOptions } from '../../../lease/work/parts/options.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { leaseInfo } from './access.ts'
@@ -14,7 +15,7 @@ import { maxResultBytes } from '../../../files/result-limit.ts'
 export interface WorkContext
   extends Pick<
       WorkOptions,
-      'self' | 'client' | 'blobs' | 'bulk' | 'models' | 'layers' | 'images' | 'cards' | 'cardFaults'
+      'self' | 'client' | 'blobs' | 'bulk' | 'models' | 'layers' | 'pythons' | 'images' | 'cards' | 'cardFaults'
     >,
     Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {
   config: Config
@@ -36,12 +37,28 @@ export function hostWork(context: WorkContext): WorkRuntime {
       import('../../../network/wireguard/ports.ts'),
       import('../../../network/wireguard/endpoints.ts')
     ])
-    const rayHost = { privileged, environment, lastStartWorked: false }
+    const rayHosts = new Map<string, RayHost>([
+      [environment.pythonMinor, { privileged, environment, lastStartWorked: false }]
+    ])
+    const rayHostOf = (minor = environment.pythonMinor): RayHost => {
+      const rayHost = rayHosts.get(minor) ?? {
+        privileged,
+        lastStartWorked: false,
+        // A lease reads this when it makes its sandbox, which waits for the installation.
+        get environment() {
+          const installed = context.pythons?.installed(minor)
+          if (installed === undefined) throw new Error(`Python ${minor} is not installed on this provider`)
+          return installed.environment
+        }
+      }
+      rayHosts.set(minor, rayHost)
+      return rayHost
+    }
     const options: WorkOptions = {
       ...context,
       dir: workFolder(context.config.dataDir),
       privileged,
-      ray: (lease, onEvent) => new RayLease(rayHost, lease, onEvent),
+      ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),
       ports: new MeshPorts(context.config.meshPorts),
       meshAddresses: () => ownAddresses(meshSettings(context.config)),
       // `swarm provider set` may have changed it since the start.

@@ -53,10 +53,12 @@ export async function packWishes(
   into: string
 ): Promise<[Wish, ...Wish[]]> {
   const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
-  if (packages === undefined || packages.text === '')
-    return [{ packed: await packRequirements(named, join(into, 'requirements.txt')) }]
-  const { text, python } = packages
-  const all = { packed: await packRequirements(withWish(named, text), join(into, 'with-packages.txt')) }
+  const { text = '', python } = packages ?? {}
+  const packed =
+    text === ''
+      ? await packRequirements(named, join(into, 'requirements.txt'))
+      : await packRequirements(withWish(named, text), join(into, 'with-packages.txt'))
+  const all = { packed }
   return python === undefined || needs.python !== '' ? [all] : [{ ...all, python }, all]
 }
 

@@ -5,6 +5,7 @@ import { satisfies } from '../packages/version-ranges.ts'
 import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { holds, type Machine, MACHINES, markerOf } from './machines.ts'
+import { acceptsPython, pythonWithin } from './python-version.ts'
 
 /** What a project or a package needs. */
 export interface Need {
@@ -84,12 +85,11 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
     }))
   const packages = declare(true)
   const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
-  const pythons = new Set(fitting.map(({ python }) => python))
   return {
     packages: isLarge ? declare(false) : packages,
     options: rows.flatMap(([{ index }]) => pytorchOptions(index)),
     chosen: chosen.map(setLabel),
-    python: pythons.size === 1 ? [...pythons][0] : undefined
+    python: pythonWithin(lock.python)
   }
 }
 
@@ -155,10 +155,6 @@ function choose(
   const fitting = exact.filter((each) => acceptsPython(each.python, python) && (each.markers?.some(isTrue) ?? true))
   const { accepts } = need
   return fitting.find(({ version }) => accepts === undefined || satisfies(version, accepts)) ?? fitting[0]
-}
-
-function acceptsPython(specifier: string | undefined, python: string): boolean {
-  return specifier === undefined || ['0', '99'].some((patch) => satisfies(`${python}.${patch}`, specifier))
 }
 
 function isForLinux({ name }: { name: string }): boolean {

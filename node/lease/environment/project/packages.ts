@@ -10,8 +10,8 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
-import { MACHINES } from './machines.ts'
 import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
+import { pinnedPython } from './python-version.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
 /** Packages that a folder brings. */
@@ -23,7 +23,7 @@ export interface ProjectPackages {
   count: number
   /** The extras and groups that are among them, like `extra plots`. */
   chosen?: string[]
-  /** The minor version of Python that the project is made for, if it is only one. */
+  /** The minor version of Python that the project asks for, unless any will do. */
   python?: string
 }
 
@@ -214,13 +214,6 @@ function notNeeded(from: string): FoundProject {
 function whyUnread(error: unknown): string {
   if ((error as Error).name === 'ZodError') return 'it has an unexpected format'
   return ((error as Error).message.split('\n')[0] ?? '').trim()
-}
-
-/** The minor version in `.python-version`, which uv and pyenv write, if providers may have it. */
-async function pinnedPython(dir: string): Promise<string | undefined> {
-  const text = await readFile(join(dir, '.python-version'), 'utf8').catch(() => '')
-  const python = /^\s*(?:cpython-)?(3\.\d+)/.exec(text)?.[1]
-  return MACHINES.some((machine) => machine.python === python) ? python : undefined
 }
 
 /** Whether a folder has modules with the names of those that Ray and Python need. Python would then find these first. */

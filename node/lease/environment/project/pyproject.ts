@@ -4,12 +4,11 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
-import { satisfies } from '../packages/version-ranges.ts'
 import { excluding } from '../packages/wish-format.ts'
 import { type Declared, itself, type ProjectFile } from './declared.ts'
 import { chooseSets, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
-import { MACHINES } from './machines.ts'
+import { pythonWithin } from './python-version.ts'
 import { declaredBy } from './pip-lines.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { type PackageSource, Sources } from './sources.ts'
@@ -187,9 +186,6 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   const bound = new Set(
     [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
   )
-  const pythons = new Set(
-    MACHINES.map((each) => each.python).filter((each) => python === undefined || satisfies(`${each}.99`, python))
-  )
   return {
     packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...(name === undefined ? [] : [itself(name)])],
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
@@ -199,7 +195,7 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
     searched: sources.searched,
     ignored: [...sources.ignored],
     chosen,
-    python: pythons.size === 1 ? [...pythons][0] : undefined
+    python: pythonWithin(python)
   }
 }
 

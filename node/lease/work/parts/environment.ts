@@ -18,6 +18,7 @@ import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { WheelMembers } from '../../environment/layers/wheels.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
+import type { OtherPython } from './python.ts'
 import { whileSaying } from './reports.ts'
 import type { LeaseContext } from './parts.ts'
 
@@ -27,6 +28,8 @@ export interface LeaseEnvironmentOptions
   effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay'>
   /** Undefined if this host builds no environments. */
   layers: Layers | undefined
+  /** The job's Python, whose environments count in place of `layers`. Undefined if it is the provider's own. */
+  python?: () => Promise<OtherPython | undefined>
   client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
   privileged: Pick<Privileged, 'attach'>
   onPreparing?: LeaseContext['onPreparing']
@@ -102,10 +105,11 @@ export class LeaseEnvironment {
 
   /** A build that stands still ends by itself. So it goes forward as long as it is under way. */
   async #makeAndSay(): Promise<void> {
-    const { onPreparing = () => {}, info } = this.#options
+    const { onPreparing = () => {}, info, python } = this.#options
+    const { layers } = (python && (await python())) ?? this.#options
     const say = (): void => onPreparing(this.#doing)
     if (info()?.requirements !== undefined) say()
-    await whileSaying(say, async () => await this.#make())
+    await whileSaying(say, async () => await this.#make(layers))
   }
 
   /** Reports an event, and remembers what it says about the build. */
@@ -116,8 +120,8 @@ export class LeaseEnvironment {
     this.#options.emit(event, fields)
   }
 
-  async #make(): Promise<void> {
-    const { info, layers, emit, signal } = this.#options
+  async #make(layers: Layers | undefined): Promise<void> {
+    const { info, emit, signal } = this.#options
     const { requirements, driver, indexes = {}, gpus, cards } = info() ?? {}
     if (requirements === undefined) return this.#lock.resolve('')
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')

@@ -24,6 +24,7 @@ import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { MeetingPoints } from './network.ts'
 import type { StorageInfo } from './storage.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
+import type { PythonSource } from './python.ts'
 
 /** What the work of a lease needs to know from the peer's state, because no effect contains it. */
 export interface LeaseInfo {
@@ -70,8 +71,8 @@ export interface WorkOptions {
   /** The folder for the files of leases. It is emptied at the start. */
   dir: string
   privileged: Privileged
-  /** Makes what runs the programs of a lease. */
-  ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void) => RayNode
+  /** Makes what runs the programs of a lease. @param python the minor version that its job asks for */
+  ray: (lease: LeaseKey, onEvent: (event: RayEvent) => void, python?: string) => RayNode
   ports: MeshPorts
   /** The addresses that other members are told for their tunnels, without ports, best first. */
   meshAddresses: () => OwnAddresses
@@ -96,6 +97,8 @@ export interface WorkOptions {
   models?: Models
   /** Environments of jobs. Absent if none are built here. */
   layers?: Layers
+  /** The versions of Python besides this provider's own. Absent only in tests. */
+  pythons?: PythonSource
   /** The longest that a stopped program may take to save its work. Default: what its job asks for. */
   maxGraceMs?: number
   /** See `watchDisk`; for tests. */

@@ -20,6 +20,7 @@ import { LeaseImage } from './image.ts'
 import { LeaseNetwork } from './network.ts'
 import { LeasePorts } from './ports.ts'
 import { LeaseProgram } from './program.ts'
+import { leasePython, type OtherPython } from './python.ts'
 import { LeaseRay } from './ray.ts'
 import { LeaseReports } from './reports.ts'
 import { LeaseResults } from './results.ts'
@@ -46,6 +47,8 @@ export interface LeaseParts extends LocalLease {
   attachments: LeaseAttachments
   ports: LeasePorts
   cards: LeaseGpus
+  /** Installs the job's Python if necessary. Undefined if it is the provider's own. */
+  python: () => Promise<OtherPython | undefined>
   environment: LeaseEnvironment
   image: LeaseImage
   door: LeaseJobApi
@@ -132,8 +135,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     door.own.add(data.route)
     door.mesh.add(data.meshRoute)
   }
+  let installing: Promise<OtherPython | undefined> | undefined
+  const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   return {
-    ...{ reports, files, network, paths, program, image, door, saving, data },
+    ...{ reports, files, network, paths, program, image, door, saving, data, python },
     ray: new LeaseRay({ ...context, network }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
     attachments: new LeaseAttachments({ ...context, variables: async () => await program.surroundings() }),
@@ -145,6 +150,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     environment: new LeaseEnvironment({
       ...context,
       layers: options.layers,
+      python,
       onNote: (line) => files.notes.push(line)
     }),
     results: new LeaseResults({

@@ -1,6 +1,7 @@
 /** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard when somebody asks for it. */
 import type { Duplex } from 'node:stream'
 import { isGpu } from '../../../../protocol/fit/units.ts'
+import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
 import { type RayNode, START_TIMEOUT_MS } from '../../runtime/lease.ts'
 import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
@@ -71,7 +72,9 @@ export class LeaseRay {
     // On the lead, this would take the core on which the program does its own imports. The other members have one to
     // spare.
     const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
-    const timeoutMs = Math.max(START_TIMEOUT_MS, startMs)
+    // The head may still be installing the job's Python. The attempt's own deadline follows that.
+    const headMs = role === 'worker' && effect.python !== undefined ? MAX_PHASE_TIMEOUT_MS : 0
+    const timeoutMs = Math.max(START_TIMEOUT_MS, startMs, headMs)
     const own = { provider: self, labels, elastic: isElastic, perNode: isPerNode, importsDataAhead, timeoutMs }
     const start = { headAddress: HEAD_ADDRESS, ...own, ...given }
     const nodeIp = memberAddresses(effect.job, self, index).ipv4

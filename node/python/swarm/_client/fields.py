@@ -65,7 +65,7 @@ class Fields(TypedDict, total=False):
     env_file: Union[Text, Sequence[Text]]
     # Ray version, or none to run without Ray, which starts faster (default: any)
     ray: str
-    # Python version, like 3.12 (default: any)
+    # Python version, like 3.12 (default: the project's, or else the providers' own, usually 3.11)
     python: str
     # stop the job after this time (default: 24h)
     max_time: Time

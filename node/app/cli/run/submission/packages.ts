@@ -49,8 +49,11 @@ export async function withProject<T extends ProjectFields>(
   })
   const { packages, usesSrc, command, unused } = project
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
+  const { projectPython } = await import('../../../../lease/environment/project/python-version.ts')
+  const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
+  const python = packages?.python ?? (detects ? await projectPython(dir) : undefined)
   const found = given({
-    packages: packages === undefined ? sets && { text: '' } : given({ text: packages.text, python: packages.python }),
+    packages: (packages ?? sets ?? python) === undefined ? undefined : given({ text: packages?.text ?? '', python }),
     modulesIn: usesSrc && ['src'],
     command
   })

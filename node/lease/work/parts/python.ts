@@ -1,0 +1,39 @@
+/** Gets the version of Python that a job asks for, if it is not this provider's own. The sandbox waits for it. */
+import type { Layers } from '../../environment/layers/layers.ts'
+import type { PythonEnvironment } from '../../environment/python.ts'
+import type { LeaseContext } from './parts.ts'
+import { whileSaying } from './reports.ts'
+
+/** A managed environment besides the provider's own. */
+export interface OtherPython {
+  environment: PythonEnvironment
+  /** The environments of jobs for this version. Undefined if this host builds none. */
+  layers: Layers | undefined
+}
+
+/** The Pythons of a host, by minor version. */
+export interface PythonSource {
+  isOwn: (minor: string) => boolean
+  installed: (minor: string) => OtherPython | undefined
+  /** Rejects with a sentence for the requester, or with the signal's reason. */
+  install: (minor: string, signal: AbortSignal) => Promise<OtherPython>
+  /** What the installation is doing, for people. */
+  progress: (minor: string) => string
+}
+
+export interface LeasePythonOptions extends Pick<LeaseContext, 'signal' | 'timeStep' | 'onPreparing'> {
+  effect: Pick<LeaseContext['effect'], 'python'>
+  pythons?: PythonSource | undefined
+}
+
+/** Resolves once the job's Python is installed. Undefined if it is the provider's own. */
+export async function leasePython(options: LeasePythonOptions): Promise<OtherPython | undefined> {
+  const { effect, pythons, signal, timeStep, onPreparing } = options
+  const { python: minor } = effect
+  if (minor === undefined || pythons === undefined || pythons.isOwn(minor)) return undefined
+  const installed = pythons.installed(minor)
+  if (installed !== undefined) return installed
+  const say = (): void => onPreparing(pythons.progress(minor))
+  say()
+  return await timeStep('python', async () => await whileSaying(say, async () => await pythons.install(minor, signal)))
+}
