@@ -11,6 +11,7 @@ import { logicalLines, normalName } from '../packages/requirements.ts'
 import type { Declared, ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaredBy, readPipLines } from './pip-lines.ts'
+import { pythonWithin } from './python-version.ts'
 
 const Environment = z.looseObject({
   channels: z.array(z.string()).nullish(),
@@ -59,7 +60,7 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
     if (found === undefined) continue
     const name = PYPI_NAMES[found.name] ?? normalName(found.name)
     const from = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
-    if (found.name === 'python') python = /^[=<>~]*(3\.\d+)(?![\d])/.exec(found.version)?.[1]
+    if (found.name === 'python') python = pythonWithin(found.version)
     else if (NO_PACKAGES.test(found.name)) programs.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
     else if (from.every((channel) => PUBLIC_CHANNEL.test(channel)))
       packages.push(...declaredBy(`${name}${found.version}`, dir))
@@ -67,6 +68,13 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
   }
   const file = await readPipLines(pip.join('\n'), dir, wanted)
   return { ...file, packages: [...packages, ...file.packages], programs, python }
+}
+
+/** The range of Python versions in the file. */
+export function condaPython(path: string): string | undefined {
+  const { dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
+  const found = dependencies?.map((each) => (typeof each === 'string' ? fromConda(each) : undefined))
+  return found?.find((each) => each?.name === 'python')?.version
 }
 
 /** The text of the requirements or constraints file that a line names, or else the line. */

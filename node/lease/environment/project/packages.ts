@@ -39,6 +39,8 @@ export interface FoundProject {
   command?: string[]
   /** Why a file or a setting that is there is not used. */
   unused?: { from: string; why: string }
+  /** Why the job does not get the Python that a file asks for. */
+  unmetPython?: { from: string; why: string }
 }
 
 /** The files, the exact ones first. A reader is only loaded for its file, so that programs without any start no later. */

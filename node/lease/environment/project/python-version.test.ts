@@ -1,18 +1,45 @@
 import test from 'ava'
 import { projectFolder } from './_project.ts'
+import { findProject } from './packages.ts'
 import { projectPython, pythonWithin } from './python-version.ts'
 
-test('a range asks for its oldest Python, unless the default is one of several that fit', (t) => {
-  const ranges = [undefined, '>=3.9', '>=3.12', '~=3.13.1', '==3.11.*', '>=3.10,!=3.11.*', '<3.11']
-  t.deepEqual(ranges.map(pythonWithin), [undefined, undefined, '3.12', '3.13', '3.11', '3.12', undefined])
+test('a range asks for its oldest Python, unless all fit', (t) => {
+  const expected = {
+    '>=3.9': undefined,
+    '>=3.12': '3.12',
+    '~=3.13.1': '3.13',
+    '==3.11.*': '3.11',
+    '==3.12.3': '3.12',
+    '>=3.10,<3.13': '3.11',
+    '>=3.10,!=3.11.*': '3.12',
+    '<3.11': undefined
+  }
+  for (const [range, python] of Object.entries(expected)) t.is(pythonWithin(range), python, range)
 })
 
 test('a project without dependencies has a Python too, and .python-version comes first', async (t) => {
   const pyproject = { 'pyproject.toml': '[project]\nname = "x"\nrequires-python = ">=3.12"\n' }
-  const pythonOf = async (files: Record<string, string>) => await projectPython(projectFolder(t, files))
+  const pythonOf = async (files: Record<string, string>) => (await projectPython(projectFolder(t, files))).python
   t.is(await pythonOf({}), undefined)
   t.is(await pythonOf(pyproject), '3.12')
   t.is(await pythonOf({ ...pyproject, '.python-version': '# for uv\n3.13.2\n' }), '3.13')
   t.is(await pythonOf({ 'pyproject.toml': '[tool.poetry.dependencies]\npython = "^3.13"\n' }), '3.13')
   t.is(await pythonOf({ 'pyproject.toml': 'python [' }), undefined)
+  t.is(await pythonOf({ 'environment.yml': 'dependencies:\n  - python=3.12.4=h5148396_1\n' }), '3.12')
+})
+
+test("conda's upper bound is not taken for the version", async (t) => {
+  const dir = projectFolder(t, { 'environment.yml': 'dependencies: [python<3.13, tqdm]\n', 'a.py': 'import tqdm' })
+  t.is((await findProject(dir, ['python', 'a.py'])).packages?.python, '3.11')
+})
+
+test('a version that providers cannot run is reported', async (t) => {
+  const files = {
+    '.python-version': '3.10.14\n',
+    'environment.yml': 'dependencies: [python=3.10]\n',
+    'pyproject.toml': '[project]\nname = "x"\nrequires-python = "==3.10.*"\n'
+  }
+  const why = 'it asks for Python ==3.10.*, and providers run 3.11 to 3.14; use --image for another version'
+  for (const [from, text] of Object.entries(files))
+    t.deepEqual(await projectPython(projectFolder(t, { [from]: text })), { unmet: { from, why } })
 })

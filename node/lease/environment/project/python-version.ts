@@ -3,38 +3,63 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
-import { DEFAULT_PYTHON } from '../versions.ts'
+
+/** The files that name a version, the one that counts first, each with a reader for its range. */
+const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [
+  ['.python-version', pinnedRange],
+  ['environment.yml', async (path) => (await import('./conda.ts')).condaPython(path)],
+  ['environment.yaml', async (path) => (await import('./conda.ts')).condaPython(path)],
+  ['pyproject.toml', async (path) => (await import('./pyproject.ts')).projectNeeds(path).python]
+]
+
+/** What the files of a project say. Empty if any version will do. */
+export interface ProjectPython {
+  python?: string
+  /** The file that asks for a version which providers cannot run. */
+  unmet?: { from: string; why: string }
+}
+
+async function pinnedRange(path: string): Promise<string | undefined> {
+  const python = /^\s*(?:cpython[-@]?|python)?([23]\.\d+)/m.exec(await readFile(path, 'utf8').catch(() => ''))?.[1]
+  return python === undefined ? undefined : `==${python}.*`
+}
 
 /** The minor version in `.python-version`, which uv and pyenv write, if providers may have it. */
 export async function pinnedPython(dir: string): Promise<string | undefined> {
-  const text = await readFile(join(dir, '.python-version'), 'utf8').catch(() => '')
-  const python = /^\s*(?:cpython[-@]?)?(3\.\d+)/m.exec(text)?.[1]
-  return LOCKED_PYTHONS.find((minor) => minor === python)
+  return pythonWithin(await pinnedRange(join(dir, '.python-version')))
 }
 
+/** Whether any release of a minor version is in a range. */
 export function acceptsPython(specifier: string | undefined, python: string): boolean {
-  return specifier === undefined || ['0', '99'].some((patch) => satisfies(`${python}.${patch}`, specifier))
+  if (specifier === undefined) return true
+  const named = specifier.match(/(?<=\d\.\d+\.)\d+/g) ?? []
+  return ['0', '99', ...named].some((patch) => satisfies(`${python}.${patch}`, specifier))
 }
 
 /**
  * The version to ask for, given a range such as `>=3.12`: the oldest one, for which most packages have wheels. Undefined if
- * the default is one of several that fit, so that any provider can take the job.
+ * all fit, so that any provider can take the job, or if none does.
  */
 export function pythonWithin(specifier: string | undefined): string | undefined {
   const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(specifier, minor))
-  return fitting.length > 1 && fitting.includes(DEFAULT_PYTHON) ? undefined : fitting[0]
+  return fitting.length === LOCKED_PYTHONS.length ? undefined : fitting[0]
 }
 
-/** What `.python-version` or else `pyproject.toml` asks for, whether or not the job installs packages. */
-export async function projectPython(dir: string): Promise<string | undefined> {
-  const pinned = await pinnedPython(dir)
-  const path = join(dir, 'pyproject.toml')
-  if (pinned !== undefined || !(await readFile(path, 'utf8').catch(() => '')).includes('python')) return pinned
-  const { projectNeeds } = await import('./pyproject.ts')
-  try {
-    return pythonWithin(projectNeeds(path).python)
-  } catch {
+/** What a project asks for, whether or not the job installs packages. */
+export async function projectPython(dir: string): Promise<ProjectPython> {
+  const found: ProjectPython = {}
+  for (const [from, rangeIn] of SOURCES) {
+    const path = join(dir, from)
+    // A parser is only loaded for a file that may name a version.
+    if (!/python|^\s*\d/m.test(await readFile(path, 'utf8').catch(() => ''))) continue
     // A file that cannot be read is reported if the job needs its packages.
-    return undefined
+    const range = await rangeIn(path).catch(() => undefined)
+    const python = pythonWithin(range)
+    if (python !== undefined) return { ...found, python }
+    if (LOCKED_PYTHONS.some((minor) => acceptsPython(range, minor))) continue
+    const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
+    const why = `it asks for Python ${range}, and providers run ${have}; use --image for another version`
+    found.unmet ??= { from, why }
   }
+  return found
 }

@@ -18,13 +18,16 @@ const OTHER_WAYS =
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
 type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
-  Partial<Pick<Submission, 'env'>> & { data?: ReadonlyArray<{ path?: string | undefined }> | undefined }
+  Partial<Pick<Submission, 'env'>> & {
+    data?: ReadonlyArray<{ path?: string | undefined }> | undefined
+    needs?: object | undefined
+  }
 
 /**
  * Adds to a job what lies in its folder. Packages that the user has named, or does not want, stay as they are. A container
  * image has its own.
  * @param isOpen whether anything may be imported later, as in a notebook
- * @returns `notes` name the file whose packages the job does not get, for clients that print no `packageLines`
+ * @returns `notes` name the files whose packages or Python the job does not get, for clients that print no `packageLines`
  * @throws UsageError if the program needs a package that providers cannot install from its own source
  */
 export async function withProject<T extends ProjectFields>(
@@ -51,17 +54,21 @@ export async function withProject<T extends ProjectFields>(
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
   const { projectPython } = await import('../../../../lease/environment/project/python-version.ts')
   const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
-  const python = packages?.python ?? (detects ? await projectPython(dir) : undefined)
+  const asked = detects ? await projectPython(dir) : undefined
+  const python = packages?.python ?? asked?.python
+  const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
+  const unmetPython = isNamed ? undefined : asked?.unmet
+  if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
   const found = given({
     packages: (packages ?? sets ?? python) === undefined ? undefined : given({ text: packages?.text ?? '', python }),
     modulesIn: usesSrc && ['src'],
     command
   })
-  return { job: { ...job, ...found }, project, notes }
+  return { job: { ...job, ...found }, project: { ...project, ...given({ unmetPython }) }, notes }
 }
 
 /** What a person should know of them, line by line. */
-export function packageLines({ packages, leftOut, unused }: FoundProject): string[] {
+export function packageLines({ packages, leftOut, unused, unmetPython }: FoundProject): string[] {
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
@@ -72,7 +79,10 @@ export function packageLines({ packages, leftOut, unused }: FoundProject): strin
       ? []
       : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}; --requirements none skips them`]),
     ...(leftOut.length === 0 ? [] : [`skipped, because providers install only wheels from their index: ${names}`]),
-    ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`])
+    ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
+    ...(unmetPython === undefined
+      ? []
+      : [`the Python version in ${unmetPython.from} is not used: ${plain(unmetPython.why)}`])
   ]
 }
 
