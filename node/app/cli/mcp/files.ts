@@ -21,8 +21,14 @@ export async function fileListText(client: ApiClient, job: string): Promise<stri
 /** A page of a file. @param offset in bytes */
 export async function fileText(client: ApiClient, job: string, path: string, offset: number): Promise<string> {
   const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
-  const place = folders.find(({ files }) => files.some((file) => file.path === path))
-  if (place === undefined) return `${job} has no such file; next: call files without a name`
+  const [place, ...others] = folders.filter(({ files }) => files.some((file) => file.path === path))
+  if (place === undefined) {
+    const unlisted = folders.flatMap(({ isCut, folder }) => (isCut ? folder : []))
+    return unlisted.length === 0
+      ? `${job} has no such file; next: call files without a name`
+      : `it is not among the listed files; next: look for it in ${unlisted.join(' and ')}`
+  }
+  const namesakes = others.map(({ name, folder }) => `${nameText(name)}'s in ${folder}`).join(', ')
   const whole = place.files.find((file) => file.path === path)?.sizeBytes ?? 0
   if (offset > 0 && offset >= whole) return `the file has only ${whole} bytes; next: call files with a smaller offset`
   const query = { peer: place.peer, path, limit: String(offset + PAGE_BYTES) }
@@ -37,6 +43,7 @@ export async function fileText(client: ApiClient, job: string, path: string, off
   const content = read < whole ? page.subarray(0, endOfPage(page)) : page
   const end = offset + content.length
   return [
+    ...(namesakes === '' ? [] : [`this file is from ${nameText(place.name)}; others have the same name: ${namesakes}`]),
     ...quoted('content of the file', content.toString().trimEnd().split('\n'), Infinity),
     ...(end < whole
       ? [`this ends at byte ${end} of ${whole}; next: call files with offset ${end}, or read it in ${place.folder}`]

@@ -42,17 +42,22 @@ async function lastLines(
   return { lines, last }
 }
 
-/** A progress bar can make one line of megabytes, so only the beginning of each is held. */
 async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder()
   let line = ''
   for await (const chunk of chunks) {
-    const pieces = (line + decoder.decode(chunk, { stream: true })).split('\n')
-    const lines = pieces.map((piece) => (piece.length > MAX_LINE_CHARS ? `${piece.slice(0, MAX_LINE_CHARS)}…` : piece))
+    const lines = (line + decoder.decode(chunk, { stream: true })).split('\n').map(bounded)
     line = lines.pop() ?? ''
     yield* lines
   }
   if (line !== '') yield line
+}
+
+/** A progress bar can make one line of megabytes. Its beginning names the provider, and its last state is what counts. */
+function bounded(line: string): string {
+  const cut = (text: string): string => (text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text)
+  const lastState = line.lastIndexOf('\r', line.length - 2)
+  return lastState === -1 ? cut(line) : cut(line.slice(0, line.indexOf('\r'))) + cut(line.slice(lastState))
 }
 
 /** As many of the last lines of a log as fit into one answer, and how to get earlier ones. */

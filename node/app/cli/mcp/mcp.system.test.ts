@@ -89,4 +89,10 @@ test('no answer is too long for a client, and its pages add up to the whole log,
   )
   t.is((await pages('wait', { id: JOB, seconds: 0 })).flat().length, 20)
   t.regex(await call('more', { cursor: 'part-99' }), /unknown or has expired/)
+
+  const bar = Array.from({ length: 1001 }, (_, at) => `\r${at}/1000 [${'#'.repeat(80)}]`)
+  node.appendLog(`${bar.join('')}\n`)
+  t.regex(await call('logs', { id: JOB, lines: 1 }), /^\| 1000\/1000 /m, 'a progress bar shows its last state')
+  node.state.result.providers.push({ ...provider, name: 'attic' })
+  t.regex(await call('files', { id: JOB, file: 'all.json' }), /is from lab; .* same name: attic/)
 })
