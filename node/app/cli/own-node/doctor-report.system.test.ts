@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { createIdentity } from '../../../network/p2p/identity.ts'
@@ -23,8 +23,8 @@ test('a report has no names, keys, variables or commands, and is also written if
   }
   const run = (...args: string[]) => swarm(args, { cwd: place.workDir, env })
   t.teardown(async () => void (await run('stop', '--force')))
-  const report = async (): Promise<[string, BugReport]> => {
-    const { code, stdout, stderr } = await run('doctor', '--report')
+  const report = async (...file: string[]): Promise<[string, BugReport]> => {
+    const { code, stdout, stderr } = await run('doctor', '--report', ...file)
     t.is(code, 0, stderr)
     const text = readFileSync(stdout.trim(), 'utf8')
     t.notRegex(text, /planted|12D3Koo|swarm-friend|train\.py/i)
@@ -52,7 +52,9 @@ test('a report has no names, keys, variables or commands, and is also written if
   t.is((await run('stop', '--force')).code, 0)
   writeFileSync(join(dataDir, 'config.json'), '{"name": planted}')
   writeFileSync(join(dataDir, 'people.json'), '')
-  const [, broken] = await report()
+  symlinkSync('target', join(place.workDir, 'link'))
+  const [written, broken] = await report('link')
+  t.is(readFileSync(join(place.workDir, 'target'), 'utf8'), written, 'a link is not replaced')
   t.like(broken, {
     node: { runs: false },
     settings: { unreadable: ['config.json', 'is not accepted', 'one JSON object'] }

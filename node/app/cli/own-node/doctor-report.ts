@@ -1,7 +1,7 @@
 /** `swarm doctor --report`: writes one file for a bug report, also if the node cannot start. */
+import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { type LoadedConfig, loadConfig, resolveConfig } from '../../../core/config/index.ts'
-import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { bugReport, type Examined } from '../../doctor/report/bug-report.ts'
 import type { CommonFlags } from '../command/command.ts'
 import type { CheckContext } from '../../doctor/check.ts'
@@ -32,8 +32,8 @@ export async function writeReport(
   const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '')
   const file = resolve(given === true ? `swarm-report-${time}.json` : given)
   const text = `${JSON.stringify(await bugReport(context, examined), null, 2)}\n`
-  // Root writes it for a user who then attaches it.
-  await replaceFile(file, text, { mode: 0o644 }).catch((cause: NodeJS.ErrnoException) => {
+  // Root writes it for a user who then attaches it. It is not renamed into place, which would replace a link such as /dev/stdout.
+  await writeFile(file, text, { mode: 0o644 }).catch((cause: NodeJS.ErrnoException) => {
     const message = `the report cannot be written to ${file} (${cause.code ?? cause.message})`
     throw internalError('ERR_REPORT', message, 'name another file: swarm doctor --report /tmp/swarm-report.json', {
       cause
