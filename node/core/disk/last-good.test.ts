@@ -105,3 +105,17 @@ test('a node of a private network whose settings are lost does not enter the def
   chooseNetwork(dir, 'swarm')
   t.notThrows(() => checkNotStray(dir, 'swarm'))
 })
+
+test('a file that cannot be read keeps its copy, and one that was deleted does not', (t) => {
+  const { dir, config } = dataFolder(t)
+  const copy = join(dir, 'last-good', 'config.json')
+  patchConfigFile(config, { region: 'eu' })
+  rmSync(config)
+  // Reading fails even for root, as on a failing disk.
+  mkdirSync(config)
+  recoverAll(dir)
+  t.true(existsSync(copy))
+  rmSync(config, { recursive: true })
+  recoverAll(dir)
+  t.false(existsSync(copy))
+})

@@ -2,7 +2,7 @@
  * The files of a data directory that say who a node is, where it belongs and whom it serves. Each has a copy in `last-good/`,
  * which replaces it if it is damaged. The copy is written with the file, so it has every acknowledged change.
  */
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type DamageTest, isDamagedJson, isDamagedKey, isDamagedSettings, isJson } from './damage.ts'
 import { makeFolderSync } from './folder.ts'
@@ -68,8 +68,9 @@ export function saveState(file: string, content: string): void {
 /** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
 export function keepCopy(file: string): void {
   const [bytes, copy] = [bytesOf(file), copyOf(file)]
-  if (bytes === undefined) return rmSync(copy, { force: true })
-  if (bytesOf(copy)?.equals(bytes) === true) return
+  if (!existsSync(file)) return rmSync(copy, { force: true })
+  // A file that a failing disk cannot read needs its copy most.
+  if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
   try {
     if (!isGood(file, bytes)) return rmSync(copy, { force: true })
     makeFolderSync(dirname(copy), 0o700)
