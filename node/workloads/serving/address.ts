@@ -11,6 +11,7 @@ import { Queue } from '../../core/turns.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
 import type { FigureRow, Figures } from './metrics.ts'
+import type { Callers } from './gateway/callers.ts'
 import { type ApiRoute, Gateway } from './gateway/gateway.ts'
 import { Keys } from './keys.ts'
 import type { Served } from './gateway/target.ts'
@@ -29,7 +30,7 @@ export interface Access {
   network?: Listener
 }
 
-export interface ServiceAddressOptions {
+export interface ServiceAddressOptions extends Pick<Callers, 'isOwnerOnly'> {
   /** The folder of all services. */
   folder: string
   services: () => readonly Served[]
@@ -139,7 +140,7 @@ export class ServiceAddress {
 
   async #start(): Promise<Opened> {
     await this.#paused
-    const { services, webOrigins } = this.#options
+    const { services, webOrigins, isOwnerOnly } = this.#options
     // Most nodes have no service, and do without the Prometheus client (5 MiB).
     this.#figures ??= new (await import('./metrics.ts')).Figures()
     const known = (await this.#file.read()) ?? { port: 0, key: `swarm-${randomBytes(24).toString('base64url')}` }
@@ -147,6 +148,7 @@ export class ServiceAddress {
       services,
       key: known.key,
       keys: this.keys,
+      isOwnerOnly,
       routes: this.#routes,
       figures: this.#figures,
       webOrigins

@@ -1,8 +1,10 @@
 /** What other people reach with their keys, and how they share a service. */
 import type { ServerResponse } from 'node:http'
+import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
+import { confirmRecoveries, noteRecovery } from '../../core/disk/recoveries.ts'
 import { openAiEngine } from './_engine.ts'
 import type { Program } from '../base/_fake-node.ts'
 import { engine, polite } from './_engines.ts'
@@ -194,4 +196,14 @@ test('a comma too many is named, and not the model that nobody could read', asyn
   t.is(answer.status, 400)
   const { error } = (await answer.json()) as { error: { message: string } }
   t.is(error.message, 'the body is not valid JSON: an extra comma at line 3, column 15')
+})
+
+test("after a recovery only the owner's key works, until she confirms", async (t) => {
+  const { keyOf, askAs, ask, dataDir } = await start(t, polite)
+  const key = await keyOf('anna')
+  noteRecovery(join(dataDir, 'people.json'), 'restored')
+  t.is((await askAs(key, { model: 'chat' })).status, 503)
+  t.is((await ask({ model: 'chat' })).status, 200)
+  confirmRecoveries(dataDir)
+  t.is((await askAs(key, { model: 'chat' })).status, 200)
 })

@@ -1,5 +1,6 @@
 /** All services of this node: starts, changes, shows and stops them, and has one address for all. */
 import { join } from 'node:path'
+import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -65,6 +66,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     this.address = new ServiceAddress({
       folder: this.root,
       services: () => this.served(),
+      isOwnerOnly: () => isOwnerOnly(options.dataDir),
       webOrigins: options.webOrigins ?? []
     })
     this.joined = new JoinedServices(options.node, join(this.root, '.joined.json'))

@@ -13,13 +13,20 @@ export interface Caller {
   guest?: Guest
 }
 
-/** @param options the key of the owner, for programs of this machine, and those of other people */
+export interface Callers {
+  /** The owner's key for programs of this machine. It keeps out other users of it and web pages. */
+  key: string
+  /** The keys of other people. */
+  keys: Pick<Keys, 'find'>
+  /** Whether the node serves nobody else for now, because it has recovered from a damaged file. */
+  isOwnerOnly?: (() => boolean) | undefined
+}
+
 export async function findCaller(
-  options: { key: string; keys: Pick<Keys, 'find'> },
+  { key, keys, isOwnerOnly }: Callers,
   door: ListenerKind,
   { headers }: IncomingMessage
 ): Promise<Caller | Refusal> {
-  const { key, keys } = options
   const given = headers.authorization?.replace(/^Bearer /i, '') ?? String(headers['x-api-key'] ?? '')
   const [own, bytes] = [Buffer.from(key), Buffer.from(given)]
   // Everybody may know how long keys are.
@@ -27,6 +34,7 @@ export async function findCaller(
   const guest = await keys.find(given)
   if (guest === undefined) return door === 'loopback' ? NO_KEY : NO_GUEST_KEY
   if (guest.isExpired) return EXPIRED
+  if (isOwnerOnly?.() === true) return OWNER_ONLY
   return (guest.record.kind === 'invitation') === (door === 'node') ? { guest } : NO_GUEST_KEY
 }
 
@@ -39,6 +47,11 @@ const EXPIRED: Refusal = {
   status: 401,
   code: 'expired_api_key',
   message: 'this API key has expired: ask the owner of this service for a new one'
+}
+const OWNER_ONLY: Refusal = {
+  status: 503,
+  code: 'owner_only',
+  message: 'this node serves only its owner for now: ask the owner to look at `swarm status`'
 }
 
 function wrongKey(message: string): Refusal {

@@ -10,10 +10,9 @@ import type { Duplex } from 'node:stream'
 import { errorBody, refuse } from '../../base/api-errors.ts'
 import { ask, NOT_FOR_GUESTS } from './ask.ts'
 import { BodyRoom } from './body-room.ts'
-import { type ListenerKind, findCaller } from './callers.ts'
+import { type Callers, type ListenerKind, findCaller } from './callers.ts'
 import type { Figures } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
-import type { Keys } from '../keys.ts'
 import { namesOf, type Served, servicesFor, tidied, unknownService } from './target.ts'
 import { WebPages } from './web-pages.ts'
 
@@ -32,12 +31,8 @@ export interface ApiRoute {
   isForGuests?: boolean
 }
 
-export interface GatewayOptions {
+export interface GatewayOptions extends Callers {
   services: () => readonly Served[]
-  /** The owner's key for programs of this machine. It keeps out other users of it and web pages. */
-  key: string
-  /** The keys of other people. */
-  keys: Pick<Keys, 'find'>
   /** By the first part of their paths after `/v1/`. */
   routes: ReadonlyMap<string, ApiRoute>
   figures: Figures
