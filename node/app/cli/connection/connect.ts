@@ -86,7 +86,7 @@ export function rootsNodeBeside({ dataDir, sources }: NodePlace): RootsNode | un
 }
 
 /** Commands about the machine and its offer. Only root's node runs jobs, so they rarely mean the user's own. */
-const ABOUT_THE_MACHINE = /^(?:ban|doctor|drain|invite|provider|service|status|stop|unban|update)\b/
+const ABOUT_THE_MACHINE = /^(?:ban|doctor|drain|friends?|invite|provider|service|status|stop|unban|update)\b/
 
 /** Warns before a command that may be meant for root's node. Who runs a node of her own submits jobs there undisturbed. */
 export async function noteRootsNode(command: Command): Promise<void> {
