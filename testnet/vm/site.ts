@@ -64,12 +64,10 @@ export class Site {
 
   /** Waits until the service's node runs, and the host can place a job with these flags on it. */
   async offered(flags: readonly string[] = []): Promise<void> {
-    const isUp = `id=$(systemctl show --value -p InvocationID swarm); journalctl -o cat INVOCATION_ID=$id + _SYSTEMD_INVOCATION_ID=$id`
-    await this.shell.until("the guest's node runs", async () => {
-      const log = await this.guest.run(isUp)
-      if (log.includes('Failed with result')) throw failure('the service does not start', log)
-      return /^running/m.test(log)
-    })
+    // Not polled, since each command takes seconds from the starting node.
+    const log = await this.guest.run(`id=$(systemctl show --value -p InvocationID swarm)
+      sed -E '/^running|Failed with result/q' < <(journalctl -f -n all -o cat INVOCATION_ID=$id + _SYSTEMD_INVOCATION_ID=$id 2>&1)`)
+    if (!/^running/m.test(log)) throw failure('the service does not start', log)
     const hasPlan = async () => (await this.submit({ flags: ['--dry-run', ...flags], command: ['true'] })).code === 0
     await this.shell.until('the guest offers itself', hasPlan, 5 * 60_000)
   }
