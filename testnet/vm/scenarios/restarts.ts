@@ -28,10 +28,10 @@ export async function leaveMarks(site: Site): Promise<() => Promise<void>> {
   const { guest } = site
   const { peer } = await site.status()
   const banned = createIdentity().peer
-  await guest.asOwner(`sudo swarm provider set --max-result-mib 1234 && sudo swarm ban ${banned}`)
+  await guest.asOwner(`sudo swarm provider set --price 0.125 && sudo swarm ban ${banned}`)
   return async () => {
     assert.equal((await site.status()).peer, peer)
-    assert.match((await guest.asOwner('sudo swarm config')).stdout, /max.?result.?mib\b.*\b1234\b/i)
+    assert.match((await guest.asOwner('sudo swarm config')).stdout, /priceMicroPerGpuHour +125000\b/)
     assert.match((await guest.asOwner('sudo swarm friends --json')).stdout, new RegExp(banned))
   }
 }
