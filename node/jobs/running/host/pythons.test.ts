@@ -40,7 +40,7 @@ test('leases share one installation and report it, and it goes on when one of th
   const [begun, done] = [Promise.withResolvers<void>(), Promise.withResolvers<PythonEnvironment>()]
   let runs = 0
   const pythons = await open(t, {
-    async ensure({ onProgress }) {
+    async ensure({ onProgress } = {}) {
       runs++
       onProgress?.('downloading')
       begun.resolve()

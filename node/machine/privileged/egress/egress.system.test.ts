@@ -29,7 +29,7 @@ async function makeHost(t: ExecutionContext, letter: string) {
   const prelude = `set -e; mount -t overlay -o lowerdir=/etc,upperdir=${etc},workdir=${work} none /etc; sudo() { "$@"; }`
   const sh = (script: string): Promise<string> =>
     runIn(world.path(0), ['unshare', '--mount', 'sh', '-c', `${prelude}\n${script}`])
-  const missing = async (): Promise<string> => String((await host.call('egressMissing')) ?? '')
+  const missing = async (): Promise<string> => ((await host.call('egressMissing')) as string | null) ?? ''
   const fix = async (): Promise<string> => (await missing()).split('to allow them: ')[1] ?? 'false'
   /** Connects a job, and resolves with its namespace. */
   const connect = async (): Promise<string> => {

@@ -54,11 +54,10 @@ export async function launch(cgroups: Cgroups, path: string, bwrap: Bubblewrap, 
     const started = await enter(cgroups, path, init, first)
     const program = started.program()
     const running = sandboxProcess(started, program, init)
-    return {
-      init,
-      program,
-      process: { ...running, pid: keeper.child.pid ?? -1, exited: running.exited.finally(close) }
-    }
+    const exited = Promise.allSettled([running.exited])
+      .then(close)
+      .then(() => running.exited)
+    return { init, program, process: { ...running, pid: keeper.child.pid ?? -1, exited } }
   } catch (error) {
     await close()
     throw error
