@@ -41,7 +41,12 @@ test('a name becomes a list of config and layers, which a provider fetches from 
     image.list.files.map(({ path }) => path),
     ['config.json', 'layers/000.tar.gz', 'layers/001.tar.gz']
   )
-  t.deepEqual(image.config, { architecture: 'amd64', os: 'linux', config: { Cmd: ['/opt/run'], Env: ['A=1'] } })
+  t.deepEqual(image.config, {
+    architecture: 'amd64',
+    os: 'linux',
+    config: { Cmd: ['/opt/run'], Env: ['A=1'] },
+    history: []
+  })
   t.false(registry.asked.some((path) => path.startsWith('/store/') && path.includes(image.list.files[1]?.sha256 ?? '')))
 
   const provider = await imagesOf(t, { registries: [registry.host] })
