@@ -182,6 +182,8 @@ export class MapRun implements Run<MapView> {
     // Jobs cost until they end, and a full disk can delay the rest for long.
     const ended = this.#workers.end()
     await this.#collector.finish()
+    // Otherwise a script's next job finds these providers busy.
+    if (isComplete) await this.#workers.ended(ENDING_MS)
     for (const warning of await this.#workers.packageWarnings()) this.#resultWarnings.add(warning)
     for (const warning of this.#checker.disputeWarnings) this.#resultWarnings.add(warning)
     if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0) this.#warnings.add(NONE_CHECKED)

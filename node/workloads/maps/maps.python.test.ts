@@ -16,6 +16,17 @@ test('numbers become arguments, results come in their order, and a table has eve
   t.regex(table[1] ?? '', /^1,1,done,provider-\d,[\d.]+,1,0,7,$/)
 })
 
+test('a map is complete only when its workers have freed their providers', async (t) => {
+  const { begin, ended, node } = setUp(t)
+  // A real job ends some time after it was asked to stop.
+  node.stop = async (job) => void setTimeout(() => node.end(job, 'stopped'), 300)
+  await begin(['1..2'], ['echo', '{}'])
+  const { state, workers } = await ended()
+  t.is(state, 'completed')
+  const working = workers.filter(({ done }) => done > 0).map(({ job }) => node.job(job).phase)
+  t.deepEqual([...new Set(working)], ['ended'])
+})
+
 test('a provider gets the files of its own pieces, and what they write comes back beside each other', async (t) => {
   const { write, begin, ended, output } = setUp(t)
   write({

@@ -189,6 +189,12 @@ export class Workers {
     await this.#replicas.end()
   }
 
+  /** Resolves when the jobs that started have ended and so freed their providers, or after `limitMs`. */
+  async ended(limitMs: number): Promise<void> {
+    const signal = AbortSignal.timeout(limitMs)
+    await Promise.allSettled([...this.#started].map(async (job) => await this.#options.node.wait(job, { signal })))
+  }
+
   #link(replica: Replica): void {
     const { list, setup, arriving, isWanted, onNoInput, onAnswers, dispatcher, now, onChange, isWrong } = this.#options
     const over = new AbortController()
