@@ -17,6 +17,9 @@ test('friends run jobs at each other after one invitation, and a ban ends that a
     [anna, ben],
     [ben, anna]
   ] as const) {
+    // Otherwise the job may run on its owner's machine.
+    from.provider.pause({ forMs: 3_600_000 })
+    to.provider.resume()
     const needs = { ...(await network.submission()).needs, nodes: 1 }
     const { job } = await from.submit(await network.submission(undefined, { needs }))
     const view = await from.wait(job)
@@ -29,6 +32,8 @@ test('friends run jobs at each other after one invitation, and a ban ends that a
   const hosted = await ben.provider.history(0, Date.now() + 1000)
   t.like(hosted[0], { name: 'test', friend: 'anna', cause: 'succeeded', gpus: [] })
   t.is(hosted.length, 1)
+  anna.provider.pause({ forMs: 3_600_000 })
+  ben.provider.resume()
   ben.people.ban('anna')
   const needs = { ...(await network.submission()).needs, nodes: 1 }
   const { job } = await anna.submit(await network.submission(undefined, { needs, waitMs: 0, times: { bidsMs: 1000 } }))
