@@ -1,13 +1,12 @@
 /** Reads and changes config.json, which people and `swarm provider set` write. Keys of other versions stay in it. */
 import { dirname } from 'node:path'
 import { makeFolderSync } from '../disk/folder.ts'
-import { decodeText, readTextFile } from '../disk/text-file.ts'
 import { ConfigError } from './errors.ts'
 import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
 import { pastedJson } from '../text/pasted.ts'
 import { valueIn } from '../text/json.ts'
-import { damageOf, saveState } from '../disk/last-good.ts'
+import { readStateText, saveState } from '../disk/last-good.ts'
 import { checkDisk } from '../disk/unwritable.ts'
 
 /**
@@ -15,10 +14,9 @@ import { checkDisk } from '../disk/unwritable.ts'
  * @throws ConfigError if the file is not a JSON object
  */
 export function readConfigFile(path: string): Record<string, unknown> {
-  const damage = damageOf(path)
   let text: string
   try {
-    text = damage === undefined ? readTextFile(path) : decodeText(damage.copy ?? Buffer.from('{}'), path)
+    text = readStateText(path)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {}
     throw error

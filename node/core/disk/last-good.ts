@@ -9,6 +9,7 @@ import { makeFolderSync } from './folder.ts'
 import { noteRecovery } from './recoveries.ts'
 import { replaceFileSync } from './replace-file.ts'
 import { syncToDiskSync } from './sync.ts'
+import { decodeText, readTextFile } from './text-file.ts'
 
 const KEY_FILE = 'identity.key'
 
@@ -52,6 +53,12 @@ export function damageOf(file: string): Damage | undefined {
   const kept = bytesOf(copyOf(file))
   const copy = kept !== undefined && isGood(file, kept) ? kept : undefined
   return isDamaged(bytes, copy) ? { file, bytes, copy } : undefined
+}
+
+/** Reads a JSON file like `readTextFile`. A damaged one counts as its last good copy, or else as an empty object. */
+export function readStateText(file: string): string {
+  const damage = damageOf(file)
+  return damage === undefined ? readTextFile(file) : decodeText(damage.copy ?? Buffer.from('{}'), file)
 }
 
 export function damageIn(dataDir: string): Damage[] {

@@ -9,9 +9,8 @@ import * as z from 'zod'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, USUAL_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
-import { decodeText, readTextFile } from '../disk/text-file.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
-import { damageOf, saveState } from '../disk/last-good.ts'
+import { readStateText, saveState } from '../disk/last-good.ts'
 import { unconfirmedRecoveries } from '../disk/recoveries.ts'
 
 /** With fewer bits, others could guess a secret from a recorded handshake. */
@@ -149,10 +148,8 @@ function fileIn(dataDir: string): string {
 }
 
 function read(file: string): Stored {
-  const damage = damageOf(file)
   try {
-    const text = damage === undefined ? readTextFile(file) : decodeText(damage.copy ?? Buffer.from('{}'), file)
-    return Stored.parse(JSON.parse(text))
+    return Stored.parse(JSON.parse(readStateText(file)))
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return {}
     // Without its secret, the node would enter a network of the same name that everybody can join.

@@ -1,7 +1,7 @@
 /** What the result of a job loses when it becomes a data set, whose list has only the names and contents of files. */
 import { readdir, stat } from 'node:fs/promises'
 import { join, relative } from 'node:path'
-import { emptyNotes, someNames } from './scan.ts'
+import { emptyNotes, somePaths } from './scan.ts'
 
 /** One sentence for the empty directories and one for the executable files. It leaves all errors to `scan`. */
 export async function leftOutOfResult(root: string): Promise<string[]> {
@@ -18,6 +18,6 @@ export async function leftOutOfResult(root: string): Promise<string[]> {
     const found = entry.isFile() ? await stat(file).catch(() => undefined) : undefined
     if (found !== undefined && (found.mode & 0o100) !== 0) programs.push(path)
   }
-  const bits = `${someNames(programs)}: executable bits are not transferred; to run such a file, copy it and use chmod +x`
+  const bits = `${somePaths(programs)}: executable bits are not transferred; to run such a file, copy it and use chmod +x`
   return [...emptyNotes(empty), ...(programs.length === 0 ? [] : [bits])]
 }

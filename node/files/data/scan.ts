@@ -2,6 +2,7 @@
 import type { BigIntStats, Dirent } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, shownName } from '../archive/byte-names.ts'
 import { CredentialFilter } from '../archive/credential-files.ts'
 import { pathProblem } from '../archive/names.ts'
@@ -149,12 +150,11 @@ export async function leftOutOfSet(root: string): Promise<string[]> {
 /** A program that numbers its classes by their directories gets other labels without the empty ones. */
 export function emptyNotes(paths: readonly string[]): string[] {
   if (paths.length === 0) return []
-  return [`${someNames(paths)}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
+  return [`${somePaths(paths)}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
 }
 
-export function someNames(paths: readonly string[]): string {
-  const named = paths.toSorted().slice(0, MAX_NAMED).join(', ')
-  return paths.length > MAX_NAMED ? `${named} and ${paths.length - MAX_NAMED} more` : named
+export function somePaths(paths: readonly string[]): string {
+  return someNames(paths.toSorted(), MAX_NAMED)
 }
 
 async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {

@@ -2,6 +2,7 @@
  * Pages of the lists of OpenAI's API. Clients ask for what comes `after` the last id that they got, and a loop that deletes what
  * it lists has deleted that item by then. So each list remembers where its deleted items stood.
  */
+import { RecentMap } from '../../core/recent-map.ts'
 import { RefusedError } from '../base/api-errors.ts'
 
 /** The longest page of a list. */
@@ -33,7 +34,7 @@ interface Order {
 }
 
 export class Pages {
-  readonly #orders = new Map<string, Order>()
+  readonly #orders = new RecentMap<string, Order>(MAX_LISTS)
 
   /**
    * The part of a list that the query asks for.
@@ -85,10 +86,7 @@ export class Pages {
       }
     }
     const ids = [...present.flatMap((id) => [...(inFrontOf.get(id) ?? []), id]), ...run]
-    this.#orders.delete(list)
     this.#orders.set(list, { ids, deleted: [...deleted] })
-    const [oldest = ''] = this.#orders.keys()
-    if (this.#orders.size > MAX_LISTS) this.#orders.delete(oldest)
     return ids
   }
 }

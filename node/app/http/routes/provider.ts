@@ -28,13 +28,13 @@ export function providerRoutes({ node, settings }: ApiContext) {
     .get('/provider', (c) => c.json(node.provider.view()))
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
       const { save, ...patch } = c.req.valid('json')
+      const changed = savedOffer(patch)
       // Checked first, so that a refused request changes nothing. Numbers that are not saved may be outside a setting's range.
-      checkConfigPatch(save === true ? savedOffer(patch) : given({ region: patch.region || undefined }))
+      checkConfigPatch(save === true ? changed : given({ region: patch.region || undefined }))
       const view = await node.provider.set(patch)
       // Otherwise `swarm config` would go on showing the flags of the start.
-      const changed = savedOffer(patch)
       for (const row of settings) if (row.key in changed) row.value = shownValue(row.key, changed[row.key])
-      if (save === true) patchConfigFile(configFileOf((await node.status()).dataDir), savedOffer(patch))
+      if (save === true) patchConfigFile(configFileOf((await node.status()).dataDir), changed)
       return c.json(view)
     })
     .post('/provider/pause', accept('json', PauseSchema), (c) => c.json(node.provider.pause(c.req.valid('json'))))

@@ -5,11 +5,11 @@
  */
 import { chmod, writeFile } from 'node:fs/promises'
 import { PrivilegedError } from '../error.ts'
+import { HELPER_MS } from '../host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
 /** A cache takes about 100 bytes for each library. */
 const MAX_BYTES = 2 ** 24
-const DEADLINE_MS = 120_000
 
 /**
  * The folders are the host's, those that the packages name, and those of the present cache, which may have a GPU driver's.
@@ -38,7 +38,7 @@ export async function writeLibraryCache(
     child.kill('SIGKILL')
     child.stdout?.destroy(failure(why))
   }
-  using _ = setTimeout(() => stop(`did not end within ${DEADLINE_MS / 1000} s`), DEADLINE_MS)
+  using _ = setTimeout(() => stop(`did not end within ${HELPER_MS / 1000} s`), HELPER_MS)
   const pieces: Buffer[] = []
   let bytes = 0
   for await (const piece of child.stdout as AsyncIterable<Buffer>) {
