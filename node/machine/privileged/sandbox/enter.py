@@ -62,6 +62,23 @@ def join(pid, started):
         os.close(namespace)
 
 
+def apparmor_profile(pid):
+    """None without AppArmor. The file has a profile and its mode, such as `bwrap (enforce)`."""
+    try:
+        with open(f"/proc/{pid}/attr/apparmor/current", "rb") as file:
+            return file.read().strip().rsplit(b" (", 1)[0]
+    except OSError:
+        return None
+
+
+def take_profile(pid):
+    """Takes bwrap's AppArmor profile, so that the owner's policy confines the program as if bwrap had started it."""
+    profile = apparmor_profile(pid)
+    if profile not in (None, apparmor_profile("self")):
+        with open("/proc/self/attr/apparmor/current", "wb", buffering=0) as file:
+            file.write(b"changeprofile " + profile)
+
+
 def give_up_rights(user, groups):
     """Becomes the job's user, for good."""
     for capability in range(64):
@@ -138,6 +155,7 @@ def become(argv, environment):
 def main(task, pid, started, root, user, groups, folder, *argv):
     module = load(*argv) if task == "serve" else None
     try:
+        take_profile(pid)
         join(int(pid), started)
         if root != "/":
             os.chroot(root)
