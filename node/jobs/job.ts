@@ -225,6 +225,8 @@ export interface JobView {
   image?: string
   /** The packages of Debian that are added to the systems of its providers, with their versions. Absent if it needs none. */
   apt?: string
+  /** Set if no provider could run the Python version of its project, such as `python 3.11 instead of 3.12`. */
+  pythonChange?: string
   output: string
   /** The planned, granted or leased providers, whichever is the latest. */
   members: JobMember[]

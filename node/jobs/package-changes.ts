@@ -3,15 +3,19 @@ import type { JobId } from '../../protocol/messages/messages.ts'
 import { CHANGES_NOTE } from '../lease/environment/layer-names.ts'
 import type { SwarmNode } from './node.ts'
 
-/** One entry for each package. Never rejects. */
-export async function packageChanges(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string[]> {
+type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
+
+/** One entry for each package, and for Python itself. Never rejects. */
+export async function packageChanges(node: ChangesNode, job: JobId): Promise<string[]> {
+  const python = (await node.findJob(job).catch(() => undefined))?.pythonChange
   const note = (await headOf(node, job)).split('\n').find((line) => line.startsWith(CHANGES_NOTE))
   // A marker follows ` ; `.
-  return note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []
+  const packages = note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []
+  return python === undefined ? packages : [python, ...packages]
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */
-export async function packageWarnings(node: Pick<SwarmNode, 'logs'>, jobs: Iterable<JobId>): Promise<string[]> {
+export async function packageWarnings(node: ChangesNode, jobs: Iterable<JobId>): Promise<string[]> {
   const changes = new Set<string>()
   for (const job of jobs) for (const change of await packageChanges(node, job)) changes.add(change)
   return changes.size === 0 ? [] : [`packages differ from those of the project: ${[...changes].join('; ')}`]

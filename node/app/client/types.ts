@@ -383,6 +383,7 @@ export interface JobState {
   command: Array<string>
   image?: string | undefined
   apt?: string | undefined
+  pythonChange?: string | undefined
   preparing?: string | undefined
   members: Array<{
     peer: string

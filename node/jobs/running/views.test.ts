@@ -2,7 +2,7 @@ import test from 'ava'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { leaseEnd, result } from '../../../protocol/requester/_messages.ts'
-import { JOB, Script, specOf, submitOf } from '../../../protocol/requester/_script.ts'
+import { bidOf, JOB, needsOf, Script, specOf, submitOf } from '../../../protocol/requester/_script.ts'
 import { jobView } from './views.ts'
 
 test('a job that lost its lead waits for another attempt, and ends once a copy of its result is here', (t) => {
@@ -40,4 +40,16 @@ test('a provider with an older driver is shown with the package that needs a new
   script.report({ type: 'candidates', job: JOB, attempt: 1, ...found }).pass(5_000)
   const { funnel } = jobView({ requester: script.state } as PeerState, script.job(), undefined)
   t.deepEqual(funnel.refusals, [{ code: 'driver', count: 1, example: `needs driver 580, has 572.83; ${driverReason}` }])
+})
+
+test("a job that gave up its project's Python names the one that it got", (t) => {
+  const script = new Script().offered([], specOf({ otherwise: [{ needs: needsOf({}) }] }, { python: '3.13' }))
+  const view = () => jobView({ requester: script.state } as PeerState, script.job(), undefined)
+  script.candidates([])
+  for (let step = 0; step < 1000 && (script.job().attempt === 1 || script.job().state !== 'offered'); step++)
+    script.pass(10)
+  t.is(view().pythonChange, undefined)
+  script.candidates(['p1'])
+  script.receive('p1', bidOf({ attempt: script.job().attempt, name: 'p1' }))
+  t.is(view().pythonChange, 'python 3.11 instead of 3.13')
 })

@@ -13,6 +13,7 @@ import {
   type UnitId,
   type UnitOffer
 } from '../../../protocol/messages/messages.ts'
+import { minorVersion, sharedPython } from '../../../protocol/fit/versions.ts'
 import { given } from '../../core/given.ts'
 import { busyText } from '../../core/text/waiting-for-busy.ts'
 import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
@@ -42,6 +43,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     nodes: job.spec.needs.nodes,
     command: job.spec.command,
     ...systemOf(job.spec),
+    ...given({ pythonChange: pythonChange(job) }),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),
@@ -52,6 +54,13 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)
   }
+}
+
+function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
+  const versions = plan.map((row) => row.versions)
+  if (projectPython === undefined || versions[0] === undefined) return undefined
+  const python = sharedPython(versions, spec.needs) || minorVersion(versions[0].python)
+  return python === projectPython ? undefined : `python ${python} instead of ${projectPython}`
 }
 
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {

@@ -78,6 +78,10 @@ export class FakeNode implements ReplicaNode {
     return this.views.get(job) as JobView
   }
 
+  async findJob(job: string): Promise<JobView> {
+    return this.job(job)
+  }
+
   noteEvent(event: SwarmEvent): void {
     this.noted.push(event)
   }

@@ -23,7 +23,7 @@ import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 
 export interface StepRunOptions {
-  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs'> & IdentityNode
+  node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob'> & IdentityNode
   maps: StepMaps
   folders: StepFolders
   folder: WorkloadFolder<StepsSetup>

@@ -86,6 +86,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     command: view.command.map(plain).join(' '),
     image: plain(view.image ?? ''),
     packages: plain(view.apt ?? ''),
+    python: plain(view.pythonChange?.replace(/^python /, '') ?? ''),
     flags: flags,
     submitted: dateTime(view.submittedAt),
     started:

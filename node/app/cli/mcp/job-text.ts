@@ -2,6 +2,7 @@
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
+import { plain } from '../format/text.ts'
 import { credits, duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../run/progress/labels.ts'
 import { exitCodeOf, outcomeText } from '../run/progress/outcome.ts'
@@ -97,7 +98,10 @@ function stateText(view: JobView): string {
 export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
-  const log = quoted(`last lines of the program's output`, lines)
+  const log = [
+    ...(view.pythonChange === undefined ? [] : [`warning: differs from the project: ${plain(view.pythonChange)}`]),
+    ...quoted(`last lines of the program's output`, lines)
+  ]
   if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
   const { cause } = view.outcome ?? {}
   if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await whyNone(client, view)

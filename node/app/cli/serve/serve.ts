@@ -14,7 +14,7 @@ import { flagsAroundFile, isYamlFile } from '../run/after-file.ts'
 import { printPackages, withProject } from '../run/submission/packages.ts'
 import { printHubs, withHubNotices } from '../run/submission/hub-notices.ts'
 import { printLeftOut } from '../run/run.ts'
-import { failureLines } from '../run/progress/summary.ts'
+import { failureLines, printPackageChanges } from '../run/progress/summary.ts'
 import { createSteps } from '../format/steps.ts'
 import { knownModel } from './model.ts'
 import { isSettled, nowText, printAddress, replicaText } from './text.ts'
@@ -48,6 +48,11 @@ function withFlagsAfterFile(given: Invocation<ServeFlags>): Invocation<ServeFlag
   if (!isYamlFile(file) && !isHubAddress(file)) return given
   const { flags, args } = flagsAroundFile('serve', given.flags, rest, addServeFlags)
   return { ...given, flags, args: [file, ...args], output: processOutput(flags.json === true) }
+}
+
+async function printPythonChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {
+  const views = await Promise.all(replicas.map(({ job }) => answer(client.jobs[':job'].$get({ param: { job } }))))
+  printPackageChanges(err, [...new Set(views.flatMap(({ pythonChange }) => pythonChange ?? []))])
 }
 
 async function untilReady(client: ApiClient, output: Output, first: ServiceView, isDetached: boolean): Promise<number> {
@@ -100,6 +105,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     }
     return ExitCode.notStarted
   }
+  await printPythonChanges(client, err, view)
   if (output.json) return ExitCode.ok
   err.line(
     `${plain(view.name)} ${isDetached ? 'is starting' : `is ready: ${view.replicas.map(replicaText).join(', ')}`}`

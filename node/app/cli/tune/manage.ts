@@ -8,7 +8,7 @@ import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'
 import { type Output, printJson } from '../terminal/output.ts'
-import { missingOutputs, printMissingOutputs } from '../run/progress/summary.ts'
+import { missingOutputs, printMissingOutputs, printPackageChanges } from '../run/progress/summary.ts'
 import { studySummary } from './table.ts'
 
 export const listStudies = asking((client) => client.studies.$get()).telling(({ studies }, output) => {
@@ -65,11 +65,12 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
     () => undefined
   )
   // There is no result if the trial still runs or its job was forgotten.
-  if (result !== undefined)
-    printMissingOutputs(
-      output.err,
-      missingOutputs(result).map((missing) => `trial ${best.number}, ${missing}`)
-    )
+  if (result === undefined) return
+  printPackageChanges(output.err, result.packageChanges)
+  printMissingOutputs(
+    output.err,
+    missingOutputs(result).map((missing) => `trial ${best.number}, ${missing}`)
+  )
 }
 
 export const removeStudy = asking((client, study) => client.studies[':study'].$delete({ param: { study } })).telling(

@@ -192,7 +192,17 @@ const ProgressSchema: z.ZodType<ProgressView> = z.object({
 })
 
 /** Fields that can be undefined, which JSON leaves out. */
-type Absent = 'image' | 'apt' | 'startedAt' | 'endedAt' | 'outcome' | 'progress' | 'preparing' | 'held' | 'waiting'
+type Absent =
+  | 'image'
+  | 'apt'
+  | 'pythonChange'
+  | 'startedAt'
+  | 'endedAt'
+  | 'outcome'
+  | 'progress'
+  | 'preparing'
+  | 'held'
+  | 'waiting'
 
 export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, Absent>>> = z.object({
   ...all(z.string(), 'job', 'name', 'trace', 'output'),
@@ -201,7 +211,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   startedAt: Count.optional(),
   endedAt: Count.optional(),
   command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'preparing'),
+  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'preparing'),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
   funnel: FunnelSchema,

@@ -34,7 +34,7 @@ export interface Origin {
 }
 
 /** The part of a node that maps use. */
-export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs'> & PinningNode
+export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs' | 'findJob'> & PinningNode
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {

@@ -43,10 +43,13 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
     )
 }
 
+export function printPackageChanges(err: Sink, changes: readonly string[] = []): void {
+  if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+}
+
 /** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
 export function printDifferences(err: Sink, { job, logParts }: JobView, result: JobResult | undefined): void {
-  const changes = result?.packageChanges ?? []
-  if (changes.length > 0) warn(err, `packages differ from those of the project: ${changes.map(plain).join('; ')}`)
+  printPackageChanges(err, result?.packageChanges)
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)

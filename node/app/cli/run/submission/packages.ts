@@ -89,7 +89,7 @@ export function packageLines({ packages, leftOut, unused, unmetPython }: FoundPr
 /** Says that a job could not have what its folder asks for, and goes on. */
 export function relaxedText({ why, packages }: Record<string, unknown>): string {
   return packages === true
-    ? "no provider has the project's Python version, so providers with other versions are considered too"
+    ? `no provider took the job with the project's Python version, so other versions are tried: ${plain(String(why))}`
     : `the project's packages cannot be installed, so the job continues without them: ${plain(String(why))}`
 }
 
