@@ -163,6 +163,13 @@ export class Service {
     }
   }
 
+  /** The end of what the service wrote to systemd's journal. Empty without such a service, or the right to read it. */
+  async journal(lines: number): Promise<string[]> {
+    if (this.#isMac || !existsSync(this.file)) return []
+    const words = [this.#isSystem ? '--unit' : '--user-unit', this.name, '--lines', String(lines), '--output', 'cat']
+    return (await this.#machine.run('journalctl', words).catch(() => '')).split('\n')
+  }
+
   /** Whether the installed file is the one that these options give. */
   isCurrent(options: ServiceOptions): boolean {
     return existsSync(this.file) && readFileSync(this.file, 'utf8') === this.text(options)

@@ -5,7 +5,7 @@ import { apt, datasets, image, requirements } from './contents.ts'
 import { removal, update } from './installation.ts'
 import { memory, ray, sharedJob } from './jobs.ts'
 import { egress, firewall } from './network.ts'
-import { doctor, ownJobs, service, setup } from './owner.ts'
+import { bugReport, doctor, ownJobs, service, setup } from './owner.ts'
 import { powerCut, reboot } from './restarts.ts'
 
 export const SCENARIOS: readonly Scenario[] = [
@@ -22,6 +22,7 @@ export const SCENARIOS: readonly Scenario[] = [
   egress,
   firewall,
   ownJobs,
+  bugReport,
   ubuntuProfiles,
   reboot,
   powerCut,

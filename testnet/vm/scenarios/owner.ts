@@ -51,6 +51,23 @@ export const service: Scenario = {
   }
 }
 
+export const bugReport: Scenario = {
+  name: 'bug-report',
+  shows: '`swarm doctor --report` has the error of a service that cannot start',
+  spoilsGuest: 'failure',
+  async run(site) {
+    const { guest } = site
+    await guest.run('systemctl set-environment SWARM_MEMORY_MIB=lots; systemctl restart swarm')
+    await assert.rejects(site.offered(), /the service does not start/)
+    await guest.run('systemctl stop swarm; systemctl unset-environment SWARM_MEMORY_MIB')
+    await guest.attemptAsOwner('sudo swarm doctor --report /tmp/report.json')
+    const { node } = JSON.parse(await guest.run('cat /tmp/report.json')) as { node: { loggedErrors: string[][] } }
+    assert.deepEqual(node.loggedErrors.at(-1), ['is not accepted'])
+    await guest.run('systemctl start swarm')
+    await site.offered()
+  }
+}
+
 export const ownJobs: Scenario = {
   name: 'allow-me',
   shows: '`--allow me` keeps others out, and not the owner',

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
 import { CONFIG_KEYS } from '../../../core/config/index.ts'
 import { versionLine } from '../../../core/installation.ts'
+import { Service } from '../../service/manager.ts'
 import type { CheckContext } from '../check.ts'
 import type { Report } from '../doctor.ts'
 import { distribution, type GpuReport } from '../gpu.ts'
@@ -38,7 +39,10 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
       OF_THE_MACHINE.has(id) ? { severity, text: machineText(text, context) } : { severity, causes: causesIn(text) }
     )
   })
-  const log = (await lastLines(join(config.dataDir, 'node.log'))).slice(-LOG_LINES)
+  const log = [
+    ...(await lastLines(join(config.dataDir, 'node.log'))).slice(-LOG_LINES),
+    ...(await new Service(config.dataDir).journal(LOG_LINES))
+  ]
   const network = status?.network ?? config.network
   return {
     createdAt: new Date().toISOString(),
