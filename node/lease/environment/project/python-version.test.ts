@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { projectFolder } from './_project.ts'
 import { findProject } from './packages.ts'
@@ -42,4 +44,22 @@ test('a version that providers cannot run is reported', async (t) => {
   const why = 'it asks for Python ==3.10.*, and providers run 3.11 to 3.14; use --image for another version'
   for (const [from, text] of Object.entries(files))
     t.deepEqual(await projectPython(projectFolder(t, { [from]: text })), { unmet: { from, why } })
+})
+
+test('a subfolder has the Python of its repository, and not that of a folder around it', async (t) => {
+  const inSub = async (files: Record<string, string>) =>
+    (await projectPython(join(projectFolder(t, { 'repo/sub/a.py': '', ...files }), 'repo/sub'))).python
+  const git = { 'repo/.git/HEAD': '' }
+  t.is(await inSub({ ...git, 'repo/.python-version': '3.13' }), '3.13')
+  t.is(await inSub({ ...git, 'repo/.python-version': '3.13', 'repo/sub/.python-version': '3.12' }), '3.12')
+  t.is(await inSub({ ...git, 'repo/pyproject.toml': '[project]\nrequires-python = ">=3.13"\n' }), '3.13')
+  t.is(await inSub({ ...git, '.python-version': '3.13' }), undefined)
+  t.is(await inSub({ 'repo/.python-version': '3.13' }), undefined)
+})
+
+test('.python-version can have a range, or come from PowerShell', async (t) => {
+  const dir = projectFolder(t, { '.python-version': '>=3.13\r\n' })
+  t.is((await projectPython(dir)).python, '3.13')
+  writeFileSync(join(dir, '.python-version'), '\ufeff3.12\r\n', 'utf16le')
+  t.is((await projectPython(dir)).python, '3.12')
 })

@@ -1,6 +1,7 @@
 /** The version of Python that a project asks for. */
-import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { existsSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { readTextFile } from '../../../core/disk/text-file.ts'
 import { satisfies } from '../packages/version-ranges.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
 
@@ -19,14 +20,31 @@ export interface ProjectPython {
   unmet?: { from: string; why: string }
 }
 
+/** The nearest file of this name, from the folder up to the root of its git repository. */
+function nearest(dir: string, name: string): string {
+  const above = (at: string): string[] => (dirname(at) === at ? [at] : [at, ...above(dirname(at))])
+  const folders = above(dir)
+  const root = folders.findIndex((folder) => existsSync(join(folder, '.git')))
+  const paths = folders.slice(0, root + 1).map((folder) => join(folder, name))
+  return paths.find((path) => existsSync(path)) ?? join(dir, name)
+}
+
+function textOf(path: string): string {
+  try {
+    return readTextFile(path)
+  } catch {
+    return ''
+  }
+}
+
 async function pinnedRange(path: string): Promise<string | undefined> {
-  const python = /^\s*(?:cpython[-@]?|python)?([23]\.\d+)/m.exec(await readFile(path, 'utf8').catch(() => ''))?.[1]
-  return python === undefined ? undefined : `==${python}.*`
+  const [, python, range] = /^\s*(?:cpython[-@]?|python)?(?:([23]\.\d+)|([<>=~]=?\s*3\..*))/m.exec(textOf(path)) ?? []
+  return python === undefined ? range?.trim() : `==${python}.*`
 }
 
 /** The minor version in `.python-version`, which uv and pyenv write, if providers may have it. */
 export async function pinnedPython(dir: string): Promise<string | undefined> {
-  return pythonWithin(await pinnedRange(join(dir, '.python-version')))
+  return pythonWithin(await pinnedRange(nearest(dir, '.python-version')))
 }
 
 /** Whether any release of a minor version is in a range. */
@@ -48,10 +66,10 @@ export function pythonWithin(specifier: string | undefined): string | undefined 
 /** What a project asks for, whether or not the job installs packages. */
 export async function projectPython(dir: string): Promise<ProjectPython> {
   const found: ProjectPython = {}
-  for (const [from, rangeIn] of SOURCES) {
-    const path = join(dir, from)
+  for (const [name, rangeIn] of SOURCES) {
+    const path = nearest(dir, name)
     // A parser is only loaded for a file that may name a version.
-    if (!/python|^\s*\d/m.test(await readFile(path, 'utf8').catch(() => ''))) continue
+    if (!/python|^[\s<>=~]*\d/m.test(textOf(path))) continue
     // A file that cannot be read is reported if the job needs its packages.
     const range = await rangeIn(path).catch(() => undefined)
     const python = pythonWithin(range)
@@ -59,7 +77,7 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
     if (LOCKED_PYTHONS.some((minor) => acceptsPython(range, minor))) continue
     const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
     const why = `it asks for Python ${range}, and providers run ${have}; use --image for another version`
-    found.unmet ??= { from, why }
+    found.unmet ??= { from: relative(dir, path), why }
   }
   return found
 }
