@@ -12,7 +12,7 @@ const PHRASES = [
   ...['not running', 'not responding', 'was killed', 'in use', 'paused', 'draining', 'disabled', 'scheduled hours'],
   ...['timed out', 'no response', 'refused', 'unreachable', 'is missing', 'not installed', 'not root', 'out of memory'],
   ...['WireGuard', 'nftables', 'bubblewrap', 'bwrap', 'cgroup', 'namespace', 'overlayfs', 'AppArmor', 'firewall'],
-  ...['NAT', 'UDP', 'relay', 'clock', 'Ray', 'Python', 'pip', 'registry', 'sandbox'],
+  ...['NAT', 'VPN', 'UDP', 'relay', 'clock', 'Ray', 'Python', 'pip', 'registry', 'sandbox'],
   ...['CUDA', 'ROCm', 'NCCL', 'NVML', 'Xid', 'nvidia-smi', 'libcuda', 'driver', 'no kernel image'],
   ...Object.keys(constants.errno),
   ...Object.keys(constants.signals)

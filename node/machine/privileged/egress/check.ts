@@ -1,9 +1,9 @@
-/** Whether jobs can reach the internet from this host now. Owners switch firewalls on and off while a node runs. */
+/** Whether jobs can reach the internet from this host now. Owners switch firewalls and VPNs on and off while a node runs. */
 import { PrivilegedError } from '../error.ts'
 import { Queue } from '../turns.ts'
 import { checkEgress, routes } from './egress.ts'
 import { allowCommands, mayDrop, readFirewall } from './firewall.ts'
-import { droppedTraffic, sweepProbes, type Traffic } from './probe.ts'
+import { droppedTraffic, fullTunnel, sweepProbes, type Traffic } from './probe.ts'
 
 /** How long a result holds while rules and routes look the same. The elements of sets are not compared: they can be many. */
 const VALID_MS = 600_000
@@ -16,7 +16,7 @@ const WORDS: Record<Traffic, string> = {
 
 export interface EgressProblem {
   cause: string
-  /** Commands for a shell. Empty if none are known. */
+  /** The next step, for a firewall as commands for a shell. Empty if none is known. */
   fix: string
 }
 
@@ -44,6 +44,13 @@ export class EgressCheck {
 
   async #examine(): Promise<EgressProblem | undefined> {
     const [found, { firewall, ruleset }] = await Promise.all([routes(), readFirewall()])
+    // This is never cached, since a VPN can come and go without a change to the default route or the firewall.
+    const tunnel = await fullTunnel(found)
+    if (tunnel !== undefined)
+      return {
+        cause: `this host routes the internet through ${tunnel}, as a full-tunnel VPN does, and jobs cannot use that route`,
+        fix: 'turn the VPN off, or route only its own networks through it (split tunneling)'
+      }
     // The routes to jobs' own links come and go with the jobs.
     const state = JSON.stringify([found.wan, firewall])
     if (this.#last?.state === state && performance.now() - this.#last.at < VALID_MS) return this.#last.problem

@@ -107,3 +107,26 @@ it()(`[${NEEDS}] a firewall that rejects by its last rule is noticed, and the pr
   await sh(await fix())
   t.is(await probeTcp(await connect(), PUBLIC), 'refused')
 })
+
+it()(`[${NEEDS}] a full-tunnel VPN is named while it is on, and a split tunnel changes nothing`, async (t) => {
+  const { sh, missing, connect } = await makeHost(t, 'v')
+  const named = /through tun0, as a full-tunnel VPN does.*turn the VPN off/
+  await sh(`ip link add tun0 type veth peer name far; ip link set tun0 up; ip link set far up
+    ip addr add 10.8.0.2/24 dev tun0; ip route add 100.64.0.0/10 dev tun0 table 52; ip rule add table 52`)
+  t.is(await missing(), '', 'Tailscale without an exit node')
+
+  await sh('ip route add 0.0.0.0/1 dev tun0; ip route add 128.0.0.0/1 dev tun0')
+  t.regex(await missing(), named, 'OpenVPN')
+  await t.throwsAsync(connect(), { message: /through tun0/ })
+  await sh('ip route del 0.0.0.0/1; ip route del 128.0.0.0/1')
+  t.is(await missing(), '')
+
+  await sh(`ip route add default dev tun0 table 51820; ip rule add not fwmark 51820 table 51820
+    ip rule add table main suppress_prefixlength 0`)
+  t.regex(await missing(), named, 'policy routing')
+  await sh(`nft 'add table ip wg-quick-tun0; add chain ip wg-quick-tun0 raw { type filter hook prerouting priority -300; }
+    add rule ip wg-quick-tun0 raw iifname != "tun0" ip daddr 10.8.0.2 drop'`)
+  t.regex(await missing(), named, 'wg-quick')
+  await sh('ip route flush table 51820')
+  t.is(await probeTcp(await connect(), PUBLIC), 'refused')
+})

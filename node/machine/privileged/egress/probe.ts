@@ -15,6 +15,8 @@ const PROGRAM: [string, ...string[]] = ['python3', '-I', '-S', fileURLToPath(new
 
 /** Addresses for documentation. They are routed like the internet, unless the host has a network of its own there. */
 const SERVERS = ['203.0.113.254', '198.51.100.254', '192.0.2.254']
+/** A route with a shorter prefix is for a part of the internet, and not for a network of the host. */
+const MIN_NETWORK_BITS = 8
 
 /** The probe's end of the link over which the answer comes, and the address of the host's end. */
 const ANSWER_LINK = 'answers'
@@ -22,6 +24,19 @@ const ANSWER_MAC = '02:00:00:00:00:01'
 
 /** What a job sends and receives. */
 export type Traffic = 'connections' | 'answers' | 'names'
+
+/**
+ * The interface of a full-tunnel VPN, which takes the internet's traffic from the default route by wide routes such as
+ * 128.0.0.0/1, or by policy routing. A job's rules allow neither. Asking the kernel for a route sends nothing.
+ */
+export async function fullTunnel({ wan, own }: Routes): Promise<string | undefined> {
+  const networks = own.filter((range) => Number(range.split('/')[1] ?? 32) >= MIN_NETWORK_BITS)
+  const server = SERVERS.find(publicAddressTest(networks))
+  if (server === undefined) return undefined
+  const { code, stdout } = await runAny(['ip', '-j', '-4', 'route', 'get', server])
+  const link = code === 0 ? (JSON.parse(stdout) as Array<{ dev?: string }>)[0]?.dev : undefined
+  return link !== undefined && wan.includes(link) && publicAddressTest(own)(server) ? undefined : link
+}
 
 /** The kinds of a job's traffic that do not get through. */
 export async function droppedTraffic({ wan, own }: Routes): Promise<Traffic[]> {
