@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { confirmRecoveries } from '../core/disk/recoveries.ts'
@@ -43,4 +43,12 @@ test('after damage a node keeps its identity and friends, and serves only its ow
   })
   t.regex((await anna.status()).warnings.join(), /people\.json was damaged and had no good copy/)
   t.true(anna.provider.view().isOwnerOnly)
+
+  await restart(() => rmSync(join(dataDir, 'identity.key')))
+  t.not(anna.peer, peer)
+  const advice = /new peer ID; .*last good copy (\S+) to ([^\s,]+)/
+  const [, copy = '', key = ''] = advice.exec((await anna.status()).warnings.join()) ?? []
+  await restart(() => copyFileSync(copy, key))
+  t.is(anna.peer, peer)
+  t.notRegex((await anna.status()).warnings.join(), advice)
 })

@@ -1,6 +1,6 @@
 /** Checks the files that say who a node is and whom it serves. */
 import { basename } from 'node:path'
-import { type Damage, damageIn } from '../../core/disk/last-good.ts'
+import { type Damage, damageIn, missingFileWarnings } from '../../core/disk/last-good.ts'
 import { CONFIRM, recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { TYPED } from '../../core/installation.ts'
 import { checkOf, fail, type Finding, warn } from './check.ts'
@@ -11,6 +11,7 @@ export const savedState = checkOf(
   'requester',
   async ({ config: { dataDir }, status }) => [
     ...damageIn(dataDir).flatMap(findingsOf),
+    ...missingFileWarnings(dataDir).flatMap((text) => warn(text, '')),
     // The warnings of a running node are shown already.
     ...(status === undefined ? recoveryWarnings(dataDir) : []).flatMap((text) => warn(text, CONFIRM))
   ]

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { patchConfigFile, readConfigFile } from '../config/index.ts'
 import { checkNotStray, chooseNetwork, keepNetwork, knownNetwork, newSecret } from '../networks/networks.ts'
-import { recoverAll } from './last-good.ts'
+import { missingFileWarnings, recoverAll, saveState, takeMissingFileWarnings } from './last-good.ts'
 import { confirmRecoveries, recoveryWarnings, unconfirmedRecoveries } from './recoveries.ts'
 
 function dataFolder(t: ExecutionContext): { dir: string; config: string; networks: string } {
@@ -55,7 +55,7 @@ test('a typo in config.json stays an error, and the edit stays in the file', (t)
   t.is(unconfirmedRecoveries(dir), undefined)
 })
 
-test('a start copies an edit, and forgets the copy of a file that was deleted', (t) => {
+test('a start copies an edit, and does not bring back settings that were deleted', (t) => {
   const { dir, config } = dataFolder(t)
   writeFileSync(config, '{"region": "edited"}')
   recoverAll(dir)
@@ -106,7 +106,7 @@ test('a node of a private network whose settings are lost does not enter the def
   t.notThrows(() => checkNotStray(dir, 'swarm'))
 })
 
-test('a file that cannot be read keeps its copy, and one that was deleted does not', (t) => {
+test('a file that cannot be read keeps its copy in place, and one that was deleted does not', (t) => {
   const { dir, config } = dataFolder(t)
   const copy = join(dir, 'last-good', 'config.json')
   patchConfigFile(config, { region: 'eu' })
@@ -118,4 +118,38 @@ test('a file that cannot be read keeps its copy, and one that was deleted does n
   rmSync(config, { recursive: true })
   recoverAll(dir)
   t.false(existsSync(copy))
+})
+
+for (const [name, old, next] of [
+  ['identity.key', 'a'.repeat(68), 'b'.repeat(68)],
+  ['config.json', '{"region":"eu"}', '{}'],
+  // A node refuses this file, and advises its owner to delete it.
+  ['people.json', '{"bans":[1]}', '{}']
+] as const)
+  test(`the copy of a missing ${name} outlives the new file, and one start tells where it is`, (t) => {
+    const { dir } = dataFolder(t)
+    const file = join(dir, name)
+    saveState(file, old)
+    rmSync(file)
+    t.regex(missingFileWarnings(dir).join(), /is missing; unless you deleted it on purpose/)
+    saveState(file, next)
+    recoverAll(dir)
+    const [, copy = ''] = /was missing.*last good copy (.+) to /.exec(takeMissingFileWarnings(dir).join()) ?? []
+    t.deepEqual([readFileSync(copy, 'utf8'), readFileSync(file, 'utf8')], [old, next])
+    t.deepEqual(missingFileWarnings(dir), [])
+    t.is(unconfirmedRecoveries(dir), undefined)
+  })
+
+test('missing bans come back and wait for the owner, who resets them by deleting the file again', (t) => {
+  const { dir } = dataFolder(t)
+  const [file, lists] = [join(dir, 'people.json'), '{"friends":[],"bans":[{"name":"eve"}],"invitations":[]}']
+  saveState(file, lists)
+  rmSync(file)
+  recoverAll(dir)
+  t.is(readFileSync(file, 'utf8'), lists)
+  t.regex(recoveryWarnings(dir).join(), /people\.json was missing and was restored.*delete it again.*serves only you/)
+  rmSync(file)
+  recoverAll(dir)
+  t.false(existsSync(file))
+  t.regex(missingFileWarnings(dir).join(), /people\.json was missing, so it was reset/)
 })

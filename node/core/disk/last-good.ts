@@ -1,23 +1,29 @@
 /**
  * The files of a data directory that say who a node is, where it belongs and whom it serves. Each has a copy in `last-good/`,
  * which replaces it if it is damaged. The copy is written with the file, so it has every acknowledged change.
+ * A missing file may have been deleted to reset it, or lost by the disk, so its copy is set aside and the owner is told.
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { fieldsIn } from '../text/json.ts'
 import { type DamageTest, isDamagedJson, isDamagedKey, isDamagedSettings, isJson } from './damage.ts'
 import { makeFolderSync } from './folder.ts'
-import { noteRecovery } from './recoveries.ts'
+import { noteRecovery, unconfirmedRecoveries } from './recoveries.ts'
 import { replaceFileSync } from './replace-file.ts'
 import { syncToDiskSync } from './sync.ts'
 import { decodeText, readTextFile } from './text-file.ts'
 
 const KEY_FILE = 'identity.key'
+const PEOPLE_FILE = 'people.json'
+const FOLDER = 'last-good'
+/** Ends the name of an empty file beside a copy that was set aside, until a start has told the owner. */
+const UNREPORTED = '.unreported'
 
 const FILES: ReadonlyMap<string, DamageTest> = new Map([
   [KEY_FILE, isDamagedKey],
   ['config.json', isDamagedSettings],
   ['networks.json', isDamagedJson],
-  ['people.json', isDamagedJson],
+  [PEOPLE_FILE, isDamagedJson],
   ['guests.json', isDamagedJson],
   ['projects.json', isDamagedJson]
 ])
@@ -30,7 +36,7 @@ export interface Damage {
 }
 
 function copyOf(file: string): string {
-  return join(dirname(file), 'last-good', basename(file))
+  return join(dirname(file), FOLDER, basename(file))
 }
 
 /** Undefined if the file is missing. Whoever needs the file reports why else it cannot be read. */
@@ -46,12 +52,16 @@ function isGood(file: string, bytes: Buffer): boolean {
   return basename(file) === KEY_FILE ? !isDamagedKey(bytes) : isJson(bytes) && bytes.includes('{')
 }
 
+function goodCopyOf(file: string): Buffer | undefined {
+  const kept = bytesOf(copyOf(file))
+  return kept !== undefined && isGood(file, kept) ? kept : undefined
+}
+
 /** Undefined unless the file is damaged. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
   const [isDamaged, bytes] = [FILES.get(basename(file)), bytesOf(file)]
   if (isDamaged === undefined || bytes === undefined) return undefined
-  const kept = bytesOf(copyOf(file))
-  const copy = kept !== undefined && isGood(file, kept) ? kept : undefined
+  const copy = goodCopyOf(file)
   return isDamaged(bytes, copy) ? { file, bytes, copy } : undefined
 }
 
@@ -75,8 +85,7 @@ export function saveState(file: string, content: string): void {
 /** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
 export function keepCopy(file: string): void {
   const [bytes, copy] = [bytesOf(file), copyOf(file)]
-  if (!existsSync(file)) return rmSync(copy, { force: true })
-  // A file that a failing disk cannot read needs its copy most.
+  // A file that is missing, or that a failing disk cannot read, needs its copy most.
   if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
   try {
     if (!isGood(file, bytes)) return rmSync(copy, { force: true })
@@ -87,8 +96,69 @@ export function keepCopy(file: string): void {
   }
 }
 
+/** Whether a missing file comes back by itself. A node without its bans would let anybody in. */
+function comesBack(file: string, copy: Buffer): boolean {
+  // If it has come back and is missing again, its owner wants to reset it.
+  if (basename(file) !== PEOPLE_FILE || unconfirmedRecoveries(dirname(file))?.[PEOPLE_FILE] === 'missing') return false
+  const { friends, bans, invitations } = fieldsIn(new TextDecoder().decode(copy)) ?? {}
+  const lists = [friends, bans, invitations]
+  return lists.every(Array.isArray) && lists.flat().length > 0
+}
+
+/** Restores a missing file, or renames its copy to `NAME.TIME`, which no later write replaces. */
+function recoverMissing(file: string): void {
+  const copy = FILES.has(basename(file)) ? goodCopyOf(file) : undefined
+  if (copy === undefined) return
+  if (comesBack(file, copy)) {
+    noteRecovery(file, 'missing')
+    return replaceFileSync(file, copy)
+  }
+  const kept = `${copyOf(file)}.${new Date().toISOString().replaceAll(/[-:.]/g, '')}`
+  replaceFileSync(kept + UNREPORTED, '')
+  renameSync(copyOf(file), kept)
+  syncToDiskSync(dirname(kept))
+}
+
+function unreportedCopies(dataDir: string): string[] {
+  const folder = join(dataDir, FOLDER)
+  try {
+    const marks = readdirSync(folder).filter((name) => name.endsWith(UNREPORTED))
+    return marks.map((name) => join(folder, basename(name, UNREPORTED)))
+  } catch {
+    return []
+  }
+}
+
+/** Tells how to restore the files that are missing, or were until they were made anew. Changes nothing. */
+export function missingFileWarnings(dataDir: string): string[] {
+  const advice = (file: string, copy: string): string =>
+    `unless you deleted it on purpose, stop the node and copy its last good copy ${copy} to ${file}`
+  const missing = [...FILES.keys()].flatMap((name) => {
+    const file = join(dataDir, name)
+    const copy = existsSync(file) ? undefined : goodCopyOf(file)
+    if (copy === undefined) return []
+    const next = comesBack(file, copy) ? 'the next start restores its last good copy' : advice(file, copyOf(file))
+    return `${file} is missing; ${next}`
+  })
+  const reset = unreportedCopies(dataDir).flatMap((copy) => {
+    const name = basename(copy).replace(/\.\w+$/, '')
+    const result = name === KEY_FILE ? 'this node has a new peer ID' : 'it was reset'
+    const file = join(dataDir, name)
+    return existsSync(copy) ? `${file} was missing, so ${result}; ${advice(file, copy)}` : []
+  })
+  return [...missing, ...reset]
+}
+
+/** For the start of a node, after `recoverAll`. Later starts do not repeat these warnings. */
+export function takeMissingFileWarnings(dataDir: string): string[] {
+  const warnings = missingFileWarnings(dataDir)
+  for (const copy of unreportedCopies(dataDir)) rmSync(copy + UNREPORTED, { force: true })
+  return warnings
+}
+
 /** Replaces a damaged file by its copy, or removes it. What is left of it stays beside it, as `NAME.damaged`. */
 function recover(file: string): void {
+  if (!existsSync(file)) return recoverMissing(file)
   const damage = damageOf(file)
   if (damage === undefined) return
   const { bytes, copy } = damage

@@ -8,8 +8,14 @@ import { readJsonSync } from '../text/json.ts'
 import { replaceFileSync } from './replace-file.ts'
 import { syncToDiskSync } from './sync.ts'
 
-/** What became of each damaged file, by its name. It is `lost` if it had no good copy. */
-export type Recoveries = Record<string, 'restored' | 'lost'>
+/** What became of each damaged file, by its name. It is `lost` if it had no good copy, and `missing` if it was gone and restored. */
+export type Recoveries = Record<string, 'restored' | 'lost' | 'missing'>
+
+const OUTCOMES: Record<Recoveries[string], string> = {
+  restored: 'was damaged and was restored from its last good copy',
+  lost: 'was damaged and had no good copy, so its content is lost',
+  missing: 'was missing and was restored from its last good copy (to reset it, stop the node and delete it again)'
+}
 
 export const CONFIRM = 'swarm friend confirm'
 
@@ -43,10 +49,7 @@ export function confirmRecoveries(dataDir: string): void {
 export function recoveryWarnings(dataDir: string): string[] {
   const recoveries = unconfirmedRecoveries(dataDir)
   if (recoveries === undefined) return []
-  const parts = Object.entries(recoveries).map(
-    ([name, outcome]) =>
-      `${join(dataDir, name)} was damaged and ${outcome === 'lost' ? 'had no good copy, so its content is lost' : 'was restored from its last good copy'}`
-  )
+  const parts = Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)
   const what = parts.join('; ') || `a file in ${dataDir} was damaged`
   return [
     `${what}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM}`

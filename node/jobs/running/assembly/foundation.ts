@@ -14,7 +14,7 @@ import { NO_METRICS } from '../../../core/events/metrics.ts'
 import { closeKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
-import { keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
+import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
 
 /** @param cleanup gets what takes these parts down again */
@@ -42,6 +42,7 @@ export async function layFoundation(
   /** Of the network that the settings name. Undefined if everybody who knows an address can enter it. */
   const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey)
   if (closedNetwork === undefined) checkNotStray(given.dataDir, given.network)
+  warnings.push(...takeMissingFileWarnings(given.dataDir))
   const config: Config = { ...given, name: given.name || publicName(self) }
   /** To be called when something that is no record of a job cannot be written. */
   const onUnwritten = (reason: string): void => {
