@@ -6,7 +6,7 @@ import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
 import { pastedJson } from '../text/pasted.ts'
 import { valueIn } from '../text/json.ts'
-import { readStateText, saveState } from '../disk/last-good.ts'
+import { goodCopyPath, readStateText, saveState } from '../disk/last-good.ts'
 import { checkDisk } from '../disk/unwritable.ts'
 
 /**
@@ -25,10 +25,17 @@ export function readConfigFile(path: string): Record<string, unknown> {
   try {
     value = valueIn(text) ?? JSON.parse(pastedJson(text))
   } catch (cause) {
-    throw new ConfigError(path, text.slice(0, 40), 'one JSON object of settings, or delete the file', { cause })
+    throw new ConfigError(path, text.slice(0, 40), adviceFor(path), { cause })
   }
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>
-  throw new ConfigError(path, text.slice(0, 40), 'one JSON object of settings, or delete the file')
+  throw new ConfigError(path, text.slice(0, 40), adviceFor(path))
+}
+
+/** An edited file that was then cut off looks like a typo, so only its owner can choose the copy. */
+function adviceFor(path: string): string {
+  const copy = goodCopyPath(path)
+  const restore = copy === undefined ? '' : `restore its last good copy from ${copy}, `
+  return `one JSON object of settings, ${restore}or delete the file`
 }
 
 /**

@@ -55,6 +55,17 @@ test('a typo in config.json stays an error, and the edit stays in the file', (t)
   t.is(unconfirmedRecoveries(dir), undefined)
 })
 
+test('the error for settings that were edited and then cut off names their good copy, if there is one', (t) => {
+  const { dir, config } = dataFolder(t)
+  patchConfigFile(config, { name: 'a' })
+  writeFileSync(config, '{\n  "name": "a",\n  "egre')
+  const message = (): string => t.throws(() => readConfigFile(config), { code: 'ERR_CONFIG' }).message
+  t.true(message().includes(`restore its last good copy from ${join(dir, 'last-good', 'config.json')}`))
+  rmSync(join(dir, 'last-good'), { recursive: true })
+  writeFileSync(config, '{')
+  t.notRegex(message(), /good copy/)
+})
+
 test('a start copies an edit, and does not bring back settings that were deleted', (t) => {
   const { dir, config } = dataFolder(t)
   writeFileSync(config, '{"region": "edited"}')

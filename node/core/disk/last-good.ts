@@ -57,6 +57,11 @@ function goodCopyOf(file: string): Buffer | undefined {
   return kept !== undefined && isGood(file, kept) ? kept : undefined
 }
 
+/** Where the last good copy of a file is. Undefined if it has none. */
+export function goodCopyPath(file: string): string | undefined {
+  return goodCopyOf(file) === undefined ? undefined : copyOf(file)
+}
+
 /** Undefined unless the file is damaged. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
   const [isDamaged, bytes] = [FILES.get(basename(file)), bytesOf(file)]
