@@ -16,3 +16,18 @@ test("paths of people go, and those of the system's devices and libraries stay",
   }
   for (const [text, shown] of Object.entries(cases)) t.is(machineText(text, context), shown)
 })
+
+test("the driver's paths and amounts of memory stay, also beside a path that goes", (t) => {
+  const kept = [
+    '/usr/lib/x86_64-linux-gnu/nvidia/current/libcuda.so.1 cannot be loaded',
+    '/proc/driver/nvidia/version says 535.104.05 but the library is 550.54',
+    'sudo chgrp video /dev/nvidia0 && sudo chmod 660 /dev/nvidia0',
+    '0 MiB / 24576 MiB'
+  ]
+  for (const text of kept) {
+    t.is(machineText(text, context), text)
+    t.is(machineText(`${text} in /mnt/Jane Doe/run`, context), `${text} in PATH`)
+  }
+  for (const path of ['/usr/lib/nvidia/jane/libcuda.so', '/usr/lib/Jane Doe/lib.so', '/mnt/jane / 2/lib.so'])
+    t.is(machineText(path, context), 'PATH')
+})

@@ -4,11 +4,14 @@ import { ROOT } from '../../../core/installation.ts'
 import type { CheckContext } from '../check.ts'
 import { shareable } from '../shareable.ts'
 
-/** An absolute path, or one in the home folder. It may have blanks, so it ends only with its part of the sentence. */
-const PATH = /(?<![\w/])~?\/(?:(?![:;,] )[^\n()'"`])*/g
-/** Devices, libraries and programs where a distribution puts them. */
+/**
+ * An absolute path, or one in the home folder. It may have blanks, so it ends only with its part of the sentence.
+ * The slash in `0 MiB / 24576 MiB` is none.
+ */
+const PATH = /(?<![\w/])(?!(?<= )\/ \d)~?\/(?:(?![:;,] )[^\n()'"`])*/g
+/** Devices, the driver's files, libraries and programs where a distribution puts them. */
 const SYSTEM_PATH =
-  /^(?:\/dev\/(?:nvidia[\w/-]*|kfd|dri\/\w+|net\/tun)|\/sys\/fs\/cgroup|(?:\/usr)?\/(?:s?bin|lib(?:64)?(?:\/[\w]+-linux-gnu|\/wsl\/lib)?)\/[\w.+-]+)$/
+  /^(?:\/dev\/(?:nvidia[\w/-]*|kfd|dri\/\w+|net\/tun)|\/proc\/driver\/nvidia\/(?:version|params)|\/sys\/fs\/cgroup|(?:\/usr)?\/(?:s?bin|lib(?:64)?(?:\/[\w]+-linux-gnu|\/wsl\/lib)?(?:\/nvidia(?:-\d+|\/current|\/tesla(?:-\d+)?)?)?)\/[\w.+-]+)$/
 
 /** Otherwise the setting is a person's own name or relative path for a Python. */
 const PLAIN_PYTHON = /^(?:python)?[\d.]*$/
@@ -19,9 +22,14 @@ export function machineText(text: string, { config, env }: Pick<CheckContext, 'c
     .filter((value): value is string => typeof value === 'string' && /^\/.+\//.test(value) && !SYSTEM_PATH.test(value))
     .concat(config.python === undefined || PLAIN_PYTHON.test(config.python) ? [] : config.python)
     .sort((a, b) => b.length - a.length)
-  const plain = shareable(own.reduce((rest, path) => rest.replaceAll(path, '/own'), text))
-  return plain.replaceAll(PATH, (found) => {
-    const [path = '', ...words] = found.split(' ')
-    return SYSTEM_PATH.test(path) && !words.join('').includes('/') ? found : 'PATH'
+  return withoutPaths(shareable(own.reduce((rest, path) => rest.replaceAll(path, '/own'), text)))
+}
+
+function withoutPaths(text: string): string {
+  return text.replaceAll(PATH, (found) => {
+    const [path = ''] = found.split(' ')
+    const rest = found.slice(path.length)
+    // A slash within a later word may continue this path. One after a blank begins another.
+    return SYSTEM_PATH.test(path) && !/^[^/]*[^/ ]\//.test(rest) ? path + withoutPaths(rest) : 'PATH'
   })
 }
