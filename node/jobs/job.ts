@@ -48,9 +48,9 @@ export interface JobSubmission extends PartOf<'job'> {
   requirements?: string | undefined
   /**
    * Packages that were found in the working directory, as the text of a requirements file, and the Python that they are made
-   * for. If no provider has that Python, another one is taken. An empty text is the same as none.
+   * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
    */
-  packages?: { text: string; python?: string | undefined } | undefined
+  packages?: { text: string; python?: string | undefined; otherPythons?: string[] | undefined } | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /** Whether providers mark the program's stderr in its log, for readers that ask for the marks. */

@@ -149,7 +149,7 @@ export interface Job {
   fitting?: readonly PeerId[]
   /** The last attempt that asked for more than the job asks for now. What failed until then counts no more. */
   relaxed?: number
-  /** The Python of its project, which it no longer asks for. */
+  /** The Python that it asked for first, if it no longer does. */
   projectPython?: string
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number

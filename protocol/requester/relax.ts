@@ -38,7 +38,7 @@ export function relaxed(job: Job, attempt: number): Job {
     ...rest,
     spec: { ...spec, ...next, ...(otherwise.length === 0 ? {} : { otherwise }) },
     relaxed: attempt,
-    ...(spec.needs.python === '' ? {} : { projectPython: spec.needs.python }),
+    ...(spec.needs.python === '' ? {} : { projectPython: job.projectPython ?? spec.needs.python }),
     failures: 0,
     ...(keepsPackages(job, next) ? {} : { excluded: {}, lastFailure: undefined })
   }

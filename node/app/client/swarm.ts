@@ -5,7 +5,7 @@ import type { JobFields, JobState, MapState, Operations, ServiceState, StudyStat
 export type Asked<Name extends keyof Operations> = Omit<Operations[Name], 'answer'>
 
 /** The fields of a map: its `inputs`, as for `swarm map`, and the `job` to run for each. */
-export type MapFields = Omit<Operations['POST /v1/run/map']['body'], 'folder' | 'alsoFrom' | 'imports'>
+export type MapFields = Omit<Operations['POST /v1/run/map']['body'], 'folder' | 'alsoFrom' | 'imports' | 'callerPython'>
 /** The fields of a study file. */
 export type StudyFields = Omit<Operations['POST /v1/run/study']['body'], 'folder'>
 /** The fields of a service file, or the name of a `model`. */

@@ -302,6 +302,7 @@ export interface ProgramJob {
     | {
         text: string
         python?: string | undefined
+        otherPythons?: Array<string> | undefined
       }
     | undefined
   modulesIn?: Array<string> | undefined
@@ -1243,6 +1244,7 @@ export interface Operations {
       job: JobFields
       alsoFrom?: Array<string> | undefined
       imports?: Array<string> | undefined
+      callerPython?: string | undefined
     }
     answer: {
       job: string
@@ -1276,6 +1278,7 @@ export interface Operations {
       job: JobFields
       alsoFrom?: Array<string> | undefined
       imports?: Array<string> | undefined
+      callerPython?: string | undefined
       inputs: Array<string>
       chunk?: number | undefined
       header?: boolean | undefined
@@ -1474,6 +1477,7 @@ export interface Operations {
         | {
             text: string
             python?: string | undefined
+            otherPythons?: Array<string> | undefined
           }
         | undefined
       modulesIn?: Array<string> | undefined
@@ -2203,6 +2207,7 @@ export interface Operations {
             | {
                 text: string
                 python?: string | undefined
+                otherPythons?: Array<string> | undefined
               }
             | undefined
           modulesIn?: Array<string> | undefined

@@ -316,9 +316,10 @@ def _code(magic: bytes, python: tuple[int, int], data: bytes, place: _Place | No
         alike = [code for code in codes_in(place.text, place.file, place.futures) if _name_of(code) == place.name]
         if len(alike) > place.number:
             return alike[place.number]
+    theirs, ours = "{}.{}".format(*python), "{}.{}".format(*sys.version_info)
+    problem = "run it without its source code: define it in a file, or" if place is None else "compile its file:"
     raise RuntimeError(
-        "a function was defined in Python {}.{}, and Python {}.{} cannot run it without its source code: "
-        "define it in a file".format(*python, *sys.version_info[:2])
+        f'a function was defined in Python {theirs}, and Python {ours} cannot {problem} pass python="{theirs}"'
     )
 
 

@@ -4,6 +4,7 @@ import { Hono } from 'hono'
 import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
+import { preferringPython } from '../../../jobs/preferred-python.ts'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload, submitJob } from '../left-out.ts'
 import { SubmitSchema } from '../schema/jobs.ts'
@@ -14,9 +15,9 @@ import { StudySubmitSchema } from '../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
-  const describe = async ({ job, folder, alsoFrom, imports }: z.output<typeof RunJobSchema>) => {
+  const describe = async ({ job, folder, alsoFrom, imports, callerPython }: z.output<typeof RunJobSchema>) => {
     const { body, notes } = await maker.described(job, folder, imports)
-    const made = check(SubmitSchema, body)
+    const made = check(SubmitSchema, preferringPython(body, callerPython))
     if (alsoFrom.length === 0 || !('dir' in made.source)) return { made, notes }
     // The same fields could not run it again, once these folders are gone.
     const { recipe: _, ...once } = made

@@ -30,6 +30,8 @@ import { ReceiptSchema } from './receipts.ts'
 import { IdleSchema, MemberUsageSchema } from './usage.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
+export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
+
 /** A name that a shell accepts for a variable. Others could not reach the program. */
 const EnvName = z
   .string()
@@ -91,10 +93,8 @@ const SubmitFields = z.object({
   packages: z
     .object({
       text: z.string().max(MAX_REQUIREMENTS_BYTES),
-      python: z
-        .string()
-        .regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
-        .optional()
+      python: PythonVersion.optional(),
+      otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
   modulesIn: z

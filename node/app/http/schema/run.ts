@@ -4,18 +4,20 @@ import { fileShape, jobSchema, ReplicasSchema } from '../../../jobs/fields/schem
 import { StudyFileSchema } from '../../../jobs/fields/study-file.ts'
 import { SERVICE_FIELDS } from '../../../jobs/fields/table.ts'
 import { AbsolutePath } from './common.ts'
-import { FolderSchema, SubmittedSchema } from './jobs.ts'
+import { FolderSchema, PythonVersion, SubmittedSchema } from './jobs.ts'
 import { MapSubmitSchema } from './maps.ts'
 
 /**
  * Paths in `job` are relative to `folder`, which is also the default working directory. `alsoFrom` are folders whose files travel
  * too, as if they lay in that one, and `imports` the modules that the program needs, if its files do not tell.
+ * `callerPython` is preferred unless the job or its project asks for another version.
  */
 export const RunJobSchema = z.strictObject({
   folder: AbsolutePath,
   job: jobSchema(),
   alsoFrom: FolderSchema.shape.alsoFrom,
-  imports: z.array(z.string().regex(/^\w+$/, 'must be the name of a module')).max(10_000).optional()
+  imports: z.array(z.string().regex(/^\w+$/, 'must be the name of a module')).max(10_000).optional(),
+  callerPython: PythonVersion.optional()
 })
 /** `inputs` are what stands before the two dashes of `swarm map`, and `chunk` and `header` are its flags. */
 export const RunMapSchema = RunJobSchema.extend({

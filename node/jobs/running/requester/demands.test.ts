@@ -21,11 +21,14 @@ async function demands(t: ExecutionContext, asked: Partial<JobSubmission>, image
 }
 
 test('packages that were found are always asked for, first with the Python that they are made for', async (t) => {
-  const { all, texts } = await demands(t, { packages: { text: 'torch==2.13.0\n', python: '3.12' } })
+  const { all, texts } = await demands(t, {
+    packages: { text: 'torch==2.13.0\n', python: '3.12', otherPythons: ['3.13'] }
+  })
   t.deepEqual(
     all.map((each) => [each.needs.python, each.requirements !== undefined]),
     [
       ['3.12', true],
+      ['3.13', true],
       ['', true]
     ]
   )

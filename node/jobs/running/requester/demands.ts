@@ -53,13 +53,13 @@ export async function packWishes(
   into: string
 ): Promise<[Wish, ...Wish[]]> {
   const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
-  const { text = '', python } = packages ?? {}
+  const { text = '', python, otherPythons = [] } = packages ?? {}
   const packed =
     text === ''
       ? await packRequirements(named, join(into, 'requirements.txt'))
       : await packRequirements(withWish(named, text), join(into, 'with-packages.txt'))
-  const all = { packed }
-  return python === undefined || needs.python !== '' ? [all] : [{ ...all, python }, all]
+  if (python === undefined || needs.python !== '') return [{ packed }]
+  return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }
 
 /**

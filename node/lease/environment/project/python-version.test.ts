@@ -23,7 +23,7 @@ test('a project without dependencies has a Python too, and .python-version comes
   const pyproject = { 'pyproject.toml': '[project]\nname = "x"\nrequires-python = ">=3.12"\n' }
   const pythonOf = async (files: Record<string, string>) => (await projectPython(projectFolder(t, files))).python
   t.is(await pythonOf({}), undefined)
-  t.is(await pythonOf(pyproject), '3.12')
+  t.deepEqual(await projectPython(projectFolder(t, pyproject)), { python: '3.12', others: ['3.13', '3.14'] })
   t.is(await pythonOf({ ...pyproject, '.python-version': '# for uv\n3.13.2\n' }), '3.13')
   t.is(await pythonOf({ 'pyproject.toml': '[tool.poetry.dependencies]\npython = "^3.13"\n' }), '3.13')
   t.is(await pythonOf({ 'pyproject.toml': 'python [' }), undefined)

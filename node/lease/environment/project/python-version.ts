@@ -16,6 +16,8 @@ const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => 
 /** What the files of a project say. Empty if any version will do. */
 export interface ProjectPython {
   python?: string
+  /** Newer versions that the project allows too. */
+  others?: string[]
   /** The file that asks for a version which providers cannot run. */
   unmet?: { from: string; why: string }
 }
@@ -73,8 +75,9 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
     // A file that cannot be read is reported if the job needs its packages.
     const range = await rangeIn(path).catch(() => undefined)
     const python = pythonWithin(range)
-    if (python !== undefined) return { ...found, python }
-    if (LOCKED_PYTHONS.some((minor) => acceptsPython(range, minor))) continue
+    const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(range, minor))
+    if (python !== undefined) return { ...found, python, others: fitting.slice(1) }
+    if (fitting.length > 0) continue
     const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
     const why = `it asks for Python ${range}, and providers run ${have}; use --image for another version`
     found.unmet ??= { from: relative(dir, path), why }

@@ -52,8 +52,9 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
     with tempfile.TemporaryDirectory(prefix="swarm-call-") as folder:
         asked = _asked([*COMMAND, fields["name"]], fields)
         asked["job"]["env"] = {**asked["job"].get("env", {}), **packed.write(folder)}
+        asked["callerPython"] = "{}.{}".format(*sys.version_info)
         if packed.needs_same_python:
-            asked["job"].setdefault("python", "{}.{}".format(*sys.version_info))
+            asked["job"].setdefault("python", asked["callerPython"])
         asked |= {"alsoFrom": [folder], "imports": imports(working_folder(fields)), **more}
         answer: dict[str, Any] = node.ask("POST", "run/map" if more else "run/job", asked)
         _report_left_out(answer)

@@ -56,11 +56,13 @@ export async function withProject<T extends ProjectFields>(
   const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
   const asked = detects ? await projectPython(dir) : undefined
   const python = packages?.python ?? asked?.python
+  const others = asked?.others?.filter((other) => other !== python) ?? []
+  const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
   if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
   const found = given({
-    packages: (packages ?? sets ?? python) === undefined ? undefined : given({ text: packages?.text ?? '', python }),
+    packages: (packages ?? sets ?? python) === undefined ? undefined : { text: packages?.text ?? '', ...versions },
     modulesIn: usesSrc && ['src'],
     command
   })
