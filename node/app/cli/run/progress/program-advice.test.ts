@@ -19,6 +19,8 @@ test('programs that providers do not have, and questions that nobody answers, ar
       /^providers have no `ffmpeg`: add `--apt ffmpeg`$/
     ],
     ["FileNotFoundError: [Errno 2] No such file or directory: 'corpus.txt'", /it was not uploaded/],
+    ['exec: python3.12: not found', /add `--python 3.12`$/],
+    ['exec: FOO=1: not found', /`--env FOO=…`$/],
     ['sh: 1: exec: nvtop: not found', /^providers have no `nvtop`/],
     ['run.sh: line 3: tesseract: command not found', /^providers have no `tesseract`: add `--apt tesseract-ocr`/],
     [

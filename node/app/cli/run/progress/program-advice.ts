@@ -32,9 +32,13 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
+  [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
   [
     /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,
-    (name) => `providers have no \`${name}\`: ${fromDebian(name)}`,
+    (name) =>
+      /^python3\.\d+$/.test(name)
+        ? `the job has another version of Python: add \`--python ${name.slice('python'.length)}\``
+        : `providers have no \`${name}\`: ${fromDebian(name)}`,
     (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
   ],
   [
