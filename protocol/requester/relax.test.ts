@@ -94,6 +94,23 @@ test('a job does not wait for a provider that has failed it and is busy cleaning
   t.like(script.job().outcome, { cause: EndCause.preparing, detail: 'no index' })
 })
 
+test('a job stops waiting for a provider that reports its failure only after it was busy', (t) => {
+  const script = new Script({ edition: 2 }).offered(['p1'], specOf())
+  script.grant('p1')
+  script.lease('p1')
+  const end = leaseEnd(script, 'p1', { cause: EndCause.preparing, detail: 'wrong digest' })
+  script.receive('p1', finish(script, EndCause.notStarted, 'p1'))
+  for (let step = 0; step < 1000 && script.job().state !== 'offered'; step++) script.pass(10)
+  const { job, attempt } = script.job()
+  script.candidates(['p1'])
+  script.receive('p1', { ...refusal(RefusalCode.busy, { final: false, retryAfterMs: 60_000, line: 1 }), attempt })
+  script.pass(2_000)
+  t.is(script.job().state, 'waiting')
+  script.receive('p1', end).receive('p1', { type: 'free', job, attempt })
+  script.candidates(['p1']).pass(10_000)
+  t.is(script.job().state, 'ended')
+})
+
 test('a job that has started keeps its packages', (t) => {
   const script = new Script().running(['p1'], wishing())
   script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.runtimeFailed }))

@@ -20,6 +20,8 @@ export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
   turn.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
+  // It was ruled out after the job began to wait, and may have been the only one worth waiting for.
+  if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(turn, job.job)
 }
 
 /** The provider may have refused this very offer a moment ago. */
