@@ -8,6 +8,7 @@ import { SAVED_ROOM } from '../../files/storage/room.ts'
 import { JOB_API_URL, Inside } from '../sandbox/spec.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { sshPackageFolder } from '../environment/ssh-package.ts'
+import { MANAGED_ONLY } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import type { DriverOptions } from './driver.ts'
 
@@ -24,7 +25,7 @@ export function attachmentProgram(
 ): Pick<DriverOptions, 'argv' | 'logFile' | 'cwd'> {
   const script = `${Inside.swarm}/_swarm_attach/${program}.py`
   // Without the packages of the environment, Python starts in half the time. SSH needs one of them.
-  const flags = program === 'shell' ? ['-I', '-S'] : ['-I']
+  const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY
   const cwd = program === 'shell' ? Inside.work : Inside.ray
   return { argv: [python, ...flags, script], logFile: 'pipe', cwd }
 }

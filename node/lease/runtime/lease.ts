@@ -2,12 +2,14 @@
 import { join } from 'node:path'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
+import { addStartupFiles } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import {
   DATA_ENVIRONMENT,
   ELASTIC_ENVIRONMENT,
   ELASTIC_HEAD_ENVIRONMENT,
   HEAD_ENVIRONMENT,
+  Inside,
   NO_WORKER_AHEAD,
   RANKS_ENVIRONMENT,
   gpuEnvironment,
@@ -197,7 +199,9 @@ export class RayLease {
   }
 
   async #createSandbox(): Promise<void> {
-    const { privileged, isRayInImage = false } = this.#options
+    const { privileged, environment, isRayInImage = false } = this.#options
+    // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.
+    await addStartupFiles(environment, Inside.swarm).catch(() => {})
     const source = programSource(this.#usesRay && !isRayInImage ? LAUNCHER : 'plain.py')
     const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source })
     this.#sandbox = await privileged.createSandbox(spec)

@@ -62,7 +62,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
   const { output, work, swarm, sent, changes: layer } = Inside
   const given = { package: swarm, output, work, sent, layer, workdir, withoutWork, maxBytes, maxEntries: MAX_ENTRIES }
   return {
-    argv: [python, '-I', '-c', programSource('pack.py'), JSON.stringify(given)],
+    argv: [python, '-I', '-S', '-c', programSource('pack.py'), JSON.stringify(given)],
     env: { LANG: 'C.UTF-8', PATH: '/usr/bin:/bin' },
     cwd: '/',
     stdout: 'pipe'

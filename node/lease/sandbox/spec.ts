@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { LAYER_INSIDE } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
+import { MANAGED_ONLY } from '../environment/startup-files.ts'
 import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
 import type { GpuDevice, Limits, SandboxSpec } from '../../machine/privileged/verbs.ts'
 
@@ -98,7 +99,7 @@ export function sandboxSpec(parts: SandboxParts): SandboxSpec {
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],
     workDir,
-    argv: [environment.python, '-I', '-c', source],
+    argv: [environment.python, ...MANAGED_ONLY, '-c', source],
     env: { ...sandboxEnvironment(environment), ...launcherEnvironment(limits), ...gpuEnvironment(gpus, gpuCount) },
     logFile
   }
@@ -166,6 +167,7 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     RAY_ROTATION_BACKUP_COUNT: '1',
     GLOO_SOCKET_IFNAME: TUNNEL_LINK,
     NCCL_SOCKET_IFNAME: TUNNEL_LINK,
+    // For the job's other Pythons. The managed one finds both folders without it, see `_swarm_site.py`.
     PYTHONPATH: `${Inside.environment}:${Inside.swarm}`,
     ...SERVICES
   }

@@ -75,7 +75,8 @@ exec "$@\""""
 NICE = ["nice", "-n", "10"]
 # A short job is over by then, and a long one has started to work.
 DASHBOARD_AGENT_AFTER_S = 30
-AGENT_STAND_IN = [sys.executable, "-I", "/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
+MANAGED_ONLY = ["-I", "-X", "swarm-managed-only"]
+AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, "/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
 # The flags of the raylet that contain the commands of its agents, and what is put before each command.
 AGENT_PREFIXES = {"--runtime_env_agent_command": NICE, "--dashboard_agent_command": [*NICE, *AGENT_STAND_IN]}
 # With `MAX_RAY_SLEEP_S` between two tries, this is a minute.

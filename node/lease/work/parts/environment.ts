@@ -45,6 +45,7 @@ export class LeaseEnvironment {
   /** The lock once it is known. It says what the other members may ask for. */
   #known = ''
   #used: UsedLayer | undefined
+  #mayReplaceRayPackages = true
   #doing = 'resolving the requirements'
 
   constructor(options: LeaseEnvironmentOptions) {
@@ -79,10 +80,11 @@ export class LeaseEnvironment {
   }
 
   /**
-   * Whether the job has other versions of packages that Ray itself imports. Also true as long as that is not known.
+   * Whether the job has other versions of packages that Ray itself imports. Also true until its packages are
+   * attached, because a Python that starts earlier misses their `.pth` files.
    */
   get mayReplaceRayPackages(): boolean {
-    return this.#options.info()?.requirements !== undefined && (this.#used?.replacesRayPackages ?? true)
+    return this.#options.info()?.requirements !== undefined && this.#mayReplaceRayPackages
   }
 
   /** The lock, once it is known. The other members ask the lead for it. */
@@ -137,6 +139,7 @@ export class LeaseEnvironment {
       const found = await layers.use(want, this.#emit, signal)
       this.#used = found
       await this.#attach(found)
+      this.#mayReplaceRayPackages = found.replacesRayPackages
       return found
     })
     const changes = driver === this.#options.self ? await layers.locks.changes(packages) : []

@@ -1,0 +1,65 @@
+/** A job's packages on top of the managed environment behave as if all were installed in one venv. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { projectFolder } from './project/_project.ts'
+import { findPython } from './python.ts'
+import { addStartupFiles, MANAGED_ONLY } from './startup-files.ts'
+
+const { executable, minor: pythonMinor, basePrefix } = await findPython()
+
+const FILES = {
+  'base/shared.py': 'origin = "base"',
+  'base/space/of_base.py': 'origin = "base"',
+  'env/shared.py': 'origin = "job"',
+  'env/colorsys.py': 'origin = "job"',
+  'env/space/of_job.py': 'origin = "job"',
+  'env/more/added.py': 'origin = "job"',
+  'env/more.pth': 'more\nimport sys, shared; sys.hooked = shared.origin\n',
+  // As setuptools writes it.
+  'env/space-nspkg.pth': `import sys, os, importlib.util, importlib.machinery; p = os.path.join(sys._getframe(1).f_locals['sitedir'], 'space'); m = sys.modules.setdefault('space', importlib.util.module_from_spec(importlib.machinery.PathFinder.find_spec('space', [os.path.dirname(p)]))); (p not in m.__path__) and m.__path__.append(p)\n`,
+  'own/shared.py': 'origin = "user"',
+  'swarm/sdk.py': '',
+  'swarm/_swarm_site.py': readFileSync(new URL('../../python/_swarm_site.py', import.meta.url))
+}
+
+const LOOK = `import sys
+print(sys.hooked, "space" in sys.modules)
+import shared, added, colorsys, space.of_base, space.of_job
+print(shared.origin, added.origin, hasattr(colorsys, "origin"))`
+
+async function setUp(t: ExecutionContext) {
+  const root = projectFolder(t, FILES)
+  const venv = (name: string, folders: string[]) => {
+    execFileSync(executable, ['-m', 'venv', '--without-pip', join(root, name)])
+    const site = join(root, name, 'lib', `python${pythonMinor}`, 'site-packages')
+    for (const folder of folders) cpSync(join(root, folder), site, { recursive: true })
+    return (args: string[], env: Record<string, string> = {}): string =>
+      execFileSync(join(root, name, 'bin', 'python'), args, { env, encoding: 'utf8' })
+  }
+  const [job, local] = [venv('managed', ['base']), venv('local', ['base', 'env'])]
+  await addStartupFiles({ path: join(root, 'managed'), pythonMinor, basePrefix }, join(root, 'swarm'))
+  return { root, job, local }
+}
+
+test('packages and their .pth files work as in a venv, whatever the variables and options are', async (t) => {
+  const { root, job, local } = await setUp(t)
+  const expected = 'job True\njob job False\n'
+  t.is(local(['-c', LOOK]), expected)
+  t.is(job(['-c', LOOK]), expected)
+  t.is(job(['-I', '-c', LOOK]), expected)
+  t.is(job(['-c', LOOK], { PYTHONPATH: `${root}/env:${root}/swarm` }), expected)
+  const own = { PYTHONPATH: `${root}/own` }
+  t.is(job(['-c', LOOK], own), local(['-c', LOOK], own))
+  t.notThrows(() => job(['-I', '-c', 'import sdk']))
+})
+
+test("Swarm's own programs, and Python outside of a sandbox, have only the managed environment", async (t) => {
+  const { root, job } = await setUp(t)
+  const look = ['-c', 'import sys, shared; print(shared.origin, hasattr(sys, "hooked"), sys.path)']
+  const own = job([...MANAGED_ONLY, ...look])
+  t.regex(own, /^base False /)
+  rmSync(join(root, 'swarm'), { recursive: true })
+  t.is(job(['-I', ...look]), own)
+})

@@ -1,0 +1,32 @@
+/** Files that Swarm adds to the venv of a managed environment. Older environments get them before their next job. */
+import { chmod, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import type { PythonEnvironment } from './python.ts'
+
+/** Options of Python for Swarm's own programs in a sandbox, which must see neither a job's files nor its packages. */
+export const MANAGED_ONLY: readonly string[] = ['-I', '-X', 'swarm-managed-only']
+
+/**
+ * Writes the files that are missing or differ.
+ * @param swarm where sandboxes have `node/python`. Outside of them, and in those of 0.3.0, the `.pth` file does nothing.
+ */
+export async function addStartupFiles(
+  environment: Pick<PythonEnvironment, 'path' | 'pythonMinor' | 'basePrefix'>,
+  swarm: string
+): Promise<void> {
+  const { path, pythonMinor } = environment
+  // Python reads these files by name. That of the venv's own setuptools would import its modules ahead of the job's.
+  await ensureFile(
+    join(path, 'lib', `python${pythonMinor}`, 'site-packages', '00-swarm.pth'),
+    `import os, sys; "_swarm_site" in sys.modules or os.path.isfile("${swarm}/_swarm_site.py") and (sys.path.append("${swarm}"), __import__("_swarm_site"))\n`,
+    0o644
+  )
+}
+
+async function ensureFile(path: string, text: string, mode: number): Promise<void> {
+  if ((await readFile(path, 'utf8').catch(() => '')) === text) return
+  await replaceFile(path, text, { mode })
+  // The job's user has to read the file, whatever the umask of this process is.
+  await chmod(path, mode)
+}

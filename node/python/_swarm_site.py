@@ -1,0 +1,26 @@
+"""Makes the job's packages a site folder of the managed environment, as if they were installed in it.
+
+A `.pth` file of that environment imports this module when Python starts in a sandbox, see
+`node/lease/environment/startup-files.ts`.
+"""
+
+import os
+import site
+import sys
+
+SWARM = os.path.dirname(__file__)
+PACKAGES = os.path.join(os.path.dirname(SWARM), "env")
+
+
+def _add_packages() -> None:
+    at = next(at for at, path in enumerate(sys.path) if path.startswith(sys.prefix + os.sep))
+    sys.path.insert(at, PACKAGES)
+    site.addsitedir(PACKAGES)
+    # Only a change of the path makes a namespace of a `-nspkg.pth` look for its parts in the managed environment too.
+    sys.path.insert(sys.path.index(PACKAGES) + 1, SWARM)
+
+
+# PYTHONPATH has both folders for other Pythons, and puts them ahead of the standard library.
+sys.path[:] = [path for path in sys.path if path not in (PACKAGES, SWARM)]
+if "swarm-managed-only" not in sys._xoptions:
+    _add_packages()
