@@ -74,3 +74,28 @@ test('librosa is not taken for a system library of conda', async (t) => {
   const files = { 'environment.yml': 'dependencies:\n- librosa=0.10\n- libsndfile', 'a.py': 'import librosa' }
   t.deepEqual(await lines(t, files), ['librosa==0.10.*'])
 })
+
+for (const [module, line] of [
+  ['setuptools', 'setuptools==80.9.0'],
+  ['pkg_resources', 'setuptools<81'],
+  ['distutils.version', 'setuptools'],
+  ['pip', 'pip==25.0'],
+  ['wheel', 'wheel==0.45.1'],
+  ['cgi', 'legacy-cgi'],
+  ['audioop', 'audioop-lts'],
+  ['imp', 'zombie-imp'],
+  ['imghdr', 'standard-imghdr'],
+  ['asyncore', 'pyasyncore']
+] as const)
+  test(`${line} is installed for \`import ${module}\`, which not every Python has`, async (t) => {
+    const program = { 'a.py': `import ${module}` }
+    t.deepEqual(await lines(t, { ...program, 'requirements.txt': line }), [line])
+    t.deepEqual(await lines(t, { ...program, 'environment.yml': `dependencies:\n- ${line}` }), [line])
+    const extra = `[project]\ndependencies = []\n[project.optional-dependencies]\nold = ["${line}"]`
+    t.deepEqual(await lines(t, { ...program, 'pyproject.toml': extra }), [line])
+  })
+
+test('nothing is installed for such a module if the project lists no package for it, or if it is not imported', async (t) => {
+  t.deepEqual(await lines(t, { 'a.py': 'import imp, crypt', 'requirements.txt': 'simplejson\ncryptography==3.0' }), [])
+  t.deepEqual(await lines(t, { 'requirements.txt': 'numpy\nsetuptools==80.9.0\nlegacy-cgi' }), [])
+})

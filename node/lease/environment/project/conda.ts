@@ -11,6 +11,7 @@ import { logicalLines, normalName } from '../packages/requirements.ts'
 import type { Declared, ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { declaredBy, readPipLines } from './pip-lines.ts'
+import { provides } from './python-modules.ts'
 import { pythonWithin } from './python-version.ts'
 
 const Environment = z.looseObject({
@@ -40,7 +41,10 @@ const PYPI_NAMES: Readonly<Record<string, string>> = Object.freeze({
 
 /** Parts of an operating system, compilers and other languages. */
 const NO_PACKAGES =
-  /^(_.*|lib(?!rosa$|cst$).*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|pip|setuptools|wheel|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
+  /^(_.*|lib(?!rosa$|cst$).*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
+
+/** Nearly every file lists these for conda's own sake, so they count only if the program uses them. */
+const INSTALLERS = /^(pip|setuptools|wheel)$/
 
 /** Channels whose packages are those of PyPI. In any other, a name can mean a package of the channel's owner. */
 const PUBLIC_CHANNEL =
@@ -60,6 +64,7 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
     if (found === undefined) continue
     const name = PYPI_NAMES[found.name] ?? normalName(found.name)
     const from = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
+    if (INSTALLERS.test(name) && !wanted.uses.some((use) => provides(name, use))) continue
     if (found.name === 'python') python = pythonWithin(found.version)
     else if (NO_PACKAGES.test(found.name)) programs.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
     else if (from.every((channel) => PUBLIC_CHANNEL.test(channel)))

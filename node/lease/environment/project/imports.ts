@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
-import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from './python-modules.ts'
 
 /** What a program needs. */
 export interface ProgramNeeds {
@@ -226,7 +226,8 @@ class Search implements ProgramNeeds {
     const roots = [folder, this.#dir, join(this.#dir, 'src'), ...this.roots]
     const root = roots.find((each) => isModule(join(each, top)) || paths.some((path) => isInFolder(each, path)))
     if (root !== undefined && root === roots[2] && root !== folder) this.usesSrc = true
-    if (root === undefined && (BASE_MODULES.has(top) || !KNOWN_MODULES.has(top))) this.#note(top)
+    if (root === undefined && (BASE_MODULES.has(top) || REMOVED_MODULES.has(top) || !KNOWN_MODULES.has(top)))
+      this.#note(top)
     if (root !== undefined) for (const path of new Set(paths.flatMap(withParents))) this.#follow(join(root, path))
     else if (!KNOWN_MODULES.has(top)) this.modules.add(top)
     else if (top === 'ray')

@@ -8,7 +8,7 @@ import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../package
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './imports.ts'
-import { BASE_MODULES, provides } from './python-modules.ts'
+import { BASE_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
@@ -44,9 +44,11 @@ export function jobPackages(
   const foreign = declared.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
   const barred = new Set([...namesOf(foreign), ...uploaded])
   const uses = [...needs.imports, ...needs.commands]
-  const isUsed = (each: Declared): boolean =>
-    uses.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
-  const used = declared.filter((each) => (needs.importsByName && each.isMention !== true) || isUsed(each))
+  const isUsed = (each: Declared, among = uses): boolean =>
+    among.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
+  // A package that brings back a module may not install on a Python that still has it, and is then skipped.
+  const firmUses = uses.filter((use) => !REMOVED_MODULES.has(use))
+  const used = declared.filter((each) => (needs.importsByName && each.isMention !== true) || isUsed(each, firmUses))
   const needed = withDependencies(namesOf(used), declared)
   refuse(foreign.filter(({ name }) => needed.has(name)))
   // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
@@ -172,7 +174,8 @@ function isUploaded(declared: Declared, dir: string, { roots, changesPath }: Pro
 function isInBase({ name, line, indexes }: Declared): boolean {
   const own = lockedPackage(name)
   if (indexes !== undefined) return own?.hashes.some((hash) => line.includes(hash)) === true
-  return own === undefined || satisfies(own.version, rangeIn(line))
+  if (own === undefined) return ![...UNLOCKED_MODULES].some((module) => provides(name, module))
+  return satisfies(own.version, rangeIn(line))
 }
 
 /** Whether a package that providers cannot install has the name of one that they have. */

@@ -10,7 +10,7 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
-import { BASE_MODULES, KNOWN_MODULES } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
 import { pinnedPython } from './python-version.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
@@ -170,7 +170,8 @@ async function findPackages(
     const read = await load()
     // Only a lock tells whether the main dependencies bring a package such as NumPy along.
     const isLock = from.endsWith('.lock')
-    const counts = (module: string): boolean => (isLock ? !/^(ray|swarm)$/.test(module) : !KNOWN_MODULES.has(module))
+    const counts = (module: string): boolean =>
+      isLock ? !/^(ray|swarm)$/.test(module) : UNLOCKED_MODULES.has(module) || !KNOWN_MODULES.has(module)
     const uses = [...[...needs.firmImports].filter(counts), ...commands]
     // The next file need not say the same about sources.
     const file = await read(join(dir, from), { ...asked, uses }).catch((error: unknown) => whyUnread(error))

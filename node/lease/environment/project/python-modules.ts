@@ -29,18 +29,29 @@ export const KNOWN_MODULES: ReadonlySet<string> = new Set(`${STANDARD} ${OF_RAY}
 /** Those of them that are no part of Python, and that a project can have in another version. */
 export const BASE_MODULES: ReadonlySet<string> = new Set(OF_RAY.split(/\s+/))
 
+/** Those that left the standard library after 3.11. Packages bring them back. */
+export const REMOVED_MODULES: ReadonlySet<string> = new Set(
+  `aifc asynchat asyncore audioop cgi cgitb chunk crypt distutils imghdr imp lib2to3 mailcap nis nntplib ossaudiodev pipes
+smtpd sndhdr spwd sunau telnetlib uu xdrlib`.split(/\s+/)
+)
+
+/** Those that come with Python and not from the lock. Whether a job has them, and in which version, depends on its Python. */
+export const UNLOCKED_MODULES: ReadonlySet<string> = new Set([...REMOVED_MODULES, 'pip', 'pkg_resources', 'setuptools'])
+
 /** Parts of Ray that need packages which providers do not have, such as pandas and pyarrow. */
 export const RAY_WITH_EXTRAS: ReadonlySet<string> = new Set(['air', 'data', 'llm', 'rllib', 'serve', 'train', 'tune'])
 
 /** Packages whose modules have other names. */
 const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
   attrs: 'attr',
+  'audioop-lts': 'audioop',
   beautifulsoup4: 'bs4',
   biopython: 'Bio',
   'faiss-cpu': 'faiss',
   gitpython: 'git',
   grpcio: 'grpc',
   'hydra-core': 'hydra',
+  'legacy-cgi': 'cgi',
   levenshtein: 'Levenshtein',
   'open-clip-torch': 'open_clip',
   'opencv-python': 'cv2',
@@ -62,12 +73,15 @@ const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
   pyzmq: 'zmq',
   'scikit-image': 'skimage',
   'scikit-learn': 'sklearn',
+  setuptools: 'pkg_resources',
   tensorboardx: 'tensorboardX',
   'umap-learn': 'umap'
 })
 
-/** Commands that come with a package of another name. */
+/** Commands and further modules that come with a package of another name. */
 const PACKAGES_OF = new Map<string, readonly string[]>([
+  ['cgitb', ['legacy-cgi']],
+  ['distutils', ['setuptools']],
   ['hf', ['huggingface-hub']],
   ['huggingface-cli', ['huggingface-hub']],
   // People name one of those that bring it along.
@@ -81,6 +95,8 @@ const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+
 /** Whether a package brings a module or a command, as far as their names tell. @param name normalised */
 export function provides(name: string, use: string): boolean {
   if (MODULE_OF[name] === use || PACKAGES_OF.get(use)?.includes(name) === true) return true
+  // Such as `standard-imghdr`, `pyasyncore` and `crypt-r`.
+  if (REMOVED_MODULES.has(use) && name.split('-').some((part) => part === use || part === `py${use}`)) return true
   const word = normalName(use.replace(/^ray\..*/, 'ray')).replaceAll('-', '')
   return [name, name.replaceAll(AFFIXES, '')].some((each) => each.replaceAll('-', '') === word)
 }
