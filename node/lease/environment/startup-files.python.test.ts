@@ -1,6 +1,6 @@
 /** A job's packages on top of the managed environment behave as if all were installed in one venv. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, readFileSync, rmSync } from 'node:fs'
+import { chmodSync, cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { projectFolder } from './project/_project.ts'
@@ -62,4 +62,14 @@ test("Swarm's own programs, and Python outside of a sandbox, have only the manag
   t.regex(own, /^base False /)
   rmSync(join(root, 'swarm'), { recursive: true })
   t.is(job(['-I', ...look]), own)
+})
+
+test("python3-config is that of the environment's Python, called by its own path", async (t) => {
+  const config = "it's here/bin/python3.12-config"
+  const files = { [config]: '#!/bin/sh\necho "$0" "$@"', 'bin/python': '', 'lib/python3.12/site-packages/a.py': '' }
+  const path = projectFolder(t, files)
+  chmodSync(join(path, config), 0o755)
+  await addStartupFiles({ path, pythonMinor: '3.12', basePrefix: join(path, "it's here") }, '/swarm')
+  for (const name of ['python3-config', 'python3.12-config'])
+    t.is(execFileSync(join(path, 'bin', name), ['--includes'], { encoding: 'utf8' }), `${path}/${config} --includes\n`)
 })

@@ -15,13 +15,17 @@ export async function addStartupFiles(
   environment: Pick<PythonEnvironment, 'path' | 'pythonMinor' | 'basePrefix'>,
   swarm: string
 ): Promise<void> {
-  const { path, pythonMinor } = environment
+  const { path, pythonMinor, basePrefix } = environment
   // Python reads these files by name. That of the venv's own setuptools would import its modules ahead of the job's.
   await ensureFile(
     join(path, 'lib', `python${pythonMinor}`, 'site-packages', '00-swarm.pth'),
     `import os, sys; "_swarm_site" in sys.modules or os.path.isfile("${swarm}/_swarm_site.py") and (sys.path.append("${swarm}"), __import__("_swarm_site"))\n`,
     0o644
   )
+  // A venv lacks these, so a job would find those of the host's Python. Through a link they would name the venv's folders.
+  const config = join(basePrefix, 'bin', `python${pythonMinor}-config`).replaceAll("'", "'\\''")
+  for (const version of ['', '3', pythonMinor])
+    await ensureFile(join(path, 'bin', `python${version}-config`), `#!/bin/sh\nexec '${config}' "$@"\n`, 0o755)
 }
 
 async function ensureFile(path: string, text: string, mode: number): Promise<void> {
