@@ -18,7 +18,7 @@ if __name__ == "__main__":
 const MODULE = `import sys
 print("imports", flush=True)
 def main():
-    print(*sys.argv[1:], repr(sys.stdin.read()), flush=True)
+    print(*sys.argv[1:], repr(open("/dev/stdin").read()), flush=True)
     return 3
 `
 

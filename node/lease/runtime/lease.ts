@@ -134,10 +134,10 @@ export class RayLease {
 
   /** Starts the job's program, and resolves while it runs. */
   async startDriver(options: DriverOptions): Promise<Driver> {
-    const running = await this.#exec(() => this.#programSpec(options))
+    // A job has no input. A program that is held gets /dev/null from `_held.py`.
+    const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
+    const running = await this.#exec(() => ({ ...this.#programSpec(options), ...input }))
     running.stdin.on('error', () => {})
-    // A job has no input, so a program that reads gets the end of file at once.
-    if (options.held !== true) running.stdin.end()
     const driver = followDriver(running, options, this.#options.limits.memoryMib)
     this.#drivers.add(driver)
     void driver.exited.then(() => this.#drivers.delete(driver))

@@ -200,6 +200,8 @@ export interface ExecSpec {
    * with modules. All of it is loaded outside, so an image needs no Python.
    */
   task?: 'find' | 'serve'
+  /** With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. */
+  stdin?: 'ignore'
   /** Host file for stdout and stderr, append-only; or 'pipe' to read stdout, of which the caller limits the size. */
   stdout: string | 'pipe'
   stderr?: string

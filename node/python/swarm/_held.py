@@ -49,6 +49,8 @@ def main():
     is_ready = do_imports(program)
     if os.read(0, 1) != b"\n":
         return
+    with open(os.devnull) as nothing:
+        os.dup2(nothing.fileno(), 0)
     os.chdir(work)
     if not is_ready:
         replace_process(program)

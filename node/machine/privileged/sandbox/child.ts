@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants as files, openSync } from 'node:fs'
 import { constants } from 'node:os'
-import type { Duplex, Writable } from 'node:stream'
+import { type Duplex, PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import type { Cgroups } from '../cgroup.ts'
@@ -50,7 +50,9 @@ function joinCgroups(procsFiles: string[], argv: string[]): [string, ...string[]
 }
 
 /** A program to run in a sandbox, as the job's user. */
-export interface Program extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task'>, Pick<Start, 'stdout' | 'stderr'> {
+export interface Program
+  extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task' | 'stdin'>,
+    Pick<Start, 'stdout' | 'stderr'> {
   uid: number
   /** Groups of the user besides its own. */
   groups?: readonly number[]
@@ -65,7 +67,7 @@ export interface Program extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task'>
  * LD_PRELOAD, a job could run its code as root.
  */
 export function enter(cgroups: Cgroups, path: string, init: ProcessId, program: Program): Promise<Started> {
-  const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdout, stderr } = program
+  const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdin, stdout, stderr } = program
   const [python = '', ...words] = task === 'serve' ? argv : [tool('python3'), ...argv]
   const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
   // Only modules of Swarm need further packages, without which Python starts in half the time.
@@ -73,6 +75,7 @@ export function enter(cgroups: Cgroups, path: string, init: ProcessId, program: 
   return start(cgroups, path, {
     argv: [tool('nsenter'), '-t', String(init.pid), '-p', '--', python, ...flags, ENTER, ...place, ...words],
     env: variableBlock(env),
+    stdin,
     stdout,
     stderr,
     more: [seccompProgram() ?? '']
@@ -105,6 +108,7 @@ export interface Start {
   argv: string[]
   /** The environment, as the last step before the program reads it. */
   env: string
+  stdin?: 'ignore' | undefined
   /** Path of a host file, a descriptor that stays the caller's, 'pipe' (for stdout only) or 'ignore'. */
   stdout: string | number
   stderr: string | number
@@ -146,7 +150,12 @@ export async function start(cgroups: Cgroups, path: string, what: Start): Promis
     const more = what.more ?? []
     const outputs = [open(what.stdout), open(what.stderr)]
     const [file, ...rest] = joinCgroups(cgroups.procsFiles(path), what.argv)
-    const child = spawnClosed(file, rest, ['pipe', ...outputs, 'pipe', ...more.map(() => 'pipe' as const)])
+    const child = spawnClosed(file, rest, [
+      what.stdin ?? 'pipe',
+      ...outputs,
+      'pipe',
+      ...more.map(() => 'pipe' as const)
+    ])
     child.stdin?.on('error', () => {})
     const ended = new Promise<Ending>((resolve) => {
       child.once('exit', (code, signal) => resolve(signal === null ? endingOf(code) : { code, signal }))
@@ -207,7 +216,7 @@ export function sandboxProcess(
 ): SandboxProcess {
   return {
     pid: child.pid ?? -1,
-    stdin: child.stdin as Writable,
+    stdin: child.stdin ?? new PassThrough().resume(),
     ...(child.stdout === null ? {} : { stdout: child.stdout }),
     exited,
     kill(signal) {

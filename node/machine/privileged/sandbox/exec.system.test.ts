@@ -16,6 +16,12 @@ test.after.always(() => sandboxes.close())
 
 const { owner, privileged } = sandboxes
 
+real(`${NEEDS} a program without input can open /dev/stdin`, async (t) => {
+  const { name, destroy } = await sandboxes.create()
+  t.like(await sandboxes.sh(name, 'cat /dev/stdin', { stdin: 'ignore' }), { code: 0, output: '' })
+  await destroy()
+})
+
 real(`${NEEDS} a program gets its environment, which is in no command line and in no privileged process`, async (t) => {
   const { name, names, destroy } = await sandboxes.create()
   const secret = `secret-${jobName()}`
