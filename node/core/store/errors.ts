@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { errorsNamed } from '../../../protocol/errors.ts'
 
 export const StoreErrorCode = {
@@ -17,6 +18,21 @@ export type StoreErrorCode = (typeof StoreErrorCode)[keyof typeof StoreErrorCode
 
 /** An error of the store. The message names the folder and says what to do next. */
 export class StoreError extends errorsNamed<StoreErrorCode>('StoreError') {}
+
+/** The database's folder in a data directory. */
+export function storeFolder(dataDir: string): string {
+  return join(dataDir, 'store')
+}
+
+/** Names only the database's folder, because the rest of the data directory holds the node's identity and its people. */
+export function damagedStore(dataDir: string, reason: string, cause?: unknown): StoreError {
+  return new StoreError(
+    StoreErrorCode.damaged,
+    `the database in ${storeFolder(dataDir)} is damaged (${reason}). Restore that folder from a backup, or move it away: ` +
+      'the node then loses its running jobs, job history, receipts and list of data sets, and keeps its identity, settings, friends and bans',
+    { cause }
+  )
+}
 
 /** The `code` of an error or of its cause, or ''. The `level` package has LevelDB's own code in the cause. */
 export function codeOf(error: unknown): string {

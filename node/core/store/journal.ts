@@ -3,7 +3,7 @@
  * once, and entries that arrive meanwhile are written together in the next synced batch.
  */
 import { checkEntry, decodeEntry, encodeEntry, entryHash, FIRST_HASH, sequenceKey } from './entry.ts'
-import { StoreError, StoreErrorCode } from './errors.ts'
+import { damagedStore, StoreError, StoreErrorCode } from './errors.ts'
 import { type Database, type Section, writeSynced } from './database.ts'
 import { entrySlices } from './slices.ts'
 import { diskProblem } from '../disk/unwritable.ts'
@@ -95,11 +95,7 @@ export class Journal {
       await writeSynced(this.#db, [{ type: 'del', sublevel: this.#section, key }])
       return
     }
-    throw new StoreError(
-      StoreErrorCode.damaged,
-      `the journal in ${this.#dir} is damaged at entry ${expected} (${fault}), which is not the last entry; nothing` +
-        ' was changed. Restore the directory from a backup, or move it away and start with an empty one (this loses running jobs and receipts of this node)'
-    )
+    throw damagedStore(this.#dir, `journal entry ${expected}, which is not the last: ${fault}; nothing was changed`)
   }
 
   /**

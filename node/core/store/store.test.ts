@@ -204,7 +204,10 @@ test('an error names a missing database file', async (t) => {
   await writeFile(join(dir, 'store', manifest), 'rubbish')
   await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED' })
   await rm(join(dir, 'store', 'CURRENT'))
-  await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED', message: /CURRENT file is missing/ })
+  await t.throwsAsync(openStore({ dir }), {
+    code: 'ERR_STORE_DAMAGED',
+    message: /\/store is damaged \(its CURRENT file is missing.*loses .*receipts.*keeps its identity/
+  })
   t.true(existsSync(join(dir, 'store', manifest)))
 })
 

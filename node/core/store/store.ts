@@ -3,7 +3,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { createDatabase, type Database, section, type Section, SectionName, writeSynced } from './database.ts'
-import { codeOf, StoreError, StoreErrorCode } from './errors.ts'
+import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
 import { type Fold, foldAll, latestSnapshot, writeSnapshot } from './snapshot.ts'
@@ -121,19 +121,11 @@ function openFailure(cause: unknown, dir: string): StoreError {
   }
   const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause.message : String(cause)
   if (code === 'LEVEL_CORRUPTION' || /corrupt/i.test(reason)) {
-    return damaged(dir, reason, cause)
+    return damagedStore(dir, reason, cause)
   }
   return new StoreError(
     StoreErrorCode.access,
     `cannot open the database in ${dir} (${reason}). Check that this user has write access and that the disk has free space`,
-    { cause }
-  )
-}
-
-function damaged(dir: string, reason: string, cause?: unknown): StoreError {
-  return new StoreError(
-    StoreErrorCode.damaged,
-    `the database in ${dir} is damaged (${reason}). Restore the directory from a backup, or move it away and start with an empty one`,
     { cause }
   )
 }
@@ -151,9 +143,9 @@ async function isCurrentMissing(location: string): Promise<boolean> {
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { dir } = options
-  const location = join(dir, 'store')
+  const location = storeFolder(dir)
   const pidFile = join(dir, 'store.pid')
-  if (await isCurrentMissing(location)) throw damaged(dir, 'its CURRENT file is missing')
+  if (await isCurrentMissing(location)) throw damagedStore(dir, 'its CURRENT file is missing')
   let db: Database
   try {
     // The database would create the folder itself, but wait for ever if that is impossible.
@@ -203,10 +195,7 @@ export async function ensureVersion(
   if (text === undefined) return put(version)
   const found = Number(text)
   if (!Number.isSafeInteger(found) || found < 1) {
-    throw new StoreError(
-      StoreErrorCode.damaged,
-      `the version stamp of ${dir} is ${JSON.stringify(text)}, which no version of Swarm writes. Restore the directory from a backup or move it away`
-    )
+    throw damagedStore(dir, `its version stamp is ${JSON.stringify(text)}, which no version of Swarm writes`)
   }
   if (found > version) {
     throw new StoreError(
