@@ -28,6 +28,12 @@ const FILES: ReadonlyMap<string, DamageTest> = new Map([
   ['projects.json', isDamagedJson]
 ])
 
+const LISTS: ReadonlyMap<string, readonly string[]> = new Map([
+  [PEOPLE_FILE, ['friends', 'bans', 'invitations']],
+  ['guests.json', ['projects']],
+  ['projects.json', ['projects']]
+])
+
 export interface Damage {
   file: string
   bytes: Buffer
@@ -87,11 +93,18 @@ export function saveState(file: string, content: string): void {
   if (FILES.has(basename(file))) keepCopy(file)
 }
 
+/** Whether a file is valid JSON without the lists that the node needs to start. Its copy is then the way back. */
+function lacksLists(file: string, bytes: Buffer): boolean {
+  const fields = fieldsIn(new TextDecoder().decode(bytes)) ?? {}
+  return isJson(bytes) && (LISTS.get(basename(file)) ?? []).some((name) => !Array.isArray(fields[name]))
+}
+
 /** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
 export function keepCopy(file: string): void {
   const [bytes, copy] = [bytesOf(file), copyOf(file)]
   // A file that is missing, or that a failing disk cannot read, needs its copy most.
   if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
+  if (lacksLists(file, bytes) && goodCopyOf(file) !== undefined) return
   try {
     if (!isGood(file, bytes)) return rmSync(copy, { force: true })
     makeFolderSync(dirname(copy), 0o700)

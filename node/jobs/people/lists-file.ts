@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { fieldsIn } from '../../core/text/json.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { saveState } from '../../core/disk/last-good.ts'
+import { goodCopyPath, saveState } from '../../core/disk/last-good.ts'
 
 /**
  * @param empty what there is without a file. A damaged one counts for more: without its bans, a node would let anybody in
@@ -10,9 +10,15 @@ import { saveState } from '../../core/disk/last-good.ts'
  */
 export function readLists<Lists extends object>(file: string, empty: Lists): Lists {
   if (!existsSync(file)) return empty
-  const lists = fieldsIn(new TextDecoder().decode(readFileSync(file))) ?? {}
-  if (Object.keys(empty).every((name) => Array.isArray(lists[name]))) return lists as Lists
-  const message = `${file} is damaged: restore it from a backup, or delete it to start with no ${Object.keys(empty).join(' or ')}`
+  const listsIn = (path: string): Lists | undefined => {
+    const lists = fieldsIn(new TextDecoder().decode(readFileSync(path))) ?? {}
+    return Object.keys(empty).every((name) => Array.isArray(lists[name])) ? (lists as Lists) : undefined
+  }
+  const lists = listsIn(file)
+  if (lists !== undefined) return lists
+  const copy = goodCopyPath(file)
+  const source = copy === undefined || listsIn(copy) === undefined ? 'a backup' : `its last good copy ${copy}`
+  const message = `${file} is damaged: restore it from ${source}, or delete it to start with no ${Object.keys(empty).join(' or ')}`
   throw new PeopleError(PeopleErrorCode.damaged, message)
 }
 
