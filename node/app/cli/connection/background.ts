@@ -64,6 +64,7 @@ export async function startInBackground(
   checkDisk(dataDir)
   await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('created', cause))
   const log = await open(logFile, 'a', 0o600).catch((cause: Error) => fail('written', cause))
+  const { size: earlierBytes } = await log.stat()
   const child = spawn(program, [...words, 'start', '--data-dir', dataDir, ...flags], {
     detached: true,
     env,
@@ -73,7 +74,7 @@ export async function startInBackground(
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   child.on('message', () => resolve())
   child.on('error', reject)
-  child.on('exit', (code, signal) => reject(startError(logFile, signal ?? code)))
+  child.on('exit', (code, signal) => reject(startError(logFile, earlierBytes, signal ?? code)))
   await promise
   child.removeAllListeners('exit')
   child.disconnect()
@@ -81,10 +82,14 @@ export async function startInBackground(
   return { pid: child.pid ?? 0, logFile }
 }
 
-function startError(logFile: string, end: string | number | null): CliError {
-  const lines = readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-SHOWN_LINES)
+/** @param earlierBytes the size of the log before this start */
+function startError(logFile: string, earlierBytes: number, end: string | number | null): CliError {
+  const log = readFileSync(logFile)
+  // A start empties a log that has grown too large.
+  const own = log.subarray(log.length < earlierBytes ? 0 : earlierBytes)
+  const lines = own.toString().trimEnd().split('\n').slice(-SHOWN_LINES)
   if (lines.join('') === '') {
-    const message = `the node failed to start and exited with ${end}, and its log is empty`
+    const message = `the node failed to start and exited with ${end}, and logged nothing`
     return internalError('ERR_NODE_START', message, `is the disk full? See: df -h ${logFile}`)
   }
   const message = `the node failed to start and exited with ${end}; the end of its log:\n${lines.map((line) => `  ${line}`).join('\n')}`
