@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { resolveConfig } from '../../core/config/index.ts'
+import { noteStart } from '../../core/disk/failed-start.ts'
 import { statusOf } from '../http/_samples.ts'
 import { powerSmi } from '../../machine/privileged/_power-smi.ts'
 import { PowerLimits } from '../../machine/privileged/gpu/power.ts'
@@ -102,4 +103,19 @@ test('a power limit that a killed node left is named with the command that gives
   t.is(limitOf('GPU-a'), 250)
   t.like(await powerLimits.run(context), [{ severity: 'warning', fix: 'sudo nvidia-smi -i GPU-a -pl 400' }])
   t.deepEqual(await powerLimits.run({ ...context, nodeRuns: true }), [], 'a job runs there')
+})
+
+test('the error of the last start is shown until a start succeeds', async (t) => {
+  const { dataDir, context } = setUp(t)
+  mkdirSync(join(dataDir, 'store'))
+  writeFileSync(join(dataDir, 'store', '000003.log'), '')
+  await t.throwsAsync(noteStart(dataDir, openStore({ dir: dataDir })))
+  const [finding] = await lastRun.run(context)
+  t.is(finding?.severity, 'error')
+  t.regex(finding?.text ?? '', /^its last start failed: the database in \S+\/store is damaged/)
+  t.like(await offer.run(context), [{ severity: 'warning', fix: '' }])
+  await t.throwsAsync(noteStart(dataDir, Promise.reject(new Error('the port is in use'))))
+  t.like(await lastRun.run(context), [{ severity: 'warning' }])
+  await noteStart(dataDir, Promise.resolve())
+  t.like(await lastRun.run(context), [{ severity: 'ok' }])
 })

@@ -1,6 +1,7 @@
 /** Checks what happens to a node in the course of time: it was killed, its machine is not offered, its logs have grown. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { failedStart } from '../../core/disk/failed-start.ts'
 import { TYPED } from '../../core/installation.ts'
 import { limitsFile, readLimits } from '../../machine/privileged/gpu/power.ts'
 import { Service } from '../service/manager.ts'
@@ -29,6 +30,13 @@ export const lastRun = checkOf('last-run', 'this node', 'requester', async ({ co
       `process ${holder} holds the data directory ${dataDir} and is not responding`,
       `kill ${holder}   (if that fails: kill -9 ${holder})`
     )
+  const failed = failedStart(dataDir)
+  // Other causes, such as a flag or a port in use, may not concern the next start.
+  if (failed !== undefined)
+    return (failed.code.endsWith('_DAMAGED') ? fail : warn)(
+      `its last start failed: ${failed.message}`,
+      `correct that, then start the node: ${TYPED.swarm} start --detach`
+    )
   if (!existsSync(join(dataDir, 'store.pid'))) return fine('not running')
   const left = countIn(join(dataDir, 'host', 'records')) === 0 ? '' : ' and left processes and networks behind'
   return warn(
@@ -56,6 +64,7 @@ export const offer = checkOf('offer', 'offered to others', 'provider', async ({ 
       `${TYPED.swarm} provider set --offer   (checks again immediately)`
     )
   }
+  if (failedStart(config.dataDir) !== undefined) return warn('no: the last start of the node failed', '')
   const service = new Service(config.dataDir)
   if (existsSync(service.file))
     return warn(

@@ -1,5 +1,6 @@
 /** `swarm start`: a node in this terminal, or with `--detach` in the background. */
 import { type Config, givenFlags, listConfig, loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
+import { noteStart } from '../../../core/disk/failed-start.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import type { ApiContext } from '../../http/context.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -113,7 +114,10 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../../jobs/create.ts')
   const { openOutside } = await import('../../../network/p2p/outside.ts')
-  const node = await createNode({ config, version: swarmVersion(), outside: openOutside(config) })
+  const node = await noteStart(
+    config.dataDir,
+    createNode({ config, version: swarmVersion(), outside: openOutside(config) })
+  )
   const ending = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
   const life = lifecycle(node, err, async () => {
