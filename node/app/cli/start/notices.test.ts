@@ -7,6 +7,7 @@ test('a refused requester is reported once, with the command that allows it', (t
   const reported = new Map<string, number>()
   const event = { type: 'refusal', code: 'not-allowed', to: '12D3KooWx', job: 'j-1' }
   t.regex(notice(at(0, event), reported)?.text ?? '', /swarm provider set --allow 12D3KooWx/)
+  t.regex(notice(at(0, event), new Map(), true)?.text ?? '', /damaged.*run: swarm friend confirm$/)
   t.is(notice(at(1000, event), reported), undefined)
   t.truthy(notice(at(700_000, event), reported))
   t.is(notice(at(0, { ...event, code: 'busy', to: 'other' }), reported), undefined)

@@ -1,5 +1,6 @@
 /** Picks the events that a provider sees while its node runs: leases, their ends, and refused requesters. */
 import type { LogEvent } from '../../../core/events/events.ts'
+import { CONFIRM } from '../../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { plain } from '../format/text.ts'
 import type { LogLevel, NodeLog } from './log.ts'
@@ -21,8 +22,9 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
     const log = logOf()
     log.event(event)
     // Whoever is banned was put out on purpose, and needs no command that lets him in.
-    const isBanned = node.provider.view().settings.banned?.includes(String(event['to'])) === true
-    const line = isBanned ? undefined : notice(event, reported)
+    const { settings, isOwnerOnly } = node.provider.view()
+    const isBanned = settings.banned?.includes(String(event['to'])) === true
+    const line = isBanned ? undefined : notice(event, reported, isOwnerOnly)
     if (line !== undefined) log.write(line.level, line.text, event)
     if (reported.size > MAX_REPORTED) reported.delete(reported.keys().next().value ?? '')
   }
@@ -31,8 +33,9 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
 /**
  * The notice for an event. Undefined for events that do not concern people.
  * @param reported when each requester and each attempt was last reported; this function updates it
+ * @param isOwnerOnly whether the node serves nobody else until its owner confirms a recovered file
  */
-export function notice(event: LogEvent, reported: Map<string, number>): Notice | undefined {
+export function notice(event: LogEvent, reported: Map<string, number>, isOwnerOnly = false): Notice | undefined {
   const { job = '', epoch = '' } = event
   switch (event.event) {
     case 'node:reach':
@@ -48,7 +51,7 @@ export function notice(event: LogEvent, reported: Map<string, number>): Notice |
     case 'receipt:disputed':
       return { level: 'warn', text: `receipt  for ${job} is disputed: ${text(event['reason'])}` }
     case 'message:sent':
-      return refusal(event, reported)
+      return refusal(event, reported, isOwnerOnly)
     default:
       return undefined
   }
@@ -66,16 +69,15 @@ function isFirst(reported: Map<string, number>, { job = '', attempt = 0, t }: Lo
   return true
 }
 
-function refusal(event: LogEvent, reported: Map<string, number>): Notice | undefined {
+function refusal(event: LogEvent, reported: Map<string, number>, isOwnerOnly: boolean): Notice | undefined {
   const { type, code, to } = event as { type?: unknown; code?: unknown; to?: unknown }
   if (type !== 'refusal' || code !== 'not-allowed' || typeof to !== 'string') return undefined
   if (event.t - (reported.get(to) ?? -REPEAT_MS) < REPEAT_MS) return undefined
   reported.set(to, event.t)
-  const command = `swarm provider set --allow ${to}`
-  return {
-    level: 'warn',
-    text: `refused  ${event.job ?? 'a job'}: its requester is not allowed here; allow it with: ${command}`
-  }
+  const why = isOwnerOnly
+    ? `this node serves only you, because a file was damaged; check your friends and bans, then run: ${CONFIRM}`
+    : `its requester is not allowed here; allow it with: swarm provider set --allow ${to}`
+  return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${why}` }
 }
 
 function count(units: unknown): string {

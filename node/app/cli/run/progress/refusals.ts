@@ -8,7 +8,7 @@ import { count } from '../../format/units.ts'
 /** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
 const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string> = {
   [RefusalCode.notAllowed]: (who) =>
-    `does not accept your jobs; its owner can allow them with: swarm provider set --allow ${who}`,
+    `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${who}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
