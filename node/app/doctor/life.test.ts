@@ -119,3 +119,17 @@ test('the error of the last start is shown until a start succeeds', async (t) =>
   await noteStart(dataDir, Promise.resolve())
   t.like(await lastRun.run(context), [{ severity: 'ok' }])
 })
+
+test('a machine that serves only its owner is not called offered', async (t) => {
+  const { context } = setUp(t)
+  const status = statusOf()
+  const textFor = async (...allow: string[]): Promise<string | undefined> => {
+    status.provider.settings.allow = [status.peer, ...allow]
+    return (await offer.run({ ...context, status }))[0]?.text
+  }
+  t.is(await textFor('me'), 'no, as configured (--allow me)')
+  t.is(await textFor('me', 'another'), 'yes')
+  t.is(await textFor(), 'yes')
+  status.provider.isOwnerOnly = true
+  t.like(await offer.run({ ...context, status }), [{ severity: 'warning', fix: 'swarm friend confirm' }])
+})

@@ -2,7 +2,10 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { failedStart } from '../../core/disk/failed-start.ts'
+import { CONFIRM } from '../../core/disk/recoveries.ts'
 import { TYPED } from '../../core/installation.ts'
+import { ME, servesFriends } from '../../core/offering/allowed.ts'
+import type { NodeStatus } from '../../jobs/node.ts'
 import { limitsFile, readLimits } from '../../machine/privileged/gpu/power.ts'
 import { Service } from '../service/manager.ts'
 import { holderOf } from '../../core/store/holder.ts'
@@ -20,7 +23,8 @@ export const lastRun = checkOf('last-run', 'this node', 'requester', async ({ co
   if (warnings.length + alerts.length > 0)
     return [
       ...warnings.flatMap((text) => warn(text, text.includes('swarm key new') ? NEW_KEY : '')),
-      ...alerts.flatMap(({ text, fix }) => warn(text, fix))
+      // An alert that sends people here is explained by the checks below.
+      ...alerts.flatMap(({ text, fix }) => warn(text, fix === 'swarm doctor' ? '' : fix))
     ]
   if (nodeRuns && status === undefined) return hangs(dataDir)
   if (nodeRuns) return fine('runs')
@@ -57,7 +61,7 @@ export const offer = checkOf('offer', 'offered to others', 'provider', async ({ 
   if (status !== undefined) {
     const { notOffered, settings, closed } = status.provider
     const reason = notOffered ?? settings.runtimeMissing
-    if (reason === '' && settings.offering) return fine('yes')
+    if (reason === '' && settings.offering) return audience(status)
     if (closed !== undefined) return fine(`not now: ${reason}`)
     return warn(
       `no, although it is enabled: ${reason}`,
@@ -77,6 +81,13 @@ export const offer = checkOf('offer', 'offered to others', 'provider', async ({ 
     `${TYPED.swarm} start --detach   (to start at boot: ${TYPED.swarm} service install)`
   )
 })
+
+/** Whom a node serves that offers its machine. */
+function audience({ peer, provider: { settings, isOwnerOnly } }: NodeStatus): Finding[] {
+  if (isOwnerOnly === true) return warn('no: a file was damaged, and you have not confirmed the result', CONFIRM)
+  const isOpen = servesFriends(settings.allow) || settings.allow.some((entry) => entry !== ME && entry !== peer)
+  return fine(isOpen ? 'yes' : 'no, as configured (--allow me)')
+}
 
 export const powerLimits = checkOf('power-limits', 'power limits', 'provider', async ({ config, nodeRuns }) => {
   const { dataDir, powerLimit } = config

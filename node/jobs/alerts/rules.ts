@@ -62,7 +62,7 @@ export const RULES = {
     find: ({ status: { joining } }) =>
       (joining?.alone?.forMs ?? 0) < 10 * MINUTE_MS
         ? undefined
-        : found('no peer has responded for more than ten minutes', 'swarm doctor')
+        : found('no peer has responded for more than ten minutes', 'swarm status')
   },
   'no-relay': {
     summary: 'The node has lost its relays, and others cannot reach it',

@@ -2,6 +2,7 @@
 import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
 import { CHECKS, isReady, type Report, runCheck } from '../../doctor/doctor.ts'
 import { type CheckContext, Severity } from '../../doctor/check.ts'
+import { asRunning } from '../../doctor/running-settings.ts'
 import type { GpuReport } from '../../doctor/gpu.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -37,7 +38,11 @@ async function contextOf(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<
   const socket = configuredSocket(loaded.config)
   const nodeRuns = await isAlive(socket)
   const status = nodeRuns ? await statusAt(socket) : undefined
-  return { ...loaded, env, nodeRuns, ...(status === undefined ? {} : { status }) }
+  if (status === undefined) return { ...loaded, env, nodeRuns }
+  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
+  // A node of version 0.2.0 does not know this request.
+  const { settings } = await answer(apiClient(socket).settings.$get({}, { init })).catch(() => ({ settings: [] }))
+  return { ...asRunning(loaded, settings), env, nodeRuns, status }
 }
 
 /** `--report`: the exit code is 0 if the file was written, whatever the checks have found. */

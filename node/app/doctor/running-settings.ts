@@ -1,0 +1,27 @@
+/** The checks judge a running node by the settings that it was started with, which may have come from flags. */
+import { CONFIG_KEYS, ConfigError, type ConfigRow, type LoadedConfig } from '../../core/config/index.ts'
+import { shownValue } from '../../core/config/options.ts'
+import { defaultOf, parseSetting, settingOf } from '../../core/config/setting.ts'
+
+/** @param rows what the running node says of its settings */
+export function asRunning(
+  loaded: LoadedConfig,
+  rows: ReadonlyArray<Pick<ConfigRow, 'value' | 'source'> & { key: string }>
+): LoadedConfig {
+  const [config, sources] = [{ ...loaded.config }, { ...loaded.sources }]
+  for (const key of CONFIG_KEYS) {
+    const row = rows.find((other) => other.key === key)
+    // The value of a secret is hidden, and a default may be shown as a description.
+    if (row === undefined || settingOf(key).kind.isSecret === true || row.value === shownValue(key, config[key]))
+      continue
+    try {
+      const isDefault = row.source === 'default' && row.value === shownValue(key, defaultOf(key, {}))
+      Object.assign(config, { [key]: isDefault ? defaultOf(key, {}) : parseSetting(key, row.value, key) })
+      sources[key] = row.source
+    } catch (error) {
+      // A node of another version may have a value that this one does not know.
+      if (!(error instanceof ConfigError)) throw error
+    }
+  }
+  return { ...loaded, config, sources }
+}
