@@ -1,5 +1,6 @@
 /** `swarm doctor --report`: writes one file for a bug report, also if the node cannot start. */
-import { writeFile } from 'node:fs/promises'
+import { lstatSync } from 'node:fs'
+import { rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { type LoadedConfig, loadConfig, resolveConfig } from '../../../core/config/index.ts'
 import { bugReport, type Examined } from '../../doctor/report/bug-report.ts'
@@ -33,7 +34,9 @@ export async function writeReport(
   const file = resolve(given === true ? `swarm-report-${time}.json` : given)
   const text = `${JSON.stringify(await bugReport(context, examined), null, 2)}\n`
   // Root writes it for a user who then attaches it. It is not renamed into place, which would replace a link such as /dev/stdout.
-  await writeFile(file, text, { mode: 0o644 }).catch((cause: NodeJS.ErrnoException) => {
+  await writeFile(file, text, { mode: 0o644 }).catch(async (cause: NodeJS.ErrnoException) => {
+    // A full disk leaves an empty or partial file, which looks like a report.
+    if (cause.syscall === 'write' && lstatSync(file).isFile()) await rm(file).catch(() => {})
     const message = `the report cannot be written to ${file} (${cause.code ?? cause.message})`
     throw internalError('ERR_REPORT', message, 'name another file: swarm doctor --report /tmp/swarm-report.json', {
       cause
