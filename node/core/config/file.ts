@@ -25,7 +25,8 @@ export function readConfigFile(path: string): Record<string, unknown> {
   try {
     value = valueIn(text) ?? JSON.parse(pastedJson(text))
   } catch (cause) {
-    throw new ConfigError(path, text.slice(0, 40), adviceFor(path), { cause })
+    const problem = `its JSON is not accepted (${(cause as Error).message.replaceAll(/\s+/g, ' ')})`
+    throw new ConfigError(path, text, adviceFor(path), { cause, problem })
   }
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>
   throw new ConfigError(path, text.slice(0, 40), adviceFor(path))

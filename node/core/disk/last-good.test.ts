@@ -64,6 +64,8 @@ test('the error for settings that were edited and then cut off names their good 
   rmSync(join(dir, 'last-good'), { recursive: true })
   writeFileSync(config, '{')
   t.notRegex(message(), /good copy/)
+  writeFileSync(config, '{\n "name": "a"\n')
+  t.regex(message(), /Expected ',' or '}'.*line 3 column 1/)
 })
 
 test('a start copies an edit, and does not bring back settings that were deleted', (t) => {
