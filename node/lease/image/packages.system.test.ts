@@ -41,6 +41,7 @@ for tool in $tools; do
     $base/bin/$tool 50
 done
 update-alternatives --install /usr/lib/libsong.so.3 libsong.so.3 /usr/lib/choir/libsong.so.3 10
+update-alternatives --install /bin/nc nc /bin/old 50
 `
   const file = (path: string): RawEntry => ({ path, content: path, mode: 0o755 })
   const first = [file('./usr/lib/choir/bin/sing'), file('./usr/lib/choir/libsong.so.3'), file('./bin/old')]
@@ -52,7 +53,8 @@ update-alternatives --install /usr/lib/libsong.so.3 libsong.so.3 /usr/lib/choir/
   ]
   const layer = await unpack([debOf({ files: first, script }), debOf({ files: second })])
   t.deepEqual(readdirSync(layer), ['usr'])
-  t.deepEqual(readdirSync(join(layer, 'usr/bin')).toSorted(), ['new', 'old', 'sing'])
+  t.deepEqual(readdirSync(join(layer, 'usr/bin')).toSorted(), ['nc', 'new', 'old', 'sing'])
+  t.is(readlinkSync(join(layer, 'usr/bin/nc')), '/usr/bin/old')
   t.is(readlinkSync(join(layer, 'usr/bin/sing')), '/usr/lib/choir/bin/sing')
   t.is(readlinkSync(join(layer, 'usr/lib/libsong.so.3')), '/usr/lib/choir/libsong.so.3')
   t.is(readFileSync(join(layer, 'usr/lib/swarm/etc/choir/settings'), 'utf8'), './etc/choir/settings')

@@ -81,6 +81,11 @@ def unpack_files(pieces):
         sys.exit(problems.decode(errors="replace").split("\n")[0])
 
 
+def below_usr(path: str) -> str:
+    """`/bin/nc` is `/usr/bin/nc`."""
+    return f"/usr{path}" if path.startswith(tuple(f"/{name}/" for name in MERGED)) else path
+
+
 def variants_in(script):
     """Gives the common names of files, with the files."""
     script = script.replace("\\\n", " ")
@@ -94,7 +99,7 @@ def variants_in(script):
     for paths in VARIANT.findall(script):
         name = next((name for name in VARIABLE.findall(" ".join(paths)) if name in loops), "")
         for value in loops.get(name, [""]):
-            link, target = (fill(path, {name: value}) for path in paths)
+            link, target = (below_usr(fill(path, {name: value})) for path in paths)
             if link.startswith("/usr/") and target.startswith("/usr/"):
                 yield link, target
 
