@@ -109,3 +109,13 @@ for name in 'JK': print(util.find_library(name), CDLL(util.find_library(name)).c
   )
   t.false(after.find((line) => line.startsWith('\tlibz.so.1 '))?.includes('choir'))
 })
+
+real(`${NEEDS} the dot of Graphviz becomes a script that lists its plugins first`, async (t) => {
+  const files: RawEntry[] = [
+    { path: './usr/sbin/libgvc6-config-update', content: 'program', mode: 0o755 },
+    { path: './usr/bin/dot', type: '2', target: '../sbin/libgvc6-config-update' }
+  ]
+  const layer = await unpack([debOf({ files })])
+  t.regex(readFileSync(join(layer, 'usr/bin/dot'), 'utf8'), /config-update -c .*exec -a "\$0"/s)
+  t.is(readFileSync(join(layer, 'usr/sbin/libgvc6-config-update'), 'utf8'), 'program')
+})

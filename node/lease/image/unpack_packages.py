@@ -30,6 +30,19 @@ VARIANT = re.compile(r"(?:--install|--slave)\s+(\S+)\s+\S+\s+(\S+)")
 ASSIGNMENT = re.compile(r"""^\s*(\w+)=(["']?)([^"'`$\n]*)\2$""", re.MULTILINE)
 LOOP = re.compile(r"\bfor (\w+) in ([^;\n]+)")
 VARIABLE = re.compile(r"\$\{?(\w+)\}?")
+# Graphviz knows no format until its script has listed the plugins. This `dot` lists them in the job, as the job's user.
+GRAPHVIZ = "/usr/sbin/libgvc6-config-update"
+DOT = f"""#!/bin/bash
+plugins=/usr/lib/x86_64-linux-gnu/graphviz
+if [[ -z $GVBINDIR && ! -e $plugins/config6a ]]; then
+  export GVBINDIR=/tmp/.graphviz-plugins
+  if [[ ! -d $GVBINDIR ]] && new=$(/bin/mktemp -d $GVBINDIR.XXXXXX); then
+    /bin/ln -s $plugins/lib* "$new" && GVBINDIR=$new {GRAPHVIZ} -c && /bin/mv -T "$new" $GVBINDIR 2>/dev/null
+    /bin/rm -rf "$new"
+  fi
+fi
+exec -a "$0" {GRAPHVIZ} "$@"
+"""
 
 source = sys.stdin.buffer
 max_bytes = int(sys.argv[1])
@@ -137,6 +150,16 @@ def link_variants():
             os.symlink(target, ROOT + link)
 
 
+def wrap_dot() -> None:
+    """`neato` and the other layouts are links to `dot`."""
+    dot = f"{ROOT}/usr/bin/dot"
+    if os.path.islink(dot) and os.path.lexists(ROOT + GRAPHVIZ):
+        os.remove(dot)
+        with open(dot, "x") as file:
+            file.write(DOT)
+        os.chmod(dot, 0o755)
+
+
 os.umask(0o022)
 for name in MERGED:
     os.makedirs(f"{ROOT}/usr/{name}")
@@ -144,6 +167,7 @@ for name in MERGED:
 for line in source:
     unpack(int(line))
 link_variants()
+wrap_dot()
 if os.path.isdir(f"{ROOT}/etc"):
     os.makedirs(os.path.dirname(SETTINGS))
     os.rename(f"{ROOT}/etc", SETTINGS)

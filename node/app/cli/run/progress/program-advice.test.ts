@@ -27,6 +27,8 @@ test('programs that providers do not have, and questions that nobody answers, ar
       'ImportError: libGL.so.1: cannot open shared object file: No such file or directory',
       /^providers have no `libGL\.so\.1`: add `--apt libgl1`/
     ],
+    ['Format: "png" not recognized. Use one of:', /install script.*`--image`/],
+    ['Error: The file "/usr/lib/aspell/en-common.rws" can not be opened for reading.', /install script.*`--image`/],
     ['EOFError: EOF when reading a line', /as an argument or with `--env`/]
   ]
   for (const [line, advice] of cases) t.regex(programAdvice([line]) ?? '', advice, line)

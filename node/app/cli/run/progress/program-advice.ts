@@ -47,6 +47,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (library) => `the image has no \`${library}\`: ${IN_DOCKERFILE}`
   ],
   [
+    /Perhaps "dot -c" needs to be run|Format: "\w+" not recognized\. Use one of:\s*$|No word lists can be found for the language|The file "\/(?:usr|var)\/lib\/aspell\/.*" can not be opened/,
+    'the program needs files that the install script of its package makes, and `--apt` runs no such scripts: use a container image that has the package with `--image`',
+    `the image lacks a package with the program's plugins or dictionaries: ${IN_DOCKERFILE}`
+  ],
+  [
     /^EOFError: EOF when reading a line/,
     'the program prompted for input, but jobs are not interactive: pass the value as an argument or with `--env`. For an interactive shell, use `swarm job exec JOB`'
   ],
