@@ -15,7 +15,7 @@ import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
 import { inputWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
-import { printApt, printHubs, printImage, withHubNotices } from './submission/hub-notices.ts'
+import { printApt, printHubs, printImage, warnOfAptModules, withHubNotices } from './submission/hub-notices.ts'
 import type { LabelOf } from './submission/needs.ts'
 import { npmNote } from './submission/npm-packages.ts'
 import { printPackages, withProject } from './submission/packages.ts'
@@ -102,6 +102,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
+  warnOfAptModules(err, apt)
   // With `--quiet` and `--detach`, nobody sees the lines about packages.
   const leftOut = [...(archive.leftOut ?? []), ...notes]
   given.onPacked?.({ ...archive, leftOut })

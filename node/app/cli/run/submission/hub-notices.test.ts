@@ -1,8 +1,9 @@
 import test from 'ava'
+import { plainSink } from '../../terminal/output.ts'
 import { apiClient } from '../../../http/client.ts'
 import { socketPath } from '../../../http/socket.ts'
 import { makePlace, serveDouble } from '../../_harness.ts'
-import { withHubNotices } from './hub-notices.ts'
+import { withHubNotices, warnOfAptModules } from './hub-notices.ts'
 
 test('the node learns the token of a person before it lists a model, and of no other data set', async (t) => {
   const { dataDir } = makePlace(t)
@@ -26,4 +27,17 @@ test('the node learns the token of a person before it lists a model, and of no o
     ['useToken', 'hf_mine', 'https://hub.example'],
     ['submit', 'hf:a/b']
   ])
+})
+
+test('Python modules that are named in --apt cause a warning', (t) => {
+  const said = (name: string): string => {
+    let text = ''
+    warnOfAptModules(
+      plainSink((more) => void (text += String(more))),
+      { name, count: 3, sizeBytes: 1 }
+    )
+    return text
+  }
+  t.regex(said('jq 1.6, python3-tqdm 4.64.1-1, python3-yaml 6.0'), /--apt python3-tqdm,python3-yaml: .*--requirements/)
+  t.is(said('libpython3-dev 3.11, python3-dev 3.11'), '')
 })

@@ -11,7 +11,7 @@ import { personalToken } from '../../../../files/models/named-hub.ts'
 import type { SubmittedImage, SubmittedPackages } from '../../../../jobs/job.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count } from '../../format/units.ts'
-import { printDetail, type Sink } from '../../terminal/output.ts'
+import { printDetail, type Sink, warn } from '../../terminal/output.ts'
 import type { Submission } from './submission.ts'
 
 /** What a job takes from elsewhere. */
@@ -102,6 +102,16 @@ export function printApt(err: Sink, apt: SubmittedPackages | undefined): void {
   if (apt === undefined) return
   const more = apt.count === 1 ? '' : `${count(apt.count, 'package')} including dependencies, `
   printDetail(err, `${plain(apt.name)}: ${more}${bytes(apt.sizeBytes)}`)
+}
+
+/** Debian installs Python modules for its own Python, and jobs have an environment without them. */
+export function warnOfAptModules(err: Sink, apt: SubmittedPackages | undefined): void {
+  const names = apt?.name.match(/(?<=^|, )python3-(?!(?:dev|venv|pip)(?:[ ,]|$))[\w.+-]+/g) ?? []
+  if (names.length > 0)
+    warn(
+      err,
+      `the job's Python cannot import from --apt ${names.join(',')}: list Python packages in --requirements FILE`
+    )
 }
 
 /** Says how providers get models from a hub that only the user may be able to use. */
