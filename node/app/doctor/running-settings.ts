@@ -1,5 +1,12 @@
 /** The checks judge a running node by the settings that it was started with, which may have come from flags. */
-import { CONFIG_KEYS, ConfigError, type ConfigRow, type LoadedConfig } from '../../core/config/index.ts'
+import {
+  CONFIG_KEYS,
+  type Config,
+  ConfigError,
+  type ConfigKey,
+  type ConfigRow,
+  type LoadedConfig
+} from '../../core/config/index.ts'
 import { shownValue } from '../../core/config/options.ts'
 import { defaultOf, parseSetting, settingOf } from '../../core/config/setting.ts'
 
@@ -15,8 +22,9 @@ export function asRunning(
     if (row === undefined || settingOf(key).kind.isSecret === true || row.value === shownValue(key, config[key]))
       continue
     try {
-      const isDefault = row.source === 'default' && row.value === shownValue(key, defaultOf(key, {}))
-      Object.assign(config, { [key]: isDefault ? defaultOf(key, {}) : parseSetting(key, row.value, key) })
+      const usual = defaultOf(key, {}) as Config[ConfigKey]
+      const isDefault = row.source === 'default' && row.value === shownValue(key, usual)
+      Object.assign(config, { [key]: isDefault ? usual : parseSetting(key, row.value, key) })
       sources[key] = row.source
     } catch (error) {
       // A node of another version may have a value that this one does not know.
