@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { RawEntry } from '../../files/archive/_tar.ts'
 import { debOf } from '../../files/debian/_mirror.ts'
@@ -80,6 +81,21 @@ real(`${NEEDS} what is no package, leads outside or unpacks to too much is refus
     code: 'ERR_IMAGE_FULL',
     message: /git 2\.39 unpacks to more than 19 MiB/
   })
+})
+
+real(`${NEEDS} a download that ends between two packages leaves no layer for later jobs`, async (t) => {
+  const dir = sandboxes.newFolder()
+  const store = new LayerStore({ dir, maxBytes: 1e9, privileged: sandboxes.privileged })
+  await store.open()
+  const files = async function* (): AsyncGenerator<string> {
+    writeFileSync(join(dir, 'first.deb'), debOf({ files: [{ path: './usr/bin/first', content: 'x' }] }))
+    yield join(dir, 'first.deb')
+    await delay(500)
+    throw new Error('the download was ended')
+  }
+  const added = store.add('packages', { name: 'git 2.39', sizeBytes: 1000, files }, 'job', signal)
+  await t.throwsAsync(added, { message: /the download was ended/ })
+  t.deepEqual(readdirSync(store.folder), [])
 })
 
 real(`${NEEDS} find_library finds the libraries of packages, and the host's as before`, async (t) => {

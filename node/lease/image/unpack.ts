@@ -118,8 +118,8 @@ export async function unpackLayer(
     signal.throwIfAborted()
     if (problem instanceof ImageUseError) throw problem
     if (output.trim() === 'full') throw tooLarge(name, maxBytes)
-    // To tar, a stream that breaks between two files looks complete.
-    if (code !== 0 || output.trim() === '' || ('file' in layer && !child.stdin.writableEnded)) {
+    // A stream that breaks between two files or packages looks complete to the program.
+    if (code !== 0 || output.trim() === '' || !child.stdin.writableEnded) {
       const reason = (await readFile(log, 'utf8')).trim().split('\n').at(-1) || (problem?.message ?? `exit ${code}`)
       const isFull = /(No space left on device|Disk quota exceeded)$/.test(reason)
       throw new ImageUseError(
