@@ -110,6 +110,8 @@ export class ArrivingSet implements ServedSet {
       this.#completed.resolve()
     } catch (error) {
       throw this.#fail(error)
+    } finally {
+      this.#hub?.close?.()
     }
   }
 

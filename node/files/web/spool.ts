@@ -19,7 +19,7 @@ export interface SpoolOptions {
   /** The copy is on the disk of this folder. It has no name there, so a crash leaves nothing behind. */
   dir: string
   sizeBytes: number
-  /** Called once, when it can no longer be read: it was idle, or its download failed. */
+  /** Called once, when it can no longer be read: it was idle or closed, or its download failed. */
   onClosed: () => void
 }
 
@@ -57,6 +57,11 @@ export class Spool {
       this.#readers -= 1
       this.#idle.refresh()
     }
+  }
+
+  /** Ends the download, and removes the copy. */
+  close(): void {
+    this.#close(new Error('it is no longer needed'))
   }
 
   async #download(): Promise<void> {

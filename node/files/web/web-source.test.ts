@@ -68,6 +68,17 @@ test('a reader that gives up does not end the download of a whole file', async (
   t.is(requests(), 1)
 })
 
+test('the download of a whole file ends when its source is closed', async (t) => {
+  const closed = Promise.withResolvers<void>()
+  const { source } = await opened(t, (response) => {
+    response.on('close', closed.resolve).write(FILE.subarray(0, CHUNK_BYTES))
+  })
+  t.true(isChunk(await new ListedSet(LIST, source).read(0), 0))
+  source.close()
+  t.timeout(10_000)
+  await closed.promise
+})
+
 test('a whole file of another size than listed is refused', async (t) => {
   const { source } = await opened(t, (response) => response.end('<html>'))
   await t.throwsAsync(new ListedSet(LIST, source).read(1), { code: 'refused', message: /has 6 bytes for layer/ })

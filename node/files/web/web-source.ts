@@ -76,6 +76,11 @@ export class WebSource implements BlobSource {
     }
   }
 
+  /** Ends the downloads of whole files, which outlast their readers. */
+  close(): void {
+    for (const spool of this.#spools.values()) spool.close()
+  }
+
   #runs(chunks: readonly WantedChunk[]): Run[] {
     const runs: Run[] = []
     for (const chunk of chunks) {

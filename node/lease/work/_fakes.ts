@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import type { Report, SwarmEvent } from '../../../protocol/machine.ts'
-import type { UnitOffer } from '../../../protocol/messages/messages.ts'
+import type { Dataset, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
 import { systemClock } from '../../core/clock.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
@@ -19,6 +19,7 @@ import type { RayEvent } from '../runtime/runtime.ts'
 import type { BlobStore } from '../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
+import type { WorkOptions } from './parts/options.ts'
 import { createWork } from './work.ts'
 
 export const JOB = 'j-0123456789abcdef'
@@ -50,6 +51,8 @@ export interface Gates {
   isFirstRay?: boolean
   /** Free space of the disk, of 100 GB. Default: that of the host */
   freeMib?: () => number
+  /** What a job with an image needs besides. */
+  image?: Pick<WorkOptions, 'bulk' | 'images'> & { dataset: Dataset }
 }
 
 /** A work runtime on doubles. `done` lists everything that was done, in order. */
@@ -78,6 +81,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
     },
     assignAddresses: async (_: string, cidrs: string[]) => void done.push(`addresses ${cidrs[0]}`),
     setPeers: async (_: string, peers: unknown[]) => void done.push(`peers ${peers.length}`),
+    attachImage: async () => {},
     peerStats: async () => [],
     diskUsageMib: async () => 90_000,
     listen: async () => new Server(),
@@ -175,7 +179,8 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
     client,
     blobs,
     clock: systemClock,
-    leaseInfo: () => ({ requester: 'asker', driver: 'me', command: gates.command }),
+    ...gates.image,
+    leaseInfo: () => ({ requester: 'asker', driver: 'me', command: gates.command, image: gates.image?.dataset }),
     report: (report) => {
       reports.push(report)
       waiting.get(report.type)?.resolve()

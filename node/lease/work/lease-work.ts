@@ -249,6 +249,8 @@ export class LeaseWork {
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)
     else await this.parts.saving.end()
     this.#ended.abort()
+    // No program needs the files any more, and the steps below wait for parts that wait for them.
+    this.parts.data?.abort()
     await this.parts.door.close()
     const output = pack ? await this.parts.results.keepOutput() : undefined
     await this.parts.egress.close()

@@ -185,9 +185,14 @@ export class LeaseData {
     if (this.#gate !== undefined) setTimeout(() => void refuse(), Math.min(MAX_WAIT_MS, graceMs / 3)).unref()
   }
 
+  /** Ends all downloads. Whatever waits for a file rejects. */
+  abort(): void {
+    this.#stopping.abort()
+  }
+
   /** Ends all downloads, and allows the cache to remove the data sets. Never rejects. */
   async stop(): Promise<void> {
-    this.#stopping.abort()
+    this.abort()
     await Promise.all(this.#running)
     for (const source of [...this.#sources, ...this.#keepers]) source.close?.()
     if (this.#sets.length > 0) await this.#options.bulk.cache.release(`data ${this.#options.lease}`)
