@@ -27,6 +27,8 @@ export interface BlobSource {
   readonly isComplete?: boolean
   /** Why it sends nothing at the moment, if the requests wait for something. */
   readonly waitsFor?: string | undefined
+  /** Whether its last failure was a connection that stayed silent. */
+  readonly hasTimedOut?: boolean
   /** The encoded manifest, not verified. */
   manifest(address: Digest, signal: AbortSignal): Promise<Uint8Array>
   /** The bytes of its current bitfield. */

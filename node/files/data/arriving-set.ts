@@ -19,6 +19,7 @@ import type { SetProgress } from './progress.ts'
 import type { ServedSet } from './route.ts'
 import { checkPaths } from './scan.ts'
 import { SetFolder, type SetFolderOptions } from './set-folder.ts'
+import { SilenceWatch } from './silence-watch.ts'
 
 const PATIENCE_MS = 600_000
 /** For files of a model hub, which another provider may reach, and for results of earlier jobs, which can be made again. */
@@ -50,6 +51,8 @@ export interface ArrivingSetOptions {
   /** Whether files of this list may come from the hub alone, and from no node. Default: they may come from everywhere. */
   isHubAlone?: (manifest: Manifest) => boolean
   signal: AbortSignal
+  /** For how long nothing may arrive after a request to the hub has timed out. */
+  silencePatienceMs?: number
   /** Called when a source has sent wrong bytes. It is not asked again. */
   onBadSource?: (event: Extract<FetchEvent, { type: 'banned' }>) => void
 }
@@ -63,6 +66,7 @@ export class ArrivingSet implements ServedSet {
   readonly #options: ArrivingSetOptions
   readonly #sources: Map<string, BlobSource>
   readonly #folder: SetFolder
+  readonly #silence: SilenceWatch
   /** Resolves when the manifest is known and the first fetch has begun. */
   readonly #opened = Promise.withResolvers<CachedBlob>()
   readonly #shown = Promise.withResolvers<void>()
@@ -93,6 +97,11 @@ export class ArrivingSet implements ServedSet {
       // Engines read every file of a model when they start, so their program starts when all are complete.
       gate: async () => (this.#isFromHub ? undefined : await options.gate())
     })
+    this.#silence = new SilenceWatch({
+      chunks: () => this.#blob?.have.count ?? 0,
+      onGivenUp: () => this.#giveUp(),
+      patienceMs: options.silencePatienceMs
+    })
     this.name = options.dataset.name
     this.sizeBytes = options.dataset.sizeBytes
     this.address = options.dataset.manifest.sha256
@@ -111,6 +120,7 @@ export class ArrivingSet implements ServedSet {
     } catch (error) {
       throw this.#fail(error)
     } finally {
+      this.#silence.close()
       this.#hub?.close?.()
     }
   }
@@ -191,9 +201,10 @@ export class ArrivingSet implements ServedSet {
     return this.#fetches.at(-1)?.progress().haveBytes ?? this.#cachedBytes
   }
 
-  /** Why nothing comes from the model hub at the moment, if it has said so. */
+  /** Why nothing comes from the model hub at the moment, if that is known. */
   get waitsFor(): string | undefined {
-    return this.#isComplete ? undefined : this.#hub?.waitsFor
+    if (this.#isComplete || this.#hub === undefined) return undefined
+    return this.#hub.waitsFor ?? (this.#silence.isSilent ? `${this.#hub.id} does not answer` : undefined)
   }
 
   progress(): SetProgress {
@@ -287,7 +298,7 @@ export class ArrivingSet implements ServedSet {
       sources: this.#chunkSources(),
       into: blob,
       onEvent: (event) => this.#onEvent(event),
-      signal: this.#options.signal
+      signal: AbortSignal.any([this.#options.signal, this.#failed.signal])
     })
     this.#fetches.push(fetch)
     this.#opened.resolve(blob)
@@ -302,6 +313,21 @@ export class ArrivingSet implements ServedSet {
       this.#options.onBadSource?.(event)
     }
     if (event.type === 'file') this.#folder.complete(event.file)
+    if (event.type === 'dropped' && event.source === this.#hub?.id && this.#hub.hasTimedOut === true) this.#onSilence()
+  }
+
+  /** The requester may reach the hub where this provider does not. */
+  #onSilence(): void {
+    this.#silence.note()
+    const requester = this.#sources.get(this.#options.requester)
+    if (!this.#asksRequester && requester !== undefined) this.addSource(requester)
+    this.#asksRequester = true
+  }
+
+  #giveUp(): void {
+    const what = `cannot download ${this.name}: ${this.#hub?.id} has stopped sending data`
+    this.#failure ??= new DataError(DataErrorCode.hub, `${what}; check that server, or try again later`)
+    this.#fail(this.#failure)
   }
 
   /** Rejects everything that waits. Returns the error that `run` rejects with. */

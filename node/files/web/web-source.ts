@@ -18,7 +18,7 @@ import {
 } from '../blob/manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from '../blob/source.ts'
 import { Spool } from './spool.ts'
-import type { WebAnswer, WebClient } from './web-client.ts'
+import { STALLED, type WebAnswer, type WebClient } from './web-client.ts'
 
 /** Chunks that follow each other in one file, and so take one request. */
 interface Run {
@@ -31,6 +31,7 @@ interface Run {
 export class WebSource implements BlobSource {
   readonly id: string
   readonly isComplete = true
+  hasTimedOut = false
   readonly #server: WebClient
   readonly #manifest: Manifest
   readonly #urlOf: (file: ManifestFile) => string
@@ -71,6 +72,7 @@ export class WebSource implements BlobSource {
           for (const { index, length } of run.chunks)
             yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at, length, signal) }
       } catch (error) {
+        this.hasTimedOut = (error as NodeJS.ErrnoException).code === STALLED
         throw sourceError(error, this.id, signal)
       }
     }
