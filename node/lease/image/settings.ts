@@ -74,9 +74,9 @@ function words(list: readonly string[] = []): string[] {
   return list.filter((word) => !word.includes('\0'))
 }
 
-/** A variable that no shell could export is left out. */
+/** As with Docker, a name such as `discovery.type` counts too, although no shell could export it. */
 function variableOf(text: string): Array<[string, string]> {
-  const [, name = '', value = ''] = /^([A-Za-z_]\w*)=(.*)$/s.exec(text) ?? []
+  const [, name = '', value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? []
   return name === '' ? [] : [[name, value]]
 }
 

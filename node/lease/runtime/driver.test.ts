@@ -77,6 +77,14 @@ test('a program gets a thread for each leased core, unless it divides them among
     t.deepEqual(threadVariables(argv, 8), {}, argv.join(' '))
 })
 
+test("the variables of an image come before Swarm's defaults, and those of the job before both", (t) => {
+  t.deepEqual(threadVariables(['python'], 8, { OMP_NUM_THREADS: '1' }), {})
+  t.deepEqual(threadVariables(['python'], 8, { MKL_NUM_THREADS: '1' }), { OMP_NUM_THREADS: '8' })
+  const options = { argv: ['x'], env: { OMP_NUM_THREADS: '3' }, headAddress: '100.64.255.1', logFile: '/l' }
+  const ofImage = { OMP_NUM_THREADS: '1', RAY_NUM_REDIS_GET_RETRIES: '9' }
+  t.like(driverSpec(options, ofImage, {}).env, { OMP_NUM_THREADS: '3', RAY_NUM_REDIS_GET_RETRIES: '9' })
+})
+
 test('metadata reaches Ray with and without variables', (t) => {
   const options = { argv: ['x'], headAddress: '100.64.255.1', logFile: '/l', metadata: { swarm_trace: 'abc' } }
   const configOf = (env: Record<string, string>, ambient: Record<string, string>): unknown =>

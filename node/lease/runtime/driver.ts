@@ -142,8 +142,8 @@ export function driverSpec(
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
-      ...base,
       ...IMPATIENCE,
+      ...base,
       ...(options.waitsForRay === true ? { SWARM_WAITS_FOR_RAY: '1' } : {}),
       ...options.own,
       ...own,
@@ -165,9 +165,15 @@ const LAUNCHERS = /(^|\/)(torchrun|accelerate|deepspeed|mpirun)$|^torch\.distrib
 /**
  * Numpy, torch and others start a thread for each core of the host, although the lease may have fewer. This tells them
  * how many it has.
+ * @param ofImage the variables of the job's image, which come before this default
  */
-export function threadVariables(argv: readonly string[], cpus: number): Record<string, string> {
-  return argv.some((word) => LAUNCHERS.test(word)) ? {} : { OMP_NUM_THREADS: String(Math.max(1, Math.floor(cpus))) }
+export function threadVariables(
+  argv: readonly string[],
+  cpus: number,
+  ofImage: ImageSettings['variables'] = {}
+): Record<string, string> {
+  const isSettled = 'OMP_NUM_THREADS' in ofImage || argv.some((word) => LAUNCHERS.test(word))
+  return isSettled ? {} : { OMP_NUM_THREADS: String(Math.max(1, Math.floor(cpus))) }
 }
 
 /** Puts the job's own PYTHONPATH before the one that Swarm sets. */

@@ -249,7 +249,7 @@ export class RayLease {
 
   #programSpec(given: DriverOptions): ExecSpec {
     const { image, argv, own } = given
-    const options = { ...given, own: { ...threadVariables(argv, this.#options.limits.cpus), ...own } }
+    const options = { ...given, own: { ...threadVariables(argv, this.#options.limits.cpus, image?.variables), ...own } }
     if (image === undefined) return driverSpec(options, { ...this.#environment(), ...this.#elastic }, this.#ambient)
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.

@@ -24,9 +24,9 @@ test('a job always gets the same uid, unless another job of the node has it', (t
   t.is(uidOf('ab12', '0123456789', new Set([uid])), uid === FIRST_UID + UID_COUNT - 1 ? FIRST_UID : uid + 1)
 })
 
-test('an environment is passed on unchanged, and names that no shell can export are refused', (t) => {
+test('an environment is passed on unchanged, and names that no program can get are refused', (t) => {
   t.is(variableBlock({ A: `it's "$x"`, B: '' }), `A=it's "$x"\0B=\0`)
-  for (const name of ['', 'A B', '1A', 'A=B', 'A;rm', 'Ä'])
-    t.throws(() => variableBlock({ [name]: '' }), { code: 'bad-argument' }, name)
+  t.is(variableBlock({ 'my.var': '1', 'my-var': '2' }), 'my.var=1\0my-var=2\0')
+  for (const name of ['', 'A=B', 'A\0B']) t.throws(() => variableBlock({ [name]: '' }), { code: 'bad-argument' }, name)
   t.throws(() => variableBlock({ A: '\0' }), { code: 'bad-argument' })
 })

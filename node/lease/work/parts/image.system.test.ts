@@ -130,6 +130,12 @@ real(
   }
 )
 
+real(`${NEEDS} variables of an image arrive, also with names that no shell could export`, async (t) => {
+  const config = { Env: ['my.var=1', 'my-var=2'] }
+  const command = ['python3', '-c', 'import os; print(os.environ["my.var"], os.environ["my-var"])']
+  t.is((await run([system()], { config, command })).output, '1 2\n')
+})
+
 const MUSL = '/lib/ld-musl-x86_64.so.1'
 const ofMusl = existsSync(MUSL) ? real : test.serial.skip
 ofMusl(`${NEEDS} [needs the package musl] an image with another C library than the host's`, async (t) => {

@@ -82,14 +82,14 @@ export function enter(cgroups: Cgroups, path: string, init: ProcessId, program: 
   })
 }
 
-/** Writes an environment as `enter.py` reads it. Throws `bad-argument` for names that no shell can export. */
+/** Writes an environment as `enter.py` reads it. Throws `bad-argument` for what `execve` cannot pass on. */
 export function variableBlock(env: Record<string, string>): string {
   const variables = Object.entries(env)
   for (const [name, value] of variables) {
-    if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) {
+    if (!/^[^=]+$/.test(name) || name.includes('\0')) {
       throw new PrivilegedError(
         'bad-argument',
-        `environment variable ${JSON.stringify(name)}: a name is letters, digits and _`
+        `environment variable ${JSON.stringify(name)}: a name is not empty, and has no = or NUL`
       )
     }
     if (value.includes('\0')) throw new PrivilegedError('bad-argument', `environment variable ${name} has a NUL in it`)
