@@ -136,6 +136,21 @@ real(`${NEEDS} variables of an image arrive, also with names that no shell could
   t.is((await run([system()], { config, command })).output, '1 2\n')
 })
 
+real(`${NEEDS} the job owns all files, and a folder that a layer does not list is made as with Docker`, async (t) => {
+  const lower = layerOf({
+    't/setuid': { content: '', mode: 0o4755 },
+    't/closed': { content: '', mode: 0o444 },
+    't/listed': { type: '5', mode: 0o1777 },
+    't/unlisted': { type: '5', mode: 0o1777 },
+    't/lib': { type: '2', target: 'listed' }
+  })
+  const upper = layerOf({ 't/unlisted/old': '', 't/lib/new': '' })
+  const script =
+    'cd /t; stat -c %a setuid closed listed unlisted; stat -c %F lib; : >listed/a && : >unlisted/a && echo ok'
+  const { output } = await run([system(), lower, upper], { command: ['sh', '-c', script] })
+  t.is(output, '755\n644\n1777\n755\ndirectory\nok\n')
+})
+
 const MUSL = '/lib/ld-musl-x86_64.so.1'
 const ofMusl = existsSync(MUSL) ? real : test.serial.skip
 ofMusl(`${NEEDS} [needs the package musl] an image with another C library than the host's`, async (t) => {
