@@ -14,7 +14,7 @@ import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { FetchEvent, SourceProgress } from '../blob/fetch-types.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
-import { DataError, DataErrorCode, failureOf } from './errors.ts'
+import { DataError, DataErrorCode, failureOf, withoutDigest } from './errors.ts'
 import type { SetProgress } from './progress.ts'
 import type { ServedSet } from './route.ts'
 import { checkPaths } from './scan.ts'
@@ -325,7 +325,7 @@ export class ArrivingSet implements ServedSet {
   }
 
   #giveUp(): void {
-    const what = `cannot download ${this.name}: ${this.#hub?.id} has stopped sending data`
+    const what = `cannot download ${withoutDigest(this.name)}: ${this.#hub?.id} has stopped sending data`
     this.#failure ??= new DataError(DataErrorCode.hub, `${what}; check that server, or try again later`)
     this.#fail(this.#failure)
   }

@@ -44,6 +44,11 @@ export class ResultGoneError extends DataError {
   }
 }
 
+/** The name of a set for people. That of an image ends with its digest. */
+export function withoutDigest(name: string): string {
+  return name.replace(/@sha256:\w+$/, '')
+}
+
 /** The failure of a data set, by the error that stopped its fetch. */
 export function failureOf(name: string, error: unknown, isFromHub: boolean): DataError {
   const { code, message } = error as { code?: string; message: string }

@@ -6,6 +6,17 @@ import { testRegistry } from '../../files/images/_registry.ts'
 import { Images } from '../../files/images/images.ts'
 import { LayerStore } from '../image/layer-store.ts'
 import { testWork } from './_fakes.ts'
+import { arrivedText } from './parts/data.ts'
+
+test('the reason why nothing arrives fits into a heartbeat, however long the name of the image is', (t) => {
+  const lineOf = (name: string): string =>
+    arrivedText({
+      progress: () => ({ name: `${name}@sha256:${'0'.repeat(64)}`, haveBytes: 1e9, sizeBytes: 4e9 }),
+      waitsFor: 'ghcr.io does not answer'
+    } as never)
+  t.is(lineOf('ghcr.io/a/b:1'), 'fetching ghcr.io/a/b:1: 25 % of 4.0 GB (ghcr.io does not answer)')
+  t.regex(lineOf('a'.repeat(200)).slice(0, 120), /a: 25 % of 4\.0 GB \(ghcr\.io does not answer\)$/)
+})
 
 test('a lease that is stopped while its registry stalls ends at once, and so does its download', async (t) => {
   t.timeout(20_000)

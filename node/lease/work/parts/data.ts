@@ -12,7 +12,7 @@ import { blobRoute } from '../../../files/blob/http-route.ts'
 import { HttpSource } from '../../../files/blob/http-source.ts'
 import type { Manifest } from '../../../files/blob/manifest.ts'
 import { ArrivingSet, type ArrivingSetOptions } from '../../../files/data/arriving-set.ts'
-import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
+import { DataError, DataErrorCode, withoutDigest } from '../../../files/data/errors.ts'
 import { type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { dataRoute } from '../../../files/data/route.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
@@ -30,6 +30,8 @@ import { whileSaying } from './reports.ts'
 const MAX_WAIT_MS = 2000
 /** How many requests of other members are answered at a time. Each member sends 4. */
 const MAX_BLOB_REQUESTS = 64
+/** A heartbeat cuts off the rest of a line, which says why nothing arrives. */
+const LINE_CHARS = 120
 
 /** What `LeaseData` needs. */
 export interface LeaseDataOptions
@@ -239,7 +241,8 @@ export function arrivedText(set: ArrivingSet): string {
   const { waitsFor } = set
   const percent = sizeBytes === 0 ? 100 : Math.floor((100 * haveBytes) / sizeBytes)
   const why = waitsFor === undefined ? '' : ` (${waitsFor})`
-  return `fetching ${name}: ${percent} % of ${(sizeBytes / 1e9).toFixed(1)} GB${why}`
+  const state = `: ${percent} % of ${(sizeBytes / 1e9).toFixed(1)} GB${why}`
+  return `${`fetching ${withoutDigest(name)}`.slice(0, Math.max(0, LINE_CHARS - state.length))}${state}`
 }
 
 /**
