@@ -61,6 +61,8 @@ export const COME_BACK_MS = 1_800_000
  * pairs over a relay need up to 2 s, and a busy host answers late.
  */
 export const TUNNEL_MS = 10_000
+/** The responder waits longer, because it cannot know whether the initiator has opened its side yet. */
+export const RESPONDER_TUNNEL_MS = 30_000
 /** The lease ends if a Withdraw is not answered within this time. */
 export const WITHDRAW_MS = 10_000
 /** With `perNode`: a member that has not confirmed Started after this time will not start its process. */

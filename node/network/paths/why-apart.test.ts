@@ -1,7 +1,7 @@
 import test from 'ava'
 import { type ApartFacts, whyApart } from './why-apart.ts'
 
-const facts: ApartFacts = { view: { udp: 'easy' }, isFound: false, relays: 1, refusals: [] }
+const facts: ApartFacts = { view: { udp: 'easy' }, isFound: false, isInitiator: true, relays: 1, refusals: [] }
 
 test('a person reads what to change here if two members cannot reach each other', (t) => {
   const why = (over: Partial<ApartFacts>): string => whyApart({ ...facts, ...over })
@@ -13,4 +13,10 @@ test('a person reads what to change here if two members cannot reach each other'
   t.is(why({ refusals: ['it relays for 64 pairs already'] }), 'a relay refused: it relays for 64 pairs already')
   t.regex(why({ isFound: true }), /WireGuard/)
   t.is(why({}), '', 'the cause is at the other member')
+})
+
+test('a responder names only causes at its own end, since the initiator may just be slow', (t) => {
+  const why = (over: Partial<ApartFacts>): string => whyApart({ ...facts, isInitiator: false, ...over })
+  t.deepEqual([why({ relays: 0 }), why({ isFound: true })], ['', ''])
+  t.regex(why({ view: { udp: 'none' } }), /UDP is blocked here/)
 })

@@ -208,7 +208,7 @@ export class JobMesh {
   async #watch(tunnel: Tunnel, openedAt: number): Promise<void> {
     const { signal } = tunnel.stop
     const { way, spec } = tunnel
-    let [lookedAt, silentMs] = [openedAt, 0]
+    let [lookedAt, silentMs, isOverdue] = [openedAt, 0, false]
     try {
       while (!signal.aborted) {
         const isUp = await this.#sessions.has(spec.publicKey)
@@ -220,7 +220,10 @@ export class JobMesh {
           this.#setState(tunnel, 'up')
           return this.#options.onUp(spec.peer, now - openedAt)
         }
-        if (way instanceof PathWay && silentMs > APART_MS) return await this.#giveUp(tunnel)
+        if (way instanceof PathWay && silentMs > APART_MS && !isOverdue) {
+          isOverdue = true
+          if (await this.#givesUp(tunnel)) return
+        }
         if (way.retry(now)) await this.#apply()
         await delay(pollMs(now - way.triedAt))
       }
@@ -256,16 +259,18 @@ export class JobMesh {
     this.#apply().catch((error: unknown) => this.#options.onFailed(peer, error as Error))
   }
 
-  async #giveUp(tunnel: Tunnel): Promise<void> {
+  /** A responder that finds no cause at its end goes on waiting, until the initiator or the protocol's deadline decides. */
+  async #givesUp(tunnel: Tunnel): Promise<boolean> {
     const { onApart, explain } = this.#options
-    const { peer } = tunnel.spec
+    const { peer, initiate: isInitiator } = tunnel.spec
     const { shortlist = [], refusals = [] } = this.#paths?.relays(peer) ?? {}
     const isFound = this.#paths?.pair(peer)?.used !== undefined
-    const problem = (await explain?.({ isFound, relays: shortlist.length, refusals })) ?? ''
-    if (tunnel.stop.signal.aborted) return
+    const problem = (await explain?.({ isFound, isInitiator, relays: shortlist.length, refusals })) ?? ''
+    if (tunnel.stop.signal.aborted || (problem === '' && !isInitiator)) return false
     tunnel.problem = problem
     this.#setState(tunnel, 'failed')
     onApart?.(peer, problem)
+    return true
   }
 }
 

@@ -58,6 +58,17 @@ test('what the node knows about the cause ends the attempt at once and is told; 
   })
 })
 
+test('the responder waits for an initiator that is slow to open its side', (t) => {
+  const net = new Net(2)
+  net.withhold = (effect) => effect.type === 'openTunnel'
+  net.form()
+  net.report(b, { type: 'tunnelOpen', ...net.node(b).about(), peer: a })
+  net.wait(2 * TUNNEL_MS)
+  t.deepEqual(net.phases(), ['leased', 'leased'])
+  net.wait(2 * TUNNEL_MS)
+  t.is(net.phases()[1], 'ended')
+})
+
 test('the responder counts from its last answer, because the initiator may not have got one yet', (t) => {
   const net = new Net(2)
   net.lose = ({ body }) => body.type === 'tunnelAnswer'

@@ -2,7 +2,7 @@
  * Members that cannot be joined: their tunnel is open on both sides, and nothing arrives through it. The attempt then
  * ends before the start, so nothing is billed, and its outcome names the pair.
  */
-import { LOST_ALL_MS, TUNNEL_MS } from '../../limits.ts'
+import { LOST_ALL_MS, RESPONDER_TUNNEL_MS, TUNNEL_MS } from '../../limits.ts'
 import type { Report } from '../../machine.ts'
 import { type Commit, EndCause, type PeerId } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
@@ -20,10 +20,10 @@ const MAX_REASON_CHARS = 200
 export function checkTunnels(turn: Turn, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased) return
   const { monoMs } = turn.at
-  const silent = Object.values(turn.member(row.lease).tunnels).find(
-    ({ peer, phase, openMono = monoMs }) =>
-      phase === TunnelPhase.open && monoMs - openMono >= (isSlow(turn, row.lease, peer) ? LOST_ALL_MS : TUNNEL_MS)
-  )
+  const silent = Object.values(turn.member(row.lease).tunnels).find(({ peer, phase, initiate, openMono = monoMs }) => {
+    const usualMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
+    return phase === TunnelPhase.open && monoMs - openMono >= (isSlow(turn, row.lease, peer) ? LOST_ALL_MS : usualMs)
+  })
   if (silent !== undefined) endApart(turn, row, silent.peer, '')
 }
 
