@@ -18,5 +18,7 @@ const argv = process.argv.slice(2)
 const command = argv.find((word, at) => !word.startsWith('-') && !WITH_VALUE.has(argv[at - 1] ?? ''))
 /** Whether Swarm's files may change while this process runs: under a node, and under the command that brings new ones. */
 const needsCopy = (command === 'start' || command === 'update') && !argv.some((word) => NO_NODE.has(word))
+// Jobs run as other users, who have to read what a provider writes for them. systemd gives a service the same umask.
+if (needsCopy && process.getuid?.() === 0) process.umask(0o022)
 const { runCommand } = needsCopy ? await (await import('./own-copy.ts')).importFromCopy() : await import('./entry.ts')
 await runCommand(argv, command === 'start')

@@ -120,3 +120,14 @@ test('copies that no node uses are removed, also after a crash, and those of clo
   const machine = dirname(dirname(dirname(dirname(last.copy))))
   t.is(fs.readdirSync(machine).length, 1)
 })
+
+test('other users can read the copy of a clone that was made with a strict umask', async (t) => {
+  const { root, home } = makeClone(t)
+  const file = 'node/python/swarm/__init__.py'
+  fs.chmodSync(join(root, file), 0o600)
+  const { copy } = await use(t, root, home)
+  t.deepEqual(
+    [root, copy].map((folder) => fs.statSync(join(folder, file)).mode & 0o777),
+    [0o600, 0o644]
+  )
+})

@@ -80,6 +80,11 @@ export function copyFiles({ files, links, folders }: Listing, from: string, to: 
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') throw error
   }
-  for (const path of files) fs.copyFileSync(join(from, path), join(to, path), fs.constants.COPYFILE_FICLONE)
+  for (const path of files) {
+    fs.copyFileSync(join(from, path), join(to, path), fs.constants.COPYFILE_FICLONE)
+    // Jobs read the Python files as other users, and Swarm may have been installed with a strict umask.
+    const { mode } = fs.statSync(join(to, path))
+    if ((mode & 0o004) === 0) fs.chmodSync(join(to, path), mode & 0o100 ? 0o755 : 0o644)
+  }
   return false
 }
