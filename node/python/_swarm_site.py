@@ -22,5 +22,6 @@ def _add_packages() -> None:
 
 # PYTHONPATH has both folders for other Pythons, and puts them ahead of the standard library.
 sys.path[:] = [path for path in sys.path if path not in (PACKAGES, SWARM)]
-if "swarm-managed-only" not in sys._xoptions:
+# pip isolates a build through PYTHONPATH, and the job's setuptools must not replace the one that the build asks for.
+if "swarm-managed-only" not in sys._xoptions and "pip-build-env-" not in os.environ.get("PYTHONPATH", ""):
     _add_packages()

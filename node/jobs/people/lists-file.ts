@@ -17,8 +17,11 @@ export function readLists<Lists extends object>(file: string, empty: Lists): Lis
   const lists = listsIn(file)
   if (lists !== undefined) return lists
   const copy = goodCopyPath(file)
-  const source = copy === undefined || listsIn(copy) === undefined ? 'a backup' : `its last good copy ${copy}`
-  const message = `${file} is damaged: restore it from ${source}, or delete it to start with no ${Object.keys(empty).join(' or ')}`
+  const source =
+    copy === undefined || listsIn(copy) === undefined
+      ? `a backup, or delete it to start with no ${Object.keys(empty).join(' or ')}`
+      : `its last good copy ${copy}`
+  const message = `${file} is damaged: restore it from ${source}`
   throw new PeopleError(PeopleErrorCode.damaged, message)
 }
 

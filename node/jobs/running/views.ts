@@ -58,8 +58,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
 
 function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
   const versions = plan.map((row) => row.versions)
-  // While a job still names a version, that is one which its project allows.
-  if (projectPython === undefined || spec.needs.python !== '' || versions[0] === undefined) return undefined
+  if (projectPython === undefined || versions[0] === undefined) return undefined
   const python = sharedPython(versions, spec.needs) || minorVersion(versions[0].python)
   return python === projectPython ? undefined : `python ${python} instead of ${projectPython}`
 }

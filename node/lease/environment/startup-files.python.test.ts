@@ -60,6 +60,7 @@ test("Swarm's own programs, and Python outside of a sandbox, have only the manag
   const look = ['-c', 'import sys, shared; print(shared.origin, hasattr(sys, "hooked"), sys.path)']
   const own = job([...MANAGED_ONLY, ...look])
   t.regex(own, /^base False /)
+  t.regex(job(look, { PYTHONPATH: '/tmp/pip-build-env-x1/site' }), /^base False /, 'nor does a build of pip')
   rmSync(join(root, 'swarm'), { recursive: true })
   t.is(job(['-I', ...look]), own)
 })

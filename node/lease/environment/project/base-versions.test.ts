@@ -92,7 +92,7 @@ for (const [module, line] of [
     t.deepEqual(await lines(t, { ...program, 'requirements.txt': line }), [line])
     t.deepEqual(await lines(t, { ...program, 'environment.yml': `dependencies:\n- ${line}` }), [line])
     const extra = `[project]\ndependencies = []\n[project.optional-dependencies]\nold = ["${line}"]`
-    t.deepEqual(await lines(t, { ...program, 'pyproject.toml': extra }), [line])
+    t.deepEqual(await lines(t, { ...program, 'pyproject.toml': extra }), /^(setuptools|pip)/.test(line) ? [] : [line])
   })
 
 test('nothing is installed for such a module if the project lists no package for it, or if it is not imported', async (t) => {

@@ -3,6 +3,9 @@ import { LayerError, LayerErrorCode } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import { provides } from './python-modules.ts'
 
+/** Most extras for development list setuptools or pip, so importing them selects none. */
+const OF_INSTALLERS = /^(distutils|pip|pkg_resources|setuptools)$/
+
 /** What the user and the program ask of a project. */
 export interface Wanted {
   extras: readonly string[]
@@ -33,7 +36,7 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
   ]
   const has = (names: Iterable<string>, use: string): boolean => [...names].some((name) => provides(name, use))
   const isIn = (some: readonly S[], use: string): boolean => some.some(({ all }) => has(all, use))
-  const missing = wanted.uses.filter((use) => !has(main, use) && !isIn(asked, use))
+  const missing = wanted.uses.filter((use) => !OF_INSTALLERS.test(use) && !has(main, use) && !isIn(asked, use))
   const added = ({ all }: S): number => [...all].filter((name) => !main.has(name)).length
   const bySize = sets.toSorted((a, b) => added(a) - added(b))
   const smallest = new Map(

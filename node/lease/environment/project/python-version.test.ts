@@ -53,6 +53,9 @@ test('a subfolder has the Python of its repository, and not that of a folder aro
   t.is(await inSub({ ...git, 'repo/.python-version': '3.13' }), '3.13')
   t.is(await inSub({ ...git, 'repo/.python-version': '3.13', 'repo/sub/.python-version': '3.12' }), '3.12')
   t.is(await inSub({ ...git, 'repo/pyproject.toml': '[project]\nrequires-python = ">=3.13"\n' }), '3.13')
+  const newer = { ...git, 'repo/sub/pyproject.toml': '[project]\nrequires-python = ">=3.12"\n' }
+  t.is(await inSub({ ...newer, 'repo/.python-version': '3.11' }), '3.12')
+  t.is(await inSub({ ...newer, 'repo/.python-version': '3.13' }), '3.13')
   t.is(await inSub({ ...git, '.python-version': '3.13' }), undefined)
   t.is(await inSub({ 'repo/.python-version': '3.13' }), undefined)
 })

@@ -22,13 +22,11 @@ export interface ProjectPython {
   unmet?: { from: string; why: string }
 }
 
-/** The nearest file of this name, from the folder up to the root of its git repository. */
-function nearest(dir: string, name: string): string {
+/** The folder, and those above it up to the root of its git repository. */
+function projectFolders(dir: string): string[] {
   const above = (at: string): string[] => (dirname(at) === at ? [at] : [at, ...above(dirname(at))])
   const folders = above(dir)
-  const root = folders.findIndex((folder) => existsSync(join(folder, '.git')))
-  const paths = folders.slice(0, root + 1).map((folder) => join(folder, name))
-  return paths.find((path) => existsSync(path)) ?? join(dir, name)
+  return folders.slice(0, Math.max(1, folders.findIndex((folder) => existsSync(join(folder, '.git'))) + 1))
 }
 
 function textOf(path: string): string {
@@ -46,7 +44,7 @@ async function pinnedRange(path: string): Promise<string | undefined> {
 
 /** The minor version in `.python-version`, which uv and pyenv write, if providers may have it. */
 export async function pinnedPython(dir: string): Promise<string | undefined> {
-  return pythonWithin(await pinnedRange(nearest(dir, '.python-version')))
+  return pythonWithin(await pinnedRange(join(dir, '.python-version')))
 }
 
 /** Whether any release of a minor version is in a range. */
@@ -65,22 +63,30 @@ export function pythonWithin(specifier: string | undefined): string | undefined 
   return fitting.length === LOCKED_PYTHONS.length ? undefined : fitting[0]
 }
 
-/** What a project asks for, whether or not the job installs packages. */
+/**
+ * What a project asks for, whether or not the job installs packages. Each file narrows the choice, the nearest first. One
+ * that contradicts those before it is skipped.
+ */
 export async function projectPython(dir: string): Promise<ProjectPython> {
   const found: ProjectPython = {}
-  for (const [name, rangeIn] of SOURCES) {
-    const path = nearest(dir, name)
-    // A parser is only loaded for a file that may name a version.
-    if (!/python|^[\s<>=~]*\d/m.test(textOf(path))) continue
-    // A file that cannot be read is reported if the job needs its packages.
-    const range = await rangeIn(path).catch(() => undefined)
-    const python = pythonWithin(range)
-    const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(range, minor))
-    if (python !== undefined) return { ...found, python, others: fitting.slice(1) }
-    if (fitting.length > 0) continue
-    const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
-    const why = `it asks for Python ${range}, and providers run ${have}; use --image for another version`
-    found.unmet ??= { from: relative(dir, path), why }
-  }
-  return found
+  let allowed: readonly string[] = LOCKED_PYTHONS
+  for (const folder of projectFolders(dir))
+    for (const [name, rangeIn] of SOURCES) {
+      const path = join(folder, name)
+      // A parser is only loaded for a file that may name a version.
+      if (allowed.length === 1 || !/python|^[\s<>=~]*\d/m.test(textOf(path))) continue
+      // A file that cannot be read is reported if the job needs its packages.
+      const range = await rangeIn(path).catch(() => undefined)
+      const fitting = allowed.filter((minor) => acceptsPython(range, minor))
+      if (fitting.length > 0) allowed = fitting
+      else if (allowed.length === LOCKED_PYTHONS.length)
+        found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
+    }
+  const [python, ...others] = allowed
+  return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }
+}
+
+function whyUnmet(range: string | undefined): string {
+  const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
+  return `it asks for Python ${range}, and providers run ${have}; use --image for another version`
 }

@@ -55,8 +55,9 @@ export async function withProject<T extends ProjectFields>(
   const { projectPython } = await import('../../../../lease/environment/project/python-version.ts')
   const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
   const asked = detects ? await projectPython(dir) : undefined
-  const python = packages?.python ?? asked?.python
-  const others = asked?.others?.filter((other) => other !== python) ?? []
+  const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
+  // A lock file can exclude the oldest versions.
+  const [python = packages?.python, ...others] = allowed.slice(Math.max(0, allowed.indexOf(packages?.python ?? '')))
   const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
