@@ -97,3 +97,22 @@ test('a job that is canceled while it fetches a token does not fail another one'
   await t.throwsAsync(first)
   t.is((await second).name, name)
 })
+
+test('a helper that does not work is named if the image is refused, and hides no public image', async (t) => {
+  const helper = 'run again. The credential helper docker-credential-cloud'
+  for (const [script, ending] of [
+    [undefined, `${helper} is not installed, or not on PATH`],
+    ['echo "SSO session expired," >&2; echo "run x login" >&2', `${helper} failed: SSO session expired, run x login`],
+    ['echo "keyring is locked"', `${helper} failed: keyring is locked`],
+    [`echo '{"Secret":"hidden"}'`, `${helper} failed: exit code 1`],
+    ['echo "credentials not found in native keychain"', 'run again']
+  ] as const) {
+    const { registry, home, images, name } = await opened(t)
+    await writeSet(home, { '.docker/config.json': '{"credsStore":"cloud"}' })
+    if (script !== undefined) writeProgram(join(home, 'bin'), 'docker-credential-cloud', `#!/bin/sh\n${script}\nexit 1`)
+    await images.resolve(name)
+    registry.login = { username: 'me', password: 'secret' }
+    registry.expireTokens()
+    await t.throwsAsync(images.resolve(name), { message: (message) => message.endsWith(ending) })
+  }
+})

@@ -92,21 +92,23 @@ export class ImageReader {
 
   async #refusal(status: number): Promise<ImageError> {
     const { name, waitsFor } = this.#registry
+    const problem = this.#registry.loginProblem(this.#asked.repository)
+    const why = problem === undefined ? '' : `. ${problem}`
     const unknown = (what: string): ImageError => new ImageError(ImageErrorCode.unknown, `${this.#name} ${what}`)
     if (status === 404) return unknown(`does not exist: ${await this.#nearTags()}`)
     if ((status === 401 || status === 403) && this.#registry.hasLogin(this.#asked.repository))
       return unknown(
-        `does not exist, or your login has expired or has no access to it: check its name, or log in again with \`docker login ${name}\``
+        `does not exist, or your login has expired or has no access to it: check its name, or log in again with \`docker login ${name}\`${why}`
       )
     if (status === 401 || status === 403)
       return unknown(
-        `does not exist, or is private: check its name, or log in with \`docker login ${name}\` and run again`
+        `does not exist, or is private: check its name, or log in with \`docker login ${name}\` and run again${why}`
       )
     const wait = waitsFor === undefined ? '' : ` (${waitsFor})`
     if (status === 429)
       return new ImageError(
         ImageErrorCode.registry,
-        `${name} has rate-limited image pulls from this machine${wait}: log in with \`docker login ${name}\` to get your own quota, or try again later`
+        `${name} has rate-limited image pulls from this machine${wait}: log in with \`docker login ${name}\` to get your own quota, or try again later${why}`
       )
     return this.#fault(`returned HTTP ${status}${wait}: try again later`)
   }

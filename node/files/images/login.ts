@@ -2,7 +2,7 @@
  * The login that a person already has for a registry: from `docker login`, `podman login` and others, or from the helper
  * programs that these use. It goes to that registry and its token server, and to no provider.
  */
-import { execFile } from 'node:child_process'
+import { execFile, type ExecFileException } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -16,18 +16,27 @@ export type Login = ({ username: string; password: string } | { identityToken: s
   isFromHelper?: true
 }
 
+type OnProblem = (problem: string) => void
+
 /** Helpers of clouds may ask a server. */
 const HELPER_MS = 30_000
 const MAX_HELPER_BYTES = 1024 * 1024
+const MAX_PROBLEM_CHARS = 300
+/** How a helper that works says that it has no login. */
+const NO_LOGIN = /credentials not found in native keychain/
 /** What Docker calls its own registry. */
 const HUB_KEY = 'https://index.docker.io/v1/'
 /** The user name that stands before an identity token. */
 const TOKEN_USER = '<token>'
 
-/** Undefined if the person has none for this image. */
+/**
+ * Undefined if the person has none for this image.
+ * @param onProblem gets a sentence about a credential helper that does not work
+ */
 export async function findLogin(
   { host, repository }: Pick<ImageName, 'host' | 'repository'>,
-  env: NodeJS.ProcessEnv
+  env: NodeJS.ProcessEnv,
+  onProblem: OnProblem = () => {}
 ): Promise<Login | undefined> {
   for (const file of loginFiles(env)) {
     const config =
@@ -36,7 +45,7 @@ export async function findLogin(
           .then((bytes) => decodeText(bytes, file))
           .catch(() => '')
       ) ?? {}
-    const login = await loginIn(config, host, repository, env)
+    const login = await loginIn(config, host, repository, env, onProblem)
     if (login !== undefined) return login
   }
   return undefined
@@ -72,13 +81,15 @@ async function loginIn(
   config: Record<string, unknown>,
   host: string,
   repository: string,
-  env: NodeJS.ProcessEnv
+  env: NodeJS.ProcessEnv,
+  onProblem: OnProblem
 ): Promise<Login | undefined> {
   const { auths, credHelpers, credsStore } = config
   const helpers = (credHelpers ?? {}) as Record<string, unknown>
   const names = namesOf(host)
   const helper = textIn(names.map((name) => helpers[name]).find((each) => each !== undefined) ?? credsStore)
-  const helped = helper === '' ? undefined : await askHelper(helper, host === DOCKER_HUB ? HUB_KEY : host, env)
+  const helped =
+    helper === '' ? undefined : await askHelper(helper, host === DOCKER_HUB ? HUB_KEY : host, env, onProblem)
   if (helped !== undefined) return { ...helped, isFromHelper: true }
   const stored = new Map(
     Object.entries((auths ?? {}) as Record<string, unknown>).map(([key, value]) => [plainKey(key), value])
@@ -124,15 +135,31 @@ function decoded(text: string): string {
 }
 
 /** Undefined if the helper knows no login, or does not work here: most images can be had without one. */
-async function askHelper(helper: string, server: string, env: NodeJS.ProcessEnv): Promise<Login | undefined> {
+async function askHelper(
+  helper: string,
+  server: string,
+  env: NodeJS.ProcessEnv,
+  onProblem: OnProblem
+): Promise<Login | undefined> {
   if (!/^[\w.-]+$/.test(helper)) return undefined
   const { promise, resolve } = Promise.withResolvers<string>()
   const options = { env, timeout: HELPER_MS, maxBuffer: MAX_HELPER_BYTES }
-  const child = execFile(`docker-credential-${helper}`, ['get'], options, (error, out) =>
+  const program = `docker-credential-${helper}`
+  const child = execFile(program, ['get'], options, (error, out, err) => {
+    if (error !== null && !NO_LOGIN.test(out + err))
+      onProblem(`The credential helper ${program} ${failureOf(error, out, err)}`)
     resolve(error === null ? out : '')
-  )
+  })
   child.stdin?.on('error', () => {})
   child.stdin?.end(server)
   const { Username, Secret } = fieldsIn(await promise) ?? {}
   return textIn(Secret) === '' ? undefined : passwordIn(`${textIn(Username)}:${textIn(Secret)}`)
+}
+
+function failureOf({ code, killed, signal }: ExecFileException, out: string, err: string): string {
+  if (code === 'ENOENT') return 'is not installed, or not on PATH'
+  if (killed === true) return `did not answer within ${HELPER_MS / 1000} s`
+  // Helpers print their errors on either stream, but stdout may also have a secret.
+  const said = `${/secret"/i.test(out) ? '' : out} ${err}`.replace(/[\s\p{Cc}]+/gu, ' ').trim()
+  return `failed: ${said.slice(0, MAX_PROBLEM_CHARS) || (signal ?? `exit code ${code}`)}`
 }

@@ -41,7 +41,8 @@ export class OwnRegistries {
 
   /** @throws ImageError registry */
   get(host: string): Registry {
-    const registry = this.#open.get(host) ?? this.#make(host, (repository) => this.#loginsFor(host, repository))
+    const registry =
+      this.#open.get(host) ?? this.#make(host, (repository, onProblem) => this.#loginsFor(host, repository, onProblem))
     this.#open.set(host, registry)
     return registry
   }
@@ -108,10 +109,10 @@ export class OwnRegistries {
   }
 
   /** A login that a command gave may have expired since: ECR's lasts 12 hours. Then files and helpers are asked again. */
-  async *#loginsFor(host: string, repository: string): AsyncGenerator<Login> {
+  async *#loginsFor(host: string, repository: string, onProblem: (problem: string) => void): AsyncGenerator<Login> {
     const given = this.#logins.get(`${host}/${repository}`)
     if (given !== undefined) yield given
-    const found = await findLogin({ host, repository }, this.#options.env)
+    const found = await findLogin({ host, repository }, this.#options.env, onProblem)
     if (found !== undefined && (given === undefined || loginText(found) !== loginText(given))) yield found
   }
 }

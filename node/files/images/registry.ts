@@ -29,7 +29,7 @@ export interface RegistryOptions extends Omit<WebOptions, 'chosen'> {
    * The person's logins for a repository. The next one is only asked for if the registry refuses the one before. They go to
    * the registry and its token server alone.
    */
-  logins?: (repository: string) => AsyncIterable<Login> | Iterable<Login>
+  logins?: (repository: string, onProblem: (problem: string) => void) => AsyncIterable<Login> | Iterable<Login>
 }
 
 /** What opens a repository: the header `Authorization`. */
@@ -44,6 +44,8 @@ export class Registry extends WebClient {
   readonly #passes = new Map<string, Promise<Pass | undefined>>()
   /** Repositories for which a login was tried. */
   readonly #withLogin = new Set<string>()
+  /** By repository. */
+  readonly #loginProblems = new Map<string, string>()
 
   constructor(host: string, { isChosen, isPlain, logins = () => [], ...options }: RegistryOptions) {
     const url = `${isPlain ? 'http' : 'https'}://${host === DOCKER_HUB ? 'registry-1.docker.io' : host}`
@@ -136,6 +138,11 @@ export class Registry extends WebClient {
     return this.#withLogin.has(repository)
   }
 
+  /** What went wrong in the last search for a repository's login, as a sentence. */
+  loginProblem(repository: string): string | undefined {
+    return this.#loginProblems.get(repository)
+  }
+
   /** From now on, another login counts for a repository. */
   forget(repository: string): void {
     this.#passes.delete(repository)
@@ -147,7 +154,8 @@ export class Registry extends WebClient {
     if (challenge === undefined) return
     const asked = { ...challenge, scope: challenge.scope || `repository:${repository}:pull` }
     const isBasic = challenge.scheme === 'basic'
-    for await (const login of this.#logins(repository)) {
+    this.#loginProblems.delete(repository)
+    for await (const login of this.#logins(repository, (problem) => this.#loginProblems.set(repository, problem))) {
       this.#withLogin.add(repository)
       if (isBasic && 'password' in login) yield basicAuthorization(login)
       const token = isBasic ? undefined : await this.#token(asked, login, signal)

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { scratch, writeSet } from '../../../../files/data/_sets.ts'
 import { plainSink } from '../../terminal/output.ts'
 import { apiClient } from '../../../http/client.ts'
 import { socketPath } from '../../../http/socket.ts'
@@ -27,6 +28,23 @@ test('the node learns the token of a person before it lists a model, and of no o
     ['useToken', 'hf_mine', 'https://hub.example'],
     ['submit', 'hf:a/b']
   ])
+})
+
+test("a refused image names the person's broken credential helper once, also if the node has other helpers", async (t) => {
+  const { dataDir } = makePlace(t)
+  const HOME = await writeSet(await scratch(t), { '.docker/config.json': '{"credsStore":"cloud"}' })
+  const refused = 'a is private: log in with `docker login docker.io`'
+  const named = `${refused}. The credential helper docker-credential-cloud is not installed, or not on PATH`
+  const submit = (message: string): Promise<void> =>
+    withHubNotices(
+      apiClient(socketPath(dataDir)),
+      { image: 'a' },
+      () => {},
+      () => Promise.reject(new Error(message)),
+      { HOME, PATH: HOME }
+    )
+  for (const message of [refused, named]) await t.throwsAsync(submit(message), { message: named })
+  await t.throwsAsync(submit('no provider'), { message: 'no provider' })
 })
 
 test('Python modules that are named in --apt cause a warning', (t) => {

@@ -40,10 +40,19 @@ export async function withHubNotices<T>(
   const waits = after.length > 0 || data.some(({ path = '' }) => jobInAddress(path) !== undefined)
   if (!hasModels && !waits && image === undefined && apt === undefined) return await work()
   if (hasModels) await giveToken(client, data, env)
-  if (image !== undefined) await giveLogin(client, image, env)
+  const problem = image === undefined ? undefined : await giveLogin(client, image, env)
   const over = new AbortController()
   void follow(client, over.signal, say)
-  return await work().finally(() => over.abort())
+  try {
+    return await work()
+  } catch (error) {
+    // The node names only a helper that failed for itself, and it may have other helpers than the person.
+    const wantsLogin = error instanceof Error && error.message.includes('`docker login ')
+    if (wantsLogin && problem !== undefined && !error.message.includes(problem)) error.message += `. ${problem}`
+    throw error
+  } finally {
+    over.abort()
+  }
 }
 
 async function giveToken(
@@ -58,12 +67,15 @@ async function giveToken(
   await client.data['hub-token'].$put({ json: { token, ...(hub === undefined ? {} : { hub }) } }).catch(() => {})
 }
 
-async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEnv): Promise<void> {
-  if (isAbsolute(image)) return
+/** Resolves with the problem of a credential helper that does not work. */
+async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  if (isAbsolute(image)) return undefined
   const { findLogin, loginText } = await import('../../../../files/images/login.ts')
-  const login = await findLogin(parseImageName(image), env)
+  const problems: string[] = []
+  const login = await findLogin(parseImageName(image), env, (problem) => problems.push(problem))
   if (login !== undefined)
     await client.data['image-login'].$put({ json: { image, login: loginText(login) } }).catch(() => {})
+  return problems.at(-1)
 }
 
 async function follow(client: ApiClient, signal: AbortSignal, say: (text: string) => void): Promise<void> {
