@@ -13,7 +13,8 @@ PACKAGES = os.path.join(os.path.dirname(SWARM), "env")
 
 
 def _add_packages() -> None:
-    at = next(at for at, path in enumerate(sys.path) if path.startswith(sys.prefix + os.sep))
+    # With `uv run --with`, the managed environment comes after another one, whose packages take precedence.
+    at = next(at for at, path in enumerate(sys.path) if os.path.isfile(os.path.join(path, "00-swarm.pth")))
     sys.path.insert(at, PACKAGES)
     site.addsitedir(PACKAGES)
     # Only a change of the path makes a namespace of a `-nspkg.pth` look for its parts in the managed environment too.

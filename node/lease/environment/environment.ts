@@ -16,6 +16,7 @@ import { DEFAULT_PYTHON, environmentKey, NUMPY_VERSION, RAY_VERSION } from './ve
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /** Describes an environment, and shows that it is complete. */
+// `node/python/_swarm_startup` recognizes a managed environment by this name.
 const STAMP_FILE = 'swarm-environment.json'
 
 /** Settings of `ensureEnvironment` and `findEnvironment`. */

@@ -168,7 +168,8 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     GLOO_SOCKET_IFNAME: TUNNEL_LINK,
     NCCL_SOCKET_IFNAME: TUNNEL_LINK,
     // For the job's other Pythons. The managed one finds both folders without it, see `_swarm_site.py`.
-    PYTHONPATH: `${Inside.environment}:${Inside.swarm}`,
+    // `_swarm_startup` keeps the packages out of the job's own venvs.
+    PYTHONPATH: `${Inside.swarm}/_swarm_startup:${Inside.environment}:${Inside.swarm}`,
     ...SERVICES
   }
 }

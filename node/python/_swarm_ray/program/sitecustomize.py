@@ -7,6 +7,8 @@ imported only if the program does so.
 import os
 import sys
 
+from _swarm_startup import run_next_sitecustomize
+
 
 def _replace_init(ray):
     # A module of the job may have the same name.
@@ -56,3 +58,4 @@ if "NNODES" in os.environ:
     launchers.prepare(sys.argv, getattr(sys, "orig_argv", ()))
     _on_import["torch.optim.optimizer"] = _watch_training
 sys.meta_path.insert(0, _Finder(_on_import))
+run_next_sitecustomize(__file__)
