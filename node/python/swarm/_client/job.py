@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from _swarm_call.__main__ import RESULT
-from swarm._client import node
+from swarm._client import node, notices
 from swarm._client.errors import JobError
 from swarm._client.submission import COMMAND
 
@@ -84,6 +84,8 @@ class Job(Generic[T]):
                 self._ended = node.wait_for(f"jobs/{node.part(self.id)}/wait", timeout, until="ended")
             except TimeoutError:
                 raise TimeoutError(f"{self.id} did not finish within {timeout} s and is still running") from None
+            if "pythonChange" in self._ended:
+                notices.say(notices.of_packages({"packageChanges": [self._ended["pythonChange"]]}))
         return self
 
     def result(self, timeout: float | None = None) -> T:
