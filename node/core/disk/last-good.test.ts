@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,6 +12,11 @@ function dataFolder(t: ExecutionContext): { dir: string; config: string; network
   const dir = mkdtempSync(join(tmpdir(), 'swarm-last-good-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   return { dir, config: join(dir, 'config.json'), networks: join(dir, 'networks.json') }
+}
+
+function newKey(): Buffer {
+  const { d = '', x = '' } = generateKeyPairSync('ed25519').privateKey.export({ format: 'jwk' })
+  return Buffer.concat([Buffer.from('08011240', 'hex'), Buffer.from(d, 'base64url'), Buffer.from(x, 'base64url')])
 }
 
 const DAMAGES: Record<string, (bytes: Buffer) => Buffer> = {
@@ -100,6 +106,7 @@ test('without its secret, a node does not enter the public network of the same n
   const { dir, networks } = dataFolder(t)
   t.notThrows(() => checkNotStray(dir, 'lab'))
   writeFileSync(networks, '')
+  t.throws(() => checkNotStray(dir, 'lab'), undefined, 'doctor asks before the start')
   recoverAll(dir)
   confirmRecoveries(dir)
   t.throws(() => checkNotStray(dir, 'lab'), { message: /secret of the network lab is missing.*swarm join INVITATION/ })
@@ -134,24 +141,83 @@ test('a file that cannot be read keeps its copy in place, and one that was delet
 })
 
 for (const [name, old, next] of [
-  ['identity.key', 'a'.repeat(68), 'b'.repeat(68)],
+  ['identity.key', newKey(), newKey()],
   ['config.json', '{"region":"eu"}', '{}'],
-  // A node refuses this file, and advises its owner to delete it.
-  ['people.json', '{"bans":[1]}', '{}']
+  ['people.json', '{"friends":[],"bans":[],"invitations":[]}', '{"friends":[],"bans":[1],"invitations":[]}']
 ] as const)
   test(`the copy of a missing ${name} outlives the new file, and one start tells where it is`, (t) => {
     const { dir } = dataFolder(t)
     const file = join(dir, name)
-    saveState(file, old)
+    writeFileSync(file, old)
+    recoverAll(dir)
     rmSync(file)
     t.regex(missingFileWarnings(dir).join(), /is missing; unless you deleted it on purpose/)
-    saveState(file, next)
+    if (typeof next === 'string') saveState(file, next)
+    else {
+      recoverAll(dir)
+      writeFileSync(file, next)
+    }
     recoverAll(dir)
     const [, copy = ''] = /was missing.*last good copy (.+) to /.exec(takeMissingFileWarnings(dir).join()) ?? []
-    t.deepEqual([readFileSync(copy, 'utf8'), readFileSync(file, 'utf8')], [old, next])
+    t.deepEqual([readFileSync(copy), readFileSync(file)], [Buffer.from(old), Buffer.from(next)])
     t.deepEqual(missingFileWarnings(dir), [])
     t.is(unconfirmedRecoveries(dir), undefined)
   })
+
+test('a key with any byte changed is restored, also in the older form of libp2p', (t) => {
+  const key = newKey()
+  for (const good of [key, Buffer.concat([key, key.subarray(36)]).fill(0x60, 3, 4)]) {
+    const { dir } = dataFolder(t)
+    const file = join(dir, 'identity.key')
+    writeFileSync(file, good)
+    recoverAll(dir)
+    t.is(unconfirmedRecoveries(dir), undefined)
+    for (const at of [1, 12, 40, good.length - 1]) {
+      writeFileSync(
+        file,
+        good.map((byte, index) => (index === at ? byte ^ 1 : byte))
+      )
+      recoverAll(dir)
+      t.deepEqual(readFileSync(file), good)
+    }
+  }
+})
+
+test('a missing file with a damaged copy is reported as lost, once', (t) => {
+  const { dir } = dataFolder(t)
+  mkdirSync(join(dir, 'last-good'))
+  for (const name of ['identity.key', 'people.json']) writeFileSync(join(dir, 'last-good', name), '')
+  recoverAll(dir)
+  t.deepEqual(unconfirmedRecoveries(dir), { 'identity.key': 'lost', 'people.json': 'lost' })
+  confirmRecoveries(dir)
+  recoverAll(dir)
+  t.is(unconfirmedRecoveries(dir), undefined)
+})
+
+test('emptied secrets come back, unless Swarm has emptied them', (t) => {
+  const { dir, networks } = dataFolder(t)
+  const secret = newSecret()
+  const { undo } = keepNetwork(dir, 'lab', { secret, addresses: [] })
+  writeFileSync(networks, '{}')
+  recoverAll(dir)
+  t.deepEqual(knownNetwork(dir, 'lab')?.secret, secret)
+  undo()
+  recoverAll(dir)
+  t.is(knownNetwork(dir, 'lab'), undefined)
+})
+
+test('the error for deleted secrets names their copy, before and after a start has set it aside', (t) => {
+  const { dir, networks } = dataFolder(t)
+  keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
+  mkdirSync(join(dir, 'peers-lab'))
+  const good = readFileSync(networks)
+  rmSync(networks)
+  for (const _ of ['before', 'after']) {
+    const [, copy = ''] = /last good copy (\S+) to/.exec(t.throws(() => checkNotStray(dir, 'lab')).message) ?? []
+    t.deepEqual(readFileSync(copy), good)
+    recoverAll(dir)
+  }
+})
 
 test('missing bans come back and wait for the owner, who resets them by deleting the file again', (t) => {
   const { dir } = dataFolder(t)

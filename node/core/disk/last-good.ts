@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fieldsIn } from '../text/json.ts'
-import { type DamageTest, isDamagedJson, isDamagedKey, isDamagedSettings, isJson } from './damage.ts'
+import { type DamageTest, isDamagedKey, isDamagedSecrets, isDamagedSettings, isJson, lacksLists } from './damage.ts'
 import { makeFolderSync } from './folder.ts'
 import { noteRecovery, unconfirmedRecoveries } from './recoveries.ts'
 import { replaceFileSync } from './replace-file.ts'
@@ -14,6 +14,7 @@ import { syncToDiskSync } from './sync.ts'
 import { decodeText, readTextFile } from './text-file.ts'
 
 const KEY_FILE = 'identity.key'
+const SETTINGS_FILE = 'config.json'
 const PEOPLE_FILE = 'people.json'
 const FOLDER = 'last-good'
 /** Ends the name of an empty file beside a copy that was set aside, until a start has told the owner. */
@@ -21,21 +22,16 @@ const UNREPORTED = '.unreported'
 
 const FILES: ReadonlyMap<string, DamageTest> = new Map([
   [KEY_FILE, isDamagedKey],
-  ['config.json', isDamagedSettings],
-  ['networks.json', isDamagedJson],
-  [PEOPLE_FILE, isDamagedJson],
-  ['guests.json', isDamagedJson],
-  ['projects.json', isDamagedJson]
-])
-
-const LISTS: ReadonlyMap<string, readonly string[]> = new Map([
-  [PEOPLE_FILE, ['friends', 'bans', 'invitations']],
-  ['guests.json', ['projects']],
-  ['projects.json', ['projects']]
+  [SETTINGS_FILE, isDamagedSettings],
+  ['networks.json', isDamagedSecrets],
+  [PEOPLE_FILE, lacksLists('friends', 'bans', 'invitations')],
+  ['guests.json', lacksLists('projects')],
+  ['projects.json', lacksLists('projects')]
 ])
 
 export interface Damage {
   file: string
+  /** What is left of the file, or of its copy if the file is missing. */
   bytes: Buffer
   /** Undefined if there is no good copy. */
   copy: Buffer | undefined
@@ -55,7 +51,9 @@ function bytesOf(file: string): Buffer | undefined {
 }
 
 function isGood(file: string, bytes: Buffer): boolean {
-  return basename(file) === KEY_FILE ? !isDamagedKey(bytes) : isJson(bytes) && bytes.includes('{')
+  const name = basename(file)
+  // Settings with a typo are neither damaged nor good.
+  return name === SETTINGS_FILE ? isJson(bytes) && bytes.includes('{') : FILES.get(name)?.(bytes) === false
 }
 
 function goodCopyOf(file: string): Buffer | undefined {
@@ -68,12 +66,23 @@ export function goodCopyPath(file: string): string | undefined {
   return goodCopyOf(file) === undefined ? undefined : copyOf(file)
 }
 
-/** Undefined unless the file is damaged. Changes nothing. */
+/** Where the copy of a missing file is, also after a start that has set it aside and then failed. */
+export function keptCopyPath(file: string): string | undefined {
+  const setAside = unreportedCopies(dirname(file)).filter((copy) => copy.startsWith(copyOf(file)) && existsSync(copy))
+  return goodCopyPath(file) ?? setAside.sort().at(-1)
+}
+
+/** Undefined unless the file is damaged, or is missing and has a damaged copy. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
-  const [isDamaged, bytes] = [FILES.get(basename(file)), bytesOf(file)]
+  const [isDamaged, bytes] = [FILES.get(basename(file)), bytesOf(existsSync(file) ? file : copyOf(file))]
   if (isDamaged === undefined || bytes === undefined) return undefined
   const copy = goodCopyOf(file)
   return isDamaged(bytes, copy) ? { file, bytes, copy } : undefined
+}
+
+/** Whether the node does not start with this damage. Only its owner can decide that it becomes another peer. */
+export function isFatal({ file, copy }: Damage): boolean {
+  return copy === undefined && basename(file) === KEY_FILE && existsSync(file)
 }
 
 /** Reads a JSON file like `readTextFile`. A damaged one counts as its last good copy, or else as an empty object. */
@@ -93,18 +102,11 @@ export function saveState(file: string, content: string): void {
   if (FILES.has(basename(file))) keepCopy(file)
 }
 
-/** Whether a file is valid JSON without the lists that the node needs to start. Its copy is then the way back. */
-function lacksLists(file: string, bytes: Buffer): boolean {
-  const fields = fieldsIn(new TextDecoder().decode(bytes)) ?? {}
-  return isJson(bytes) && (LISTS.get(basename(file)) ?? []).some((name) => !Array.isArray(fields[name]))
-}
-
 /** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
 export function keepCopy(file: string): void {
   const [bytes, copy] = [bytesOf(file), copyOf(file)]
   // A file that is missing, or that a failing disk cannot read, needs its copy most.
   if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
-  if (lacksLists(file, bytes) && goodCopyOf(file) !== undefined) return
   try {
     if (!isGood(file, bytes)) return rmSync(copy, { force: true })
     makeFolderSync(dirname(copy), 0o700)
@@ -119,13 +121,12 @@ function comesBack(file: string, copy: Buffer): boolean {
   // If it has come back and is missing again, its owner wants to reset it.
   if (basename(file) !== PEOPLE_FILE || unconfirmedRecoveries(dirname(file))?.[PEOPLE_FILE] === 'missing') return false
   const { friends, bans, invitations } = fieldsIn(new TextDecoder().decode(copy)) ?? {}
-  const lists = [friends, bans, invitations]
-  return lists.every(Array.isArray) && lists.flat().length > 0
+  return [friends, bans, invitations].flat().length > 0
 }
 
 /** Restores a missing file, or renames its copy to `NAME.TIME`, which no later write replaces. */
 function recoverMissing(file: string): void {
-  const copy = FILES.has(basename(file)) ? goodCopyOf(file) : undefined
+  const copy = existsSync(file) ? undefined : goodCopyOf(file)
   if (copy === undefined) return
   if (comesBack(file, copy)) {
     noteRecovery(file, 'missing')
@@ -176,17 +177,20 @@ export function takeMissingFileWarnings(dataDir: string): string[] {
 
 /** Replaces a damaged file by its copy, or removes it. What is left of it stays beside it, as `NAME.damaged`. */
 function recover(file: string): void {
-  if (!existsSync(file)) return recoverMissing(file)
   const damage = damageOf(file)
-  if (damage === undefined) return
+  if (damage === undefined) return recoverMissing(file)
+  if (isFatal(damage)) return
   const { bytes, copy } = damage
-  // Only its owner can decide that a node becomes another peer.
-  if (copy === undefined && basename(file) === KEY_FILE) return
   // The note comes first, so that no crash leaves a recovered file without it.
   noteRecovery(file, copy === undefined ? 'lost' : 'restored')
   replaceFileSync(`${file}.damaged`, bytes)
   if (copy !== undefined) return replaceFileSync(file, copy)
-  rmSync(file)
+  // A damaged copy that stayed would report the same loss again.
+  if (bytesOf(copyOf(file)) !== undefined) {
+    rmSync(copyOf(file))
+    syncToDiskSync(dirname(copyOf(file)))
+  }
+  rmSync(file, { force: true })
   syncToDiskSync(dirname(file))
 }
 

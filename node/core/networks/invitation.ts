@@ -6,7 +6,8 @@ import { createHash } from 'node:crypto'
 import { multiaddr } from '@multiformats/multiaddr'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
-import { checkClosedName, type ClosedNetwork, SECRET_BYTES, NetworkError, NetworkErrorCode } from './networks.ts'
+import { checkClosedName, type ClosedNetwork, NetworkError, NetworkErrorCode } from './networks.ts'
+import { SECRET_BYTES } from '../disk/secrets-file.ts'
 import { pastedToken } from '../text/pasted.ts'
 
 /** Who begins a network: its name, and what takes others in. */

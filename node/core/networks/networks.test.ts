@@ -71,10 +71,9 @@ test('secrets are kept for their owner alone, and a damaged file is no empty one
   t.deepEqual(knownNetwork(dir, 'lab'), { secret: Buffer.from(lab), addresses })
   t.is(knownNetwork(dir, 'constructor'), undefined)
   t.not(markOf(lab), markOf(club))
-  for (const damaged of ['{"lab": {}}', '[]']) {
+  for (const damaged of ['{"lab": {}}', '[]', '{}']) {
     writeFileSync(join(dir, 'networks.json'), damaged)
-    t.throws(() => knownNetwork(dir, 'lab'), { code: NetworkErrorCode.file, message: /restore it from a backup/ })
-    t.throws(() => keepNetwork(dir, 'club', { secret: club, addresses: [] }), { code: NetworkErrorCode.file })
+    t.deepEqual(knownNetworks(dir), ['lab', 'club'])
   }
 })
 

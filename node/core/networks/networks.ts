@@ -5,28 +5,19 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import * as z from 'zod'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, USUAL_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
-import { readStateText, saveState } from '../disk/last-good.ts'
+import { damageOf, keptCopyPath, readStateText, saveState } from '../disk/last-good.ts'
 import { unconfirmedRecoveries } from '../disk/recoveries.ts'
-
-/** With fewer bits, others could guess a secret from a recorded handshake. */
-export const SECRET_BYTES = 32
+import { SECRET_BYTES, Stored } from '../disk/secrets-file.ts'
 
 export interface ClosedNetwork {
   secret: Uint8Array
   /** Where the invitation's writer could be reached: multiaddrs without a peer id. */
   addresses: string[]
 }
-
-const Stored = z.record(
-  z.string(),
-  z.object({ secret: z.base64url().length(Math.ceil((SECRET_BYTES * 4) / 3)), addresses: z.array(z.string()) })
-)
-type Stored = z.infer<typeof Stored>
 
 /** @throws NetworkError */
 export function checkClosedName(name: string): void {
@@ -62,27 +53,35 @@ export function knownNetworks(dataDir: string): string[] {
 
 /**
  * For the start of a node that has no secret for its network. Makes sure that no lost file is the reason.
+ * It changes nothing, and gives the same answer before and after damaged files are recovered.
  * @throws NetworkError if the node would enter another network than it was in
  */
 export function checkNotStray(dataDir: string, name: string): void {
   if (name === OPEN_NETWORK) return
   const file = fileIn(dataDir)
-  const remains = `${file}.damaged`
+  const remains = [`${file}.damaged`].filter((path) => existsSync(path) || isLost(file))
   if (name === USUAL_NETWORK) {
     const settings = configFileOf(dataDir)
-    const isLost =
-      unconfirmedRecoveries(dataDir)?.['config.json'] === 'lost' && !('network' in readConfigFile(settings))
+    const wasLost = isLost(settings) || unconfirmedRecoveries(dataDir)?.['config.json'] === 'lost'
+    if (!wasLost || 'network' in readConfigFile(settings)) return
     const known = knownNetworks(dataDir)
-    if (!isLost || (known.length === 0 && !existsSync(remains))) return
+    if (known.length === 0 && remains.length === 0) return
     const names = [...known, OPEN_NETWORK, USUAL_NETWORK].join(', ')
     const message = `${settings} was damaged and had no good copy, so this node does not know its network; choose one of ${names}: swarm join NAME`
     throw new NetworkError(NetworkErrorCode.file, message)
   }
   // Only a closed network has a folder of its own for its peers.
-  const traces = [join(dataDir, `peers-${name}`), remains].filter((path) => existsSync(path))
+  const traces = [join(dataDir, `peers-${name}`)].filter((path) => existsSync(path)).concat(remains)
   if (traces.length === 0) return
-  const message = `the secret of the network ${name} is missing because ${file} was damaged or deleted; join it again with \`swarm join INVITATION\`, or, if it is not private, delete ${traces.join(' and ')}`
+  const copy = keptCopyPath(file)
+  const restore = copy === undefined ? '' : `copy its last good copy ${copy} to ${file}, or `
+  const message = `the secret of the network ${name} is missing because ${file} was damaged or deleted; ${restore}join it again with \`swarm join INVITATION\`, or, if it is not private, delete ${traces.join(' and ')}`
   throw new NetworkError(NetworkErrorCode.file, message)
+}
+
+function isLost(file: string): boolean {
+  const damage = damageOf(file)
+  return damage !== undefined && damage.copy === undefined
 }
 
 /**

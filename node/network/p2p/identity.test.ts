@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -38,6 +38,13 @@ test('the error for a damaged key says what to do', (t) => {
   const error = t.throws(() => loadOrCreateIdentity(file))
   t.like(error, { code: 'ERR_IDENTITY' })
   t.regex(error?.message ?? '', /bad\.key.*move it away/)
+})
+
+test('a key whose public half does not follow from its private half is refused', (t) => {
+  const file = join(folder, 'changed.key')
+  loadOrCreateIdentity(file)
+  writeFileSync(file, readFileSync(file).fill('X', 12, 16))
+  t.throws(() => loadOrCreateIdentity(file), { code: 'ERR_IDENTITY', message: /damaged/ })
 })
 
 test('a key that other users could read is taken back from them, and its owner is told', (t) => {

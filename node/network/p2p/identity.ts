@@ -14,6 +14,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { isDamagedKey, PKCS8_HEADER } from '../../core/disk/damage.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import { IdentityError, reasonOf } from './errors.ts'
@@ -27,8 +28,6 @@ export interface Identity {
   readonly sign: Sign
 }
 
-/** PKCS #8 header of an Ed25519 seed (RFC 8410). */
-const PKCS8_HEADER = Buffer.from('302e020100300506032b657004220420', 'hex')
 /** SubjectPublicKeyInfo header of an Ed25519 public key (RFC 8410). */
 const SPKI_HEADER = Buffer.from('302a300506032b6570032100', 'hex')
 
@@ -80,7 +79,7 @@ export function closeKeyFile(file: string): string | undefined {
 }
 
 function read(file: string): Identity | undefined {
-  let bytes: Uint8Array
+  let bytes: Buffer
   try {
     bytes = readFileSync(file)
   } catch (cause) {
@@ -90,6 +89,7 @@ function read(file: string): Identity | undefined {
   try {
     const key = privateKeyFromProtobuf(bytes)
     if (key.type !== 'Ed25519') throw new Error(`it has a key of type ${key.type}`)
+    if (isDamagedKey(bytes)) throw new Error('it is damaged')
     return fromKey(key)
   } catch (cause) {
     const next = 'restore it from a backup, or move it away to start as a new peer'
