@@ -18,6 +18,7 @@ import stat
 import sys
 
 OPEN_TREE, MOVE_MOUNT, FSOPEN, FSCONFIG, FSMOUNT, MOUNT_SETATTR = 428, 429, 430, 431, 432, 442
+PIDFD_OPEN = 434
 AT_FDCWD, AT_EMPTY_PATH, AT_RECURSIVE = -100, 0x1000, 0x8000
 OPEN_TREE_CLONE, MOVE_FROM_FD, MOVE_TO_FD = 1, 0x4, 0x40
 CLOSE_ON_EXEC, SET_STRING, CREATE = 1, 1, 6
@@ -194,7 +195,7 @@ def start_time(pid):
 def move_into(sandbox, mounts):
     """Moves each mount to its folder in the sandbox, or none of them."""
     pid, started = sandbox
-    process = os.pidfd_open(pid)
+    process = call("pidfd_open", PIDFD_OPEN, pid, 0)
     if start_time(pid) != started:
         raise ProcessLookupError("the sandbox has ended")
     check("setns", libc.setns(process, CLONE_NEWNS))
@@ -289,7 +290,7 @@ def attach_library_cache(sandbox, file):
 
 
 def try_attach():
-    os.pidfd_open(os.getpid())
+    call("pidfd_open", PIDFD_OPEN, os.getpid(), 0)
     clone_read_only("/usr")
 
 

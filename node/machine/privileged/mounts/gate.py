@@ -35,6 +35,7 @@ PRE_CONTENT, CLOEXEC, UNLIMITED_QUEUE, UNLIMITED_MARKS = 0x8, 0x1, 0x10, 0x20
 ADD, REMOVE = 0x1, 0x2
 OPEN_PERM = 0x10000
 AT_FDCWD = -100
+PIDFD_OPEN = 434
 # `struct fanotify_event_metadata`. The last two fields are the descriptor of the file and the pid of who opens it.
 EVENT = struct.Struct("=IBBHQii")
 ANSWER = struct.Struct("=iI")
@@ -49,6 +50,10 @@ def checked(result):
     if result < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     return result
+
+
+def pidfd_open(pid: int) -> int:
+    return int(checked(libc.syscall(*map(ctypes.c_long, (PIDFD_OPEN, pid, 0)))))
 
 
 def new_group():
@@ -78,7 +83,7 @@ def say(line):
 class Gate:
     def __init__(self, pid, started):
         self.node = os.getppid()
-        self.sandbox = os.pidfd_open(pid)
+        self.sandbox = pidfd_open(pid)
         self.namespace = pid_namespace(pid)
         if start_time(pid) != started:
             raise ProcessLookupError("the sandbox has ended")
@@ -241,7 +246,7 @@ def main():
 
 try:
     if sys.argv[1:] == ["probe"]:
-        os.pidfd_open(os.getpid())
+        pidfd_open(os.getpid())
         # Folders raise no such events, so this holds up nobody.
         mark(new_group(), ADD, b"/")
         print()

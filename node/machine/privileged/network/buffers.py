@@ -14,7 +14,7 @@ import socket
 import struct
 import sys
 
-PIDFD_GETFD = 438
+PIDFD_OPEN, PIDFD_GETFD = 434, 438
 # Python has no names for these two. They exceed the host's limits (net.core.rmem_max), as root may.
 SO_SNDBUFFORCE, SO_RCVBUFFORCE = 32, 33
 # As in newer versions.
@@ -37,7 +37,7 @@ def is_socket(pid, number):
 
 
 def enlarge(pid):
-    process = os.pidfd_open(pid)
+    process = libc.syscall(PIDFD_OPEN, pid, 0)
     for number in os.listdir(f"/proc/{pid}/fd"):
         fd = libc.syscall(PIDFD_GETFD, process, int(number), 0) if is_socket(pid, number) else -1
         if fd < 0:
