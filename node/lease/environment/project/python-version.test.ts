@@ -66,3 +66,9 @@ test('.python-version can have a range, or come from PowerShell', async (t) => {
   writeFileSync(join(dir, '.python-version'), '\ufeff3.12\r\n', 'utf16le')
   t.is((await projectPython(dir)).python, '3.12')
 })
+
+test("a subproject with a range of its own hears nothing of its parent's", async (t) => {
+  const range = (text: string) => `[project]\nrequires-python = "${text}"\n`
+  const files = { '.git/HEAD': '', 'pyproject.toml': range('<3.11'), 'sub/pyproject.toml': range('>=3.11') }
+  t.deepEqual(await projectPython(join(projectFolder(t, files), 'sub')), {})
+})

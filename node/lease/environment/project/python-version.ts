@@ -70,6 +70,7 @@ export function pythonWithin(specifier: string | undefined): string | undefined 
 export async function projectPython(dir: string): Promise<ProjectPython> {
   const found: ProjectPython = {}
   let allowed: readonly string[] = LOCKED_PYTHONS
+  let hasRange = false
   for (const folder of projectFolders(dir))
     for (const [name, rangeIn] of SOURCES) {
       const path = join(folder, name)
@@ -79,8 +80,8 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
       const range = await rangeIn(path).catch(() => undefined)
       const fitting = allowed.filter((minor) => acceptsPython(range, minor))
       if (fitting.length > 0) allowed = fitting
-      else if (allowed.length === LOCKED_PYTHONS.length)
-        found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
+      else if (!hasRange) found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
+      hasRange ||= range !== undefined
     }
   const [python, ...others] = allowed
   return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }

@@ -56,8 +56,8 @@ export async function withProject<T extends ProjectFields>(
   const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
   const asked = detects ? await projectPython(dir) : undefined
   const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
-  // A lock file can exclude the oldest versions.
-  const [python = packages?.python, ...others] = allowed.slice(Math.max(0, allowed.indexOf(packages?.python ?? '')))
+  // A lock file can exclude the oldest versions, or all of them.
+  const [python = packages?.python, ...others] = allowed.filter((minor) => minor >= (packages?.python ?? ''))
   const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
