@@ -51,8 +51,10 @@ function withFlagsAfterFile(given: Invocation<ServeFlags>): Invocation<ServeFlag
 }
 
 async function printPythonChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {
-  const views = await Promise.all(replicas.map(({ job }) => answer(client.jobs[':job'].$get({ param: { job } }))))
-  printPackageChanges(err, [...new Set(views.flatMap(({ pythonChange }) => pythonChange ?? []))])
+  // A replica's job may be gone by now, which does not make the service fail.
+  const viewOf = (job: string) => answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+  const views = await Promise.all(replicas.map(({ job }) => viewOf(job)))
+  printPackageChanges(err, [...new Set(views.flatMap((view) => view?.pythonChange ?? []))])
 }
 
 async function untilReady(client: ApiClient, output: Output, first: ServiceView, isDetached: boolean): Promise<number> {
