@@ -100,7 +100,10 @@ print(shared.origin, hasattr(colorsys, "origin"), u.find_spec("space") is not No
   const own = venv('new', ['own'])
   t.is(own(look), 'user False False\n')
   t.is(own(look, { PYTHONPATH }), own(look))
-  t.is(venv('open', ['own'], ['--system-site-packages'])(look, { PYTHONPATH }), 'user False True\n')
+  const open = venv('open', ['own'], ['--system-site-packages'])
+  t.is(open(look, { PYTHONPATH }), 'user False True\n')
+  writeFileSync(join(root, 'managed/swarm-environment.json'), '{}')
+  t.notThrows(() => open(['-c', 'import space.of_job, space.of_base'], { PYTHONPATH, PATH: `${root}/managed/bin` }))
   // As `uv run --with` extends an environment.
   const site = `lib/python${pythonMinor}/site-packages`
   writeFileSync(join(root, 'new', site, 'overlay.pth'), `import site; site.addsitedir("${root}/managed/${site}")`)

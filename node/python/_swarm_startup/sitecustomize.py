@@ -13,16 +13,24 @@ SWARM = os.path.dirname(os.path.dirname(__file__))
 PACKAGES = os.path.join(os.path.dirname(SWARM), "env")
 
 
+def _is_managed(prefix: str) -> bool:
+    """The stamp marks the managed environment and Ray's copies of it."""
+    return os.path.isfile(os.path.join(prefix, "swarm-environment.json"))
+
+
 def _is_own_venv() -> bool:
-    # The stamp marks the managed environment and Ray's copies of it. `uv run --with` extends it, and so runs its `.pth`.
-    is_managed = os.path.isfile(os.path.join(sys.prefix, "swarm-environment.json")) or "_swarm_site" in sys.modules
-    return sys.prefix != sys.base_prefix and not is_managed
+    # `uv run --with` extends the managed environment, and so runs its `.pth`.
+    return sys.prefix != sys.base_prefix and not _is_managed(sys.prefix) and "_swarm_site" not in sys.modules
 
 
 def _isolate() -> None:
     # The job's packages count as those of the system. Swarm's modules stay, since Ray's processes import them.
-    kept = (PACKAGES, SWARM) if sys.base_prefix in site.PREFIXES else (SWARM,)
-    inherited = [path for path in kept if path in sys.path]
+    sees_system = sys.base_prefix in site.PREFIXES
+    inherited = [path for path in ((PACKAGES, SWARM) if sees_system else (SWARM,)) if path in sys.path]
+    if sees_system:
+        # Some of them, such as NumPy, are in the managed environment.
+        managed = filter(_is_managed, map(os.path.dirname, os.get_exec_path()))
+        inherited += filter(os.path.isdir, site.getsitepackages(list(managed)))
     sys.path[:] = [path for path in sys.path if path not in (PACKAGES, SWARM)]
     own = [at for at, path in enumerate(sys.path) if path.startswith(sys.prefix + os.sep)]
     at = own[-1] + 1 if own else len(sys.path)

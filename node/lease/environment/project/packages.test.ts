@@ -204,3 +204,11 @@ test('a file with more packages than providers take is refused', async (t) => {
   const dir = projectFolder(t, { 'requirements.txt': lines.join('\n'), 'a.py': 'import torch' })
   await t.throwsAsync(findProject(dir, ['python', 'a.py']), { message: /more packages than providers accept/ })
 })
+
+test('test runners find the packages in src of a project that can be installed', async (t) => {
+  const files = { 'src/kit/__init__.py': '', 'tests/test_a.py': 'import kit', 'all.sh': 'pytest -q' }
+  const dir = projectFolder(t, { ...files, 'pyproject.toml': '[project]\nname = "kit"\n' })
+  for (const command of ['pytest', 'python -m pytest', 'python -m unittest discover', 'sh all.sh'])
+    t.true((await findProject(dir, command.split(' '))).usesSrc, command)
+  t.is((await findProject(projectFolder(t, files), ['pytest'])).usesSrc, undefined)
+})

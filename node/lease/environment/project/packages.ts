@@ -2,7 +2,7 @@
  * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
  * else people keep there. Providers get one text, as if it was a requirements file.
  */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
@@ -126,11 +126,16 @@ export async function findProject(
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })
   const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
+  // What a test runner imports cannot be seen from its command, and a project that can be installed usually is.
+  const mayUseSrc =
+    (needs.startsUnseen || needs.imports.has('pytest')) && (names.has('pyproject.toml') || names.has('setup.py'))
+  const usesSrc =
+    (needs.usesSrc || mayUseSrc) && statSync(join(dir, 'src'), { throwIfNoEntry: false })?.isDirectory() === true
   const isLocked = found.packages?.from.endsWith('.lock') === true
   return {
     ...found,
     ...(unread !== undefined && mayDiffer && !isLocked ? { unused: { from: unread, why: UNREAD_WHY } } : {}),
-    ...(needs.usesSrc && names.has('src') && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
+    ...(usesSrc && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
 }
