@@ -16,12 +16,15 @@ function variablesOf(
   hasGpus: boolean
 ): Record<string, string> {
   const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...env }
+  // Requesters add the project's `src` as a variable of the job, which must not replace the image's folders.
+  const isSrc = env['PYTHONPATH'] === `${Inside.work}/src`
+  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm].filter(Boolean).join(':')
   const joined = (name: string, last: string, first?: string): Record<string, string> => ({
     [name]: [first, all[name as keyof typeof all], last].filter(Boolean).join(':')
   })
   return {
     ...all,
-    ...joined('PYTHONPATH', Inside.swarm),
+    ...joined('PYTHONPATH', modules),
     ...(hasGpus ? joined('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
     ...SERVICES
   }

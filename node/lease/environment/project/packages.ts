@@ -2,7 +2,7 @@
  * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
  * else people keep there. Providers get one text, as if it was a requirements file.
  */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
@@ -75,6 +75,7 @@ export interface ProjectOptions extends Partial<Pick<Wanted, 'extras' | 'groups'
   wantsPackages?: boolean
   /** Whether the program may import anything that is there, as a notebook does. */
   isOpen?: boolean
+  isInImage?: boolean
   pythonPath?: string | undefined
   /** Absolute paths that are not uploaded with the folder, such as datasets. */
   without?: readonly string[]
@@ -110,8 +111,17 @@ const INTERPRETERS = /^(python[\d.]*|bash|sh)$/
 export async function findProject(
   dir: string,
   given: readonly string[],
-  { wantsPackages = true, isOpen = false, extras = [], groups = [], pythonPath, without = [] }: ProjectOptions = {}
+  options: ProjectOptions = {}
 ): Promise<FoundProject> {
+  const {
+    wantsPackages = true,
+    isOpen = false,
+    isInImage,
+    extras = [],
+    groups = [],
+    pythonPath,
+    without = []
+  } = options
   const names = new Set(await readdir(dir).catch(() => []))
   const asksSets = extras.length + groups.length > 0
   const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
@@ -126,11 +136,9 @@ export async function findProject(
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
   const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })
   const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
-  // What a test runner imports cannot be seen from its command, and a project that can be installed usually is.
-  const mayUseSrc =
-    (needs.startsUnseen || needs.imports.has('pytest')) && (names.has('pyproject.toml') || names.has('setup.py'))
-  const usesSrc =
-    (needs.usesSrc || mayUseSrc) && statSync(join(dir, 'src'), { throwIfNoEntry: false })?.isDirectory() === true
+  // What a test runner imports cannot be seen from its command. An image or the program itself may install the project.
+  const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage
+  const usesSrc = names.has('src') && (needs.usesSrc || (mayUseSrc && (await hasSrcLayout(dir, names))))
   const isLocked = found.packages?.from.endsWith('.lock') === true
   return {
     ...found,
@@ -138,6 +146,14 @@ export async function findProject(
     ...(usesSrc && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
+}
+
+/** Whether the project can be installed, and `src` holds its packages without being one itself. */
+async function hasSrcLayout(dir: string, names: ReadonlySet<string>): Promise<boolean> {
+  const pyproject = await readFile(join(dir, 'pyproject.toml'), 'utf8').catch(() => '')
+  if (!names.has('setup.py') && !/^\[(project|build-system|tool\.poetry)\]/m.test(pyproject)) return false
+  const entries = await readdir(join(dir, 'src')).catch(() => [])
+  return entries.length > 0 && !entries.some((name) => name.endsWith('.py'))
 }
 
 async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {

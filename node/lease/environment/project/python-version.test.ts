@@ -71,4 +71,6 @@ test("a subproject with a range of its own hears nothing of its parent's", async
   const range = (text: string) => `[project]\nrequires-python = "${text}"\n`
   const files = { '.git/HEAD': '', 'pyproject.toml': range('<3.11'), 'sub/pyproject.toml': range('>=3.11') }
   t.deepEqual(await projectPython(join(projectFolder(t, files), 'sub')), {})
+  const pinned = projectFolder(t, { ...files, '.python-version': '3.9' })
+  t.like(await projectPython(join(pinned, 'sub')), { unmet: { from: '../.python-version' } })
 })

@@ -70,7 +70,8 @@ export function pythonWithin(specifier: string | undefined): string | undefined 
 export async function projectPython(dir: string): Promise<ProjectPython> {
   const found: ProjectPython = {}
   let allowed: readonly string[] = LOCKED_PYTHONS
-  let hasRange = false
+  /** The nearest folder that names a range. Those above it may belong to another project. */
+  let own: string | undefined
   for (const folder of projectFolders(dir))
     for (const [name, rangeIn] of SOURCES) {
       const path = join(folder, name)
@@ -80,8 +81,9 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
       const range = await rangeIn(path).catch(() => undefined)
       const fitting = allowed.filter((minor) => acceptsPython(range, minor))
       if (fitting.length > 0) allowed = fitting
-      else if (!hasRange) found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
-      hasRange ||= range !== undefined
+      else if (allowed.length === LOCKED_PYTHONS.length && (name === '.python-version' || (own ?? folder) === folder))
+        found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
+      if (range !== undefined) own ??= folder
     }
   const [python, ...others] = allowed
   return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }

@@ -46,7 +46,8 @@ export async function withProject<T extends ProjectFields>(
     )
   const wantsPackages = !isReplaced && (job.packages === undefined || sets !== undefined)
   const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
-  const options = { wantsPackages, isOpen, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
+  const isInImage = job.image !== undefined
+  const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
   const project = await findProject(dir, job.command, options).catch((cause: unknown) => {
     throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
   })
