@@ -38,6 +38,8 @@ export interface FileObject {
 interface FileRecord extends FileObject {
   /** The checksum of the key with which it came. Absent for programs of this machine. */
   owner?: string
+  /** Orders the files of one second. Absent in those of 0.3.0. */
+  createdMs?: number
 }
 
 /** What is known of a file before it is stored. */
@@ -58,6 +60,7 @@ export class ClientFiles {
   readonly #maxBytes: number
   readonly #users: UserOf[] = []
   #opening: Promise<void> | undefined
+  #lastCreatedMs = 0
 
   /** @param maxBytes for all files of the programs of this machine */
   constructor(dataDir: string, maxBytes = MAX_OWN_BYTES) {
@@ -113,8 +116,10 @@ export class ClientFiles {
   async #finish(draft: string, id: string, file: NewFile, bytes: number): Promise<FileObject> {
     const { filename, purpose, owner = '', keptS } = file
     const created_at = nowS()
+    const createdMs = Math.max(Date.now(), this.#lastCreatedMs + 1)
+    this.#lastCreatedMs = createdMs
     const record: FileRecord = {
-      ...{ id, object: 'file', bytes, created_at, filename, purpose, status: 'processed' },
+      ...{ id, object: 'file', bytes, created_at, filename, purpose, status: 'processed', createdMs },
       ...(keptS === undefined ? {} : { expires_at: created_at + keptS }),
       ...(owner === '' ? {} : { owner })
     }
@@ -126,7 +131,8 @@ export class ClientFiles {
   /** The newest first. @param owner whose files: '' for those of programs of this machine */
   async list(owner = ''): Promise<FileObject[]> {
     const own = (await this.#all()).filter((record) => (record.owner ?? '') === owner)
-    return own.map(shown).sort((a, b) => b.created_at - a.created_at || order(a.id, b.id))
+    const timeOf = ({ createdMs, created_at }: FileRecord): number => createdMs ?? created_at * 1000
+    return own.sort((a, b) => timeOf(b) - timeOf(a) || order(a.id, b.id)).map(shown)
   }
 
   /** @throws RefusedError if its owner has none of this id */
@@ -213,7 +219,7 @@ export function newId(prefix: string): string {
   return prefix + randomBytes(12).toString('hex')
 }
 
-function shown({ owner: _, ...file }: FileRecord): FileObject {
+function shown({ owner: _, createdMs: _createdMs, ...file }: FileRecord): FileObject {
   return file
 }
 
