@@ -152,7 +152,8 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     // On a busy machine the raylet's helpers need more than the default of 30 s to start.
     RAY_agent_register_timeout_ms: '120000',
     // After its default of 60 s Ray kills a worker that is still starting, and `ray.init()` then waits for it forever.
-    RAY_worker_register_timeout_seconds: '900',
+    // A worker that crashes at its start is noticed only after this time too.
+    RAY_worker_register_timeout_seconds: '300',
     // A raylet can look for the socket of its own store before it exists. It tries again after 10 ms and not after 1 s,
     // and for 10 s in all, as by default.
     RAY_raylet_client_connect_timeout_milliseconds: '10',
