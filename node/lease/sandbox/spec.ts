@@ -153,7 +153,7 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     RAY_agent_register_timeout_ms: '120000',
     // After its default of 60 s Ray kills a worker that is still starting, and `ray.init()` then waits for it forever.
     // A worker that crashes at its start is noticed only after this time too.
-    RAY_worker_register_timeout_seconds: '300',
+    RAY_worker_register_timeout_seconds: '600',
     // A raylet can look for the socket of its own store before it exists. It tries again after 10 ms and not after 1 s,
     // and for 10 s in all, as by default.
     RAY_raylet_client_connect_timeout_milliseconds: '10',

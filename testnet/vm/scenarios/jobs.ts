@@ -54,12 +54,7 @@ export const ray: Scenario = {
   name: 'ray',
   shows: 'one Ray cluster runs tasks on guest and host',
   async run({ guest, host }) {
-    // Under emulation, a worker can take five minutes to import Ray.
-    const patience = ['--env', 'RAY_worker_register_timeout_seconds=900']
-    const job = {
-      flags: ['--nodes', '2', '--ray', RAY_VERSION, '--memory', '1GB', ...patience],
-      files: { 'main.py': KERNELS }
-    }
+    const job = { flags: ['--nodes', '2', '--ray', RAY_VERSION, '--memory', '1GB'], files: { 'main.py': KERNELS } }
     const { stdout } = succeeded('the Ray job', await host.submit(job))
     const kernels = [...stdout.matchAll(/kernel (\S+)/g)].map(([, name = '']) => name)
     assert.deepEqual(kernels.sort(), [release(), await guest.run('uname -r')].sort())
