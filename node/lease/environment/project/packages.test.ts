@@ -212,6 +212,11 @@ test('test runners find the packages in src of a project that can be installed',
     t.true((await findProject(dir, command.split(' '))).usesSrc, command)
   t.is((await findProject(dir, ['pytest'], { isInImage: true })).usesSrc, undefined)
   t.is((await findProject(dir, ['sh', '-c', 'pip install . && pytest'])).usesSrc, undefined)
-  for (const more of [{}, { 'pyproject.toml': '[tool.ruff]' }, { 'setup.py': '', 'src/__init__.py': '' }])
+  const others: Array<Record<string, string>> = [
+    {},
+    { 'pyproject.toml': '[tool.ruff]' },
+    { 'setup.py': '', 'src/__init__.py': '' }
+  ]
+  for (const more of others)
     t.is((await findProject(projectFolder(t, { ...files, ...more }), ['pytest'])).usesSrc, undefined)
 })
