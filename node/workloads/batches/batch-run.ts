@@ -62,6 +62,10 @@ export class BatchRun implements Workload {
     this.#results = new Results(folder.dir)
   }
 
+  get createdMs(): number | undefined {
+    return this.#state.value.createdMs
+  }
+
   get owner(): string {
     return this.#state.value.owner
   }

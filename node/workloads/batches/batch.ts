@@ -65,6 +65,7 @@ export interface Batch {
 /** The content of `batch.json`. */
 export interface BatchRecord {
   batch: Batch
+  createdMs?: number
   /** The checksum of the key with which it came: '' for programs of this machine. */
   owner: string
   /** The ids that the files with results will have. So a crash while they are put in place leaves no second ones. */

@@ -233,3 +233,21 @@ test('a key sees its own files and batches, its limits count, and its batches an
   for (const folder of [join(dataDir, 'batches'), join(dataDir, 'fine-tuning', 'files')])
     while ((await readdir(folder)).length > 0) await parts.open()
 })
+
+test('batches of one second keep their order after a restart', async (t) => {
+  const { clientOf, services, parts, open, live, node } = await setUp(t, openAiEngine())
+  const client = await clientOf()
+  const ids: string[] = []
+  for (let number = 0; number < 6; number++) ids.unshift((await create(client, [line('a')])).id)
+  node.leave()
+  await parts.close()
+  await services.close()
+  node.start()
+  const next = open()
+  await live(next)
+  const { data } = await (await clientOf(undefined, next)).batches.list()
+  t.deepEqual(
+    data.map(({ id }) => id),
+    ids
+  )
+})

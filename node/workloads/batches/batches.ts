@@ -1,6 +1,7 @@
 /** The batches of this node: files of questions that its services answer while they have nothing else to do. */
 import { join } from 'node:path'
 import { BATCH_FILE_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
+import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import type { Asker } from '../serving/gateway/gateway.ts'
@@ -70,7 +71,14 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
       ...{ failed_at: null, expired_at: null, cancelling_at: null, cancelled_at: null },
       ...{ request_counts: { total: 0, completed: 0, failed: 0 }, usage: NO_USAGE, metadata }
     }
-    const record: BatchRecord = { batch, owner, outputId: newId('file-'), errorId: newId('file-'), keptS }
+    const record: BatchRecord = {
+      batch,
+      owner,
+      outputId: newId('file-'),
+      errorId: newId('file-'),
+      keptS,
+      createdMs: nextCreatedMs()
+    }
     await this.folder(id).save(record)
     await this.reopen(record)
     return batch
@@ -79,8 +87,9 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
   /** The newest first. */
   async list({ owner }: Asker): Promise<Batch[]> {
     await this.open()
-    const own = this.all.filter((run) => run.owner === owner).map(({ batch }) => batch)
-    return own.reverse().sort((a, b) => b.created_at - a.created_at)
+    const own = this.all.filter((run) => run.owner === owner)
+    own.sort((a, b) => createdMsOf(b.createdMs, b.batch) - createdMsOf(a.createdMs, a.batch))
+    return own.map(({ batch }) => batch)
   }
 
   /** @throws RefusedError */

@@ -11,6 +11,7 @@ import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { readJson } from '../../core/text/json.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
+import { createdMsOf, nextCreatedMs } from './creation-order.ts'
 
 const GIB = 1024 * 1024 * 1024
 /** All files of the programs of this machine together, and those of each other key. */
@@ -38,7 +39,6 @@ export interface FileObject {
 interface FileRecord extends FileObject {
   /** The checksum of the key with which it came. Absent for programs of this machine. */
   owner?: string
-  /** Orders the files of one second. Absent in those of 0.3.0. */
   createdMs?: number
 }
 
@@ -60,7 +60,6 @@ export class ClientFiles {
   readonly #maxBytes: number
   readonly #users: UserOf[] = []
   #opening: Promise<void> | undefined
-  #lastCreatedMs = 0
 
   /** @param maxBytes for all files of the programs of this machine */
   constructor(dataDir: string, maxBytes = MAX_OWN_BYTES) {
@@ -116,8 +115,7 @@ export class ClientFiles {
   async #finish(draft: string, id: string, file: NewFile, bytes: number): Promise<FileObject> {
     const { filename, purpose, owner = '', keptS } = file
     const created_at = nowS()
-    const createdMs = Math.max(Date.now(), this.#lastCreatedMs + 1)
-    this.#lastCreatedMs = createdMs
+    const createdMs = nextCreatedMs()
     const record: FileRecord = {
       ...{ id, object: 'file', bytes, created_at, filename, purpose, status: 'processed', createdMs },
       ...(keptS === undefined ? {} : { expires_at: created_at + keptS }),
@@ -131,7 +129,7 @@ export class ClientFiles {
   /** The newest first. @param owner whose files: '' for those of programs of this machine */
   async list(owner = ''): Promise<FileObject[]> {
     const own = (await this.#all()).filter((record) => (record.owner ?? '') === owner)
-    const timeOf = ({ createdMs, created_at }: FileRecord): number => createdMs ?? created_at * 1000
+    const timeOf = (record: FileRecord): number => createdMsOf(record.createdMs, record)
     return own.sort((a, b) => timeOf(b) - timeOf(a) || order(a.id, b.id)).map(shown)
   }
 

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto'
 import { basename, join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
+import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -70,7 +71,15 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
       integrations: [],
       metadata
     }
-    const record: TuningRecord = { job, service: name, suffix, base: baseOf(tuning), checkpoints: [], adapters: {} }
+    const record: TuningRecord = {
+      job,
+      service: name,
+      suffix,
+      base: baseOf(tuning),
+      checkpoints: [],
+      adapters: {},
+      createdMs: nextCreatedMs()
+    }
     await this.folder(job.id).save(record)
     void this.#add(record).log({ message: `Created fine-tuning job: ${job.id}` })
     return job
@@ -79,8 +88,9 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   /** The newest first. */
   async list(): Promise<TuningJob[]> {
     await this.open()
-    const jobs = this.all.map(({ job }) => job)
-    return jobs.reverse().sort((a, b) => b.created_at - a.created_at)
+    const records = this.all.map(({ record }) => record)
+    records.sort((a, b) => createdMsOf(b.createdMs, b.job) - createdMsOf(a.createdMs, a.job))
+    return records.map(({ job }) => job)
   }
 
   /** @throws RefusedError */

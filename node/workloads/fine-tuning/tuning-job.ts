@@ -59,6 +59,7 @@ export interface TuningCheckpoint {
 /** What is kept of a job besides what clients see. */
 export interface TuningRecord {
   job: TuningJob
+  createdMs?: number
   service: string
   suffix: string
   /** The base model, by which an adapter is known to fit. */

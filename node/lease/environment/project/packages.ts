@@ -2,7 +2,7 @@
  * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
  * else people keep there. Providers get one text, as if it was a requirements file.
  */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
@@ -138,7 +138,8 @@ export async function findProject(
   const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
   // What a test runner imports cannot be seen from its command. An image or the program itself may install the project.
   const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage
-  const usesSrc = names.has('src') && (needs.usesSrc || (mayUseSrc && (await hasSrcLayout(dir, names))))
+  const hasSrc = statSync(join(dir, 'src'), { throwIfNoEntry: false })?.isDirectory() === true
+  const usesSrc = hasSrc && (needs.usesSrc || (mayUseSrc && (await hasSrcLayout(dir, names))))
   const isLocked = found.packages?.from.endsWith('.lock') === true
   return {
     ...found,
