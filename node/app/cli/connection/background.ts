@@ -70,12 +70,12 @@ export async function startInBackground(
     env,
     stdio: ['ignore', log.fd, log.fd, 'ipc']
   })
-  await log.close()
+  // The child can end while the log is being closed, so the listeners come first.
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   child.on('message', () => resolve())
   child.on('error', reject)
   child.on('exit', (code, signal) => reject(startError(logFile, earlierBytes, signal ?? code)))
-  await promise
+  await Promise.all([promise, log.close()])
   child.removeAllListeners('exit')
   child.disconnect()
   child.unref()
