@@ -12,6 +12,8 @@ const TAIL_BYTES = 512 * 1024
 
 /** The source chooses the name of an event, such as `job:ended`. */
 const EVENT_NAME = /^[a-z-]+:[a-z-]+$/
+/** There are so many of these that they would crowd out the failure. Refusals, which have a code, stay. */
+const ROUTINE = /^(?:message:(?:sent|received)|journal:written)$/
 const NUMBER_FIELD = /^(?:attempt|epoch|exitCode|ms|[a-z]+(?:Ms|Bytes|Mib))$/
 const WORD_FIELDS = ['cause', 'code', 'phase']
 const WORDS = new Set<unknown>([EndCause, RefusalCode, JobPhase, LeasePhase].flatMap((words) => Object.values(words)))
@@ -34,7 +36,7 @@ export async function recentEvents(file: string): Promise<Array<Record<string, u
   const lines = [...(await lastLines(`${file}.1`)), ...(await lastLines(file))]
   const events = lines
     .map((line) => fieldsIn(line) ?? {})
-    .filter(({ event }) => EVENT_NAME.test(textIn(event)))
+    .filter(({ event, code }) => EVENT_NAME.test(textIn(event)) && (code !== undefined || !ROUTINE.test(textIn(event))))
     .slice(-MAX_EVENTS)
   const [jobs, peers] = [new Map<unknown, number>(), new Map([[events.at(-1)?.['node'], 0]])]
   return events.map(({ t, event, job, peer, ...fields }) => {
