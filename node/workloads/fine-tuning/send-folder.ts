@@ -35,7 +35,7 @@ export async function sendFolder(
     const ended = endOf(connection)
     ended.catch(() => {})
     addAbortSignal(AbortSignal.any([left, silent.signal]), connection)
-    const argv = ['python', '-I', '-S', PROGRAM, 'receive', Inside.ray, name]
+    const argv = ['python', '-I', PROGRAM, 'receive', Inside.ray, name]
     connection.write(frame(Sent.start, JSON.stringify({ argv, variables: {} })))
     const sent = pipeline(
       framesOf(dir, () => void timer.refresh()),

@@ -45,7 +45,7 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
     const { socket } = await attach(api, job, { program: 'shell', ...rankQuery(flags.rank) })
     current.socket = socket
     if (signal.aborted) leave()
-    return runRemotely(socket, ['python', '-I', '-S', PROGRAM, ...argv])
+    return runRemotely(socket, ['python', '-I', PROGRAM, ...argv])
   }
   const start: StartSending = async (...position) => {
     const send = async (): Promise<RemoteProgram> => await run('send', places.remote, ...position)
