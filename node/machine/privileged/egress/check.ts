@@ -23,7 +23,7 @@ export interface EgressProblem {
 /** Reads the rules each time, and probes only if they have changed: new interfaces disturb the programs of a desktop. */
 export class EgressCheck {
   readonly #queue = new Queue()
-  #last: { state: string; validUntil: number; problem: EgressProblem | undefined } | undefined
+  #last: { state: string; at: number; problem: EgressProblem | undefined } | undefined
 
   /** Undefined if jobs reach the internet. Never rejects. */
   async problem(): Promise<EgressProblem | undefined> {
@@ -53,14 +53,14 @@ export class EgressCheck {
       }
     // The routes to jobs' own links come and go with the jobs.
     const state = JSON.stringify([found.wan, firewall])
-    if (this.#last?.state === state && performance.now() < this.#last.validUntil) return this.#last.problem
+    if (this.#last?.state === state && performance.now() - this.#last.at < VALID_MS) return this.#last.problem
     await Promise.all([checkEgress(found), sweepProbes(ruleset)])
-    const dropped = mayDrop(firewall) ? await droppedTraffic(found) : []
+    const first = mayDrop(firewall) ? await droppedTraffic(found) : []
+    // A busy machine can lose a packet too, so only what is dropped twice counts.
+    const dropped = first.length === 0 ? [] : (await droppedTraffic(found)).filter((kind) => first.includes(kind))
     const cause = `this host's firewall blocks jobs: it drops ${new Intl.ListFormat('en').format(dropped.map((kind) => WORDS[kind]))}`
     const problem = dropped.length === 0 ? undefined : { cause, fix: allowCommands(firewall, dropped).join(' && ') }
-    // A busy machine or a second probe can lose a packet too, so a drop holds only once it was seen twice.
-    const isSure = problem === undefined || (this.#last?.state === state && this.#last.problem?.cause === problem.cause)
-    this.#last = { state, validUntil: isSure ? performance.now() + VALID_MS : 0, problem }
+    this.#last = { state, at: performance.now(), problem }
     return problem
   }
 }
