@@ -44,7 +44,7 @@ real(`${NEEDS} a program gets its environment, which is in no command line and i
   t.true(holders.every((pid) => !/^Uid:\t0\t/m.test(readProc(pid, 'status'))))
   child.stdin.end('\n')
   t.is((await child.exited).code, 0)
-  await t.throwsAsync(sandboxes.sh(name, 'true', { env: { 'A;B': '1' } }), { code: 'bad-argument' })
+  await t.throwsAsync(sandboxes.sh(name, 'true', { env: { 'A=B': '1' } }), { code: 'bad-argument' })
   await t.throwsAsync(sandboxes.sh(name, 'true', { cwd: '/no/such' }), { code: 'sandbox-failed' })
   await destroy()
 })
