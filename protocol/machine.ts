@@ -78,7 +78,33 @@ export interface JobSpec {
   prefer?: Preference
   /** When the job should be done (wall clock). Default: no such time. */
   doneBy?: number
+  /** Only providers that meet all of these rules learn of the job. Default: anyone who is not banned. */
+  only?: AudienceRule[]
 }
+
+/** Allows the providers that any of its fields names. */
+export interface AudienceRule {
+  /** Where the rule comes from, for people: `--only anna`. */
+  label: string
+  /** `friends` includes `mine`. */
+  group?: 'mine' | 'friends'
+  /** Friends, as `Contacts.friends` names them. */
+  names: string[]
+  peers: PeerId[]
+}
+
+/** What this peer's owner has said about other peers. Nothing in it is a peer's own claim. */
+export interface Contacts {
+  /** This peer and its owner's other machines. */
+  mine: readonly PeerId[]
+  /** The name of the friend who owns each machine. */
+  friends: Readonly<Record<PeerId, string>>
+  banned: readonly PeerId[]
+  /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
+  confinedTo?: PeerId
+}
+
+export type Relation = 'mine' | 'friend' | 'stranger'
 
 /** What a job asks for, with the packages that it brings. */
 export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason'>
@@ -202,6 +228,8 @@ export type Report =
   | { type: 'woke' }
   /** This peer's messages are missing, but it or its host still answers. Repeated every second while that lasts. */
   | { type: 'peerSlow'; peer: PeerId }
+  /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
+  | { type: 'contacts'; contacts: Contacts }
   /** Providers that failed earlier jobs of this peer. It asks them last. */
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */

@@ -78,6 +78,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
 const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'networkSize',
   'woke',
+  'contacts',
   'pastFailures',
   'pastRuns',
   'candidates',

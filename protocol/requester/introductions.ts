@@ -39,7 +39,7 @@ export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[])
   const closed = busy.filter((peer) => room(peer) < neededMs && !given.some(({ body }) => body.at === peer))
   if (closed.length === 0) return
   const creditors = Object.keys(standing.accounts)
-    .filter((peer) => room(peer) >= neededMs)
+    .filter((peer) => room(peer) >= neededMs && turn.allows(job, peer))
     .toSorted((a, b) => room(b) - room(a))
     .slice(0, CHOSEN_FROM)
   if (creditors.length === 0) return

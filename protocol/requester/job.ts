@@ -1,7 +1,7 @@
 /** A job as its requester stores it. */
 import type { Funnel } from '../market/funnel.ts'
 import type { RunTime } from '../market/run-time.ts'
-import type { JobSpec } from '../machine.ts'
+import type { JobSpec, Relation } from '../machine.ts'
 import type {
   Commit,
   Digest,
@@ -31,6 +31,8 @@ export interface PlanRow {
   name: string
   region: string
   role: 'member' | 'spare' | 'reserve'
+  /** Whose machine it was when the plan was made. Absent in jobs of older versions. */
+  relation?: Relation
   units: UnitId[]
   model: string
   priceMicroPerGpuHour: number

@@ -6,6 +6,7 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { mismatchText } from '../fit/nvidia.ts'
 import { bidMismatch, type ReceivedBid } from '../market/bid.ts'
 import type { JobId, LeaseGrant, Outcome, PeerId, Refusal, Requirements, Signed } from '../messages/messages.ts'
+import { NO_CONTACTS } from './audience.ts'
 import type { Job } from './job.ts'
 import type { Introducing } from './introductions.ts'
 import type { MemberPace } from './pace.ts'
@@ -119,6 +120,7 @@ export function initialRequester() {
     /** This peer's addresses, and whether its own provider may be asked too. */
     addrs: [] as readonly string[],
     offering: false,
+    contacts: NO_CONTACTS,
     /** The approximate number of nodes in the network. 0: not known. */
     networkNodes: 0,
     /** Providers that failed earlier jobs. */

@@ -4,6 +4,7 @@ import type { Effect, Moment, SwarmEvent } from '../machine.ts'
 import type { JobId, Message, PeerId } from '../messages/messages.ts'
 import { backoffMs } from '../market/backoff.ts'
 import { applyRequester } from './apply.ts'
+import { audienceOf, isInAudience } from './audience.ts'
 import type { Ledger } from '../reputation/ledger.ts'
 import type { RequesterContext } from './options.ts'
 import type { Job } from './job.ts'
@@ -34,6 +35,16 @@ export class Turn {
     const job = this.state.jobs[id]
     if (job === undefined) throw new Error(`no job ${id} in this turn`)
     return job
+  }
+
+  /** The only providers that may learn of the job. Undefined if it may be offered to the whole network. */
+  audience(job: Job): PeerId[] | undefined {
+    return audienceOf(this.state.contacts, job.spec.only)
+  }
+
+  /** Whether the job may go to this provider. */
+  allows(job: Job, peer: PeerId): boolean {
+    return isInAudience(this.state.contacts, job.spec.only, peer)
   }
 
   live(id: JobId): JobLive {

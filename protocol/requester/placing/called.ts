@@ -12,7 +12,7 @@ import type { Turn } from '../turn.ts'
 /** Offers the job again to the provider that calls, or says that it needs none any more, so that the next one is called. */
 export function onFree(turn: Turn, { from, body }: MessageOf<'free'>): void {
   const job = turn.state.jobs[body.job]
-  if (job !== undefined && !job.stopAsked && !isRuledOut(job, from)) {
+  if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && turn.allows(job, from)) {
     // A call that comes again finds a later attempt. So does one that crossed another call; then all are asked in a moment.
     if (job.state === JobState.waiting) return job.attempt === body.attempt ? offerAgain(turn, job, from) : undefined
     if (job.state === JobState.offered) return askAgain(turn, job, from)

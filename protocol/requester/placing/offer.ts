@@ -18,6 +18,7 @@ import type { Bid, JobId, PeerId, Refusal, Signed } from '../../messages/message
 import { EndCause } from '../../messages/messages.ts'
 import { hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
+import { describeAudience } from '../audience.ts'
 import type { Job } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { offerOf } from '../job-offer.ts'
@@ -50,6 +51,8 @@ export function openOffer(turn: Turn, id: JobId): void {
   const early = Object.values(turn.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
   turn.record({ type: 'requester/offered', job: id, attempt })
   const job = turn.job(id)
+  const audience = turn.audience(job)
+  if (audience !== undefined) return offerPrivately(turn, job, audience)
   const needs = job.spec.needs
   const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
   const oneIn = oneInFor(needs.nodes, turn.state.networkNodes)
@@ -63,6 +66,15 @@ export function openOffer(turn: Turn, id: JobId): void {
   const known = new Set(turn.state.offering ? [turn.context.self, ...wanted] : wanted)
   if (known.size > 0) ask(turn, job, [...known])
   turn.scheduleRepeat(id)
+}
+
+/** Asks the allowed providers directly. Gossip and a DHT lookup would show the job's requirements to others. */
+function offerPrivately(turn: Turn, job: Job, audience: PeerId[]): void {
+  const peers = audience.filter((peer) => !isRuledOut(job, peer) && (peer !== turn.context.self || turn.state.offering))
+  turn.emit(job, 'job:offered', { topics: [], oneIn: 0 })
+  ask(turn, job, peers, { lookupDone: true, publishedMonoMs: turn.at.monoMs })
+  turn.timer(GOSSIP_GRACE_MS, job.job, 'window')
+  turn.scheduleRepeat(job.job)
 }
 
 /**
@@ -90,7 +102,7 @@ export function onCandidates(turn: Turn, report: Extract<Report, { type: 'candid
 /** A peer has one bid for each attempt. A later one replaces it. */
 export function onBid(turn: Turn, message: Signed<Bid>): void {
   const job = offeredJob(turn, message.body.job, message.body.attempt)
-  if (job === undefined) return
+  if (job === undefined || !turn.allows(job, message.from)) return
   const received: ReceivedBid = { peer: message.from, bid: message.body, atMonoMs: turn.at.monoMs }
   const before = feasibleBids(turn, job).length
   turn.note(job.job, 'bids', message.from, received)
@@ -125,7 +137,7 @@ export function onOfferUnreachable(turn: Turn, job: Job, peer: PeerId): void {
 /** Sends the offer again to candidates that have not answered. */
 export function repeatOffer(turn: Turn, job: Job): void {
   const live = turn.live(job.job)
-  for (const peer of live.asked.filter(isAwaited(live))) turn.send(peer, offerOf(turn, job))
+  for (const peer of live.asked.filter(isAwaited(live))) if (turn.allows(job, peer)) turn.send(peer, offerOf(turn, job))
   turn.scheduleRepeat(job.job)
 }
 
@@ -154,7 +166,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
-  const busy = busyRefusals(turn, id).filter(([peer]) => !isRuledOut(job, peer))
+  const busy = busyRefusals(turn, id).filter(([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer))
   const leftMs = waitLeftMs(turn, job)
   const restarts = restartsOf(job)
   if (turn.live(id).calledBy !== undefined)
@@ -179,7 +191,10 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
-  const none = outcomeOf(EndCause.noProvider, `${fewestNodes(job)} needed: ${describeFunnel(funnel)}`)
+  const none = outcomeOf(
+    EndCause.noProvider,
+    `${fewestNodes(job)} needed: ${describeFunnel(funnel)}${whyFewer(turn, job)}`
+  )
   // A busy provider fits the job as it is.
   if (busy.length === 0 && relax(turn, id, job.lastFailure?.detail ?? none.detail))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: 1, funnel })
@@ -196,6 +211,13 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
   }
   if (restarts > 0) return retryAttempt(turn, id, { failure: none, counted: true, funnel })
   endJob(turn, id, job.lastFailure ?? none, { funnel })
+}
+
+/** Why some providers were not asked, as the end of a sentence. */
+function whyFewer({ state: { contacts } }: Turn, job: Job): string {
+  const rules = describeAudience(contacts, job.spec.only)
+  if (rules !== '') return `; the job is restricted by ${rules}`
+  return contacts.banned.length === 0 ? '' : '; providers that you have banned were not asked'
 }
 
 /** Whether the providers of a job that had run and was lost may still come back: then finding none is no failure. */
@@ -223,9 +245,11 @@ function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
   return ranked.slice(0, nodes).some(({ peer }) => hasFailed(job, peer))
 }
 
-/** Bids of this attempt that fit the job, from any peer. */
+/** Bids of this attempt that fit the job, from providers that it may go to. */
 export function feasibleBids(turn: Turn, job: Job): ReceivedBid[] {
-  return Object.values(turn.live(job.job).bids).filter((row) => bidFault(job.spec.needs, row.bid) === undefined)
+  return Object.values(turn.live(job.job).bids).filter(
+    (row) => bidFault(job.spec.needs, row.bid) === undefined && turn.allows(job, row.peer)
+  )
 }
 
 /** The fields of a `job:refused` event. */
@@ -266,8 +290,9 @@ function isAwaited(live: JobLive): (peer: PeerId) => boolean {
   return (peer) => silent(peer) && !live.unreachable.includes(peer)
 }
 
-/** Sends the offer to these peers, except to those that have already bid after hearing it by gossip. */
-export function ask(turn: Turn, job: Job, peers: PeerId[], found: Partial<JobLive> = {}): void {
+/** Sends the offer to those of these peers that are allowed, unless they have already bid after hearing it by gossip. */
+export function ask(turn: Turn, job: Job, wanted: PeerId[], found: Partial<JobLive> = {}): void {
+  const peers = wanted.filter((peer) => turn.allows(job, peer))
   const { asked, bids } = turn.live(job.job)
   turn.updateLive(job.job, { ...found, asked: [...new Set([...asked, ...peers])] })
   for (const peer of peers) {

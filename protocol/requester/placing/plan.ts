@@ -12,6 +12,7 @@ import { EndCause, type JobId, type PeerId, type Requirements } from '../../mess
 import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
 import { apartIn, hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
+import { NO_CONTACTS, relationOf } from '../audience.ts'
 import { sendAwards } from './award.ts'
 import type { Job, PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -118,9 +119,15 @@ export function choosePlan(
   { ranked, nodes }: { ranked: RankedBid[]; nodes: number },
   funnel: Funnel
 ): void {
+  const { contacts, pastFailures } = turn.state
   const plan = planRows(ranked, nodes, turn.job(id).spec.needs).map((row) => {
-    const agoMs = failedAgoMs(turn.state.pastFailures, row.peer, turn.at.wallMs)
-    return agoMs === undefined ? row : { ...row, failedAgoMs: agoMs }
+    const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
+    return {
+      ...row,
+      ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
+      // Simulated peers without contacts keep their traces.
+      ...(contacts === NO_CONTACTS ? {} : { relation: relationOf(contacts, row.peer) })
+    }
   })
   turn.record({ type: 'requester/planned', job: id, attempt, plan, funnel, nodes })
   const job = turn.job(id)

@@ -48,6 +48,8 @@ export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   const slow = slowMemberOf(turn, job, gang)
   if (slow === undefined || !mayReplace(turn, job, slow.peer)) return
   turn.updateLive(job.job, { askedQuickerMonoMs: monoMs })
+  const audience = turn.audience(job)
+  if (audience !== undefined) return askOthers(turn, job, gang, audience)
   const { needs } = job.spec
   const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
   turn.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
@@ -60,8 +62,17 @@ export function onOthers(turn: Turn, { job: id, attempt, peers }: Extract<Report
   if (job?.state !== JobState.running || gang === undefined || job.attempt !== attempt) return
   // The lookup of a job that began quickly may end only now.
   if (!hasJustAsked(turn, job)) return
-  for (const { peer } of peers)
-    if (mayJoin(job, gang, peer)) turn.send(peer, offerOf(turn, { ...job, attempt: attempt + 1 }))
+  askOthers(
+    turn,
+    job,
+    gang,
+    peers.map(({ peer }) => peer)
+  )
+}
+
+function askOthers(turn: Turn, job: Job, gang: Gang, peers: readonly PeerId[]): void {
+  for (const peer of peers)
+    if (mayJoin(turn, job, gang, peer)) turn.send(peer, offerOf(turn, { ...job, attempt: job.attempt + 1 }))
 }
 
 /** Another provider is free. If the program will be done sooner with it, it takes the place of the slow member. */
@@ -69,7 +80,7 @@ export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>)
   const job = turn.state.jobs[bid.job]
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || bid.attempt !== job.attempt + 1) return
-  if (!hasJustAsked(turn, job) || !mayJoin(job, gang, peer) || bidFault(job.spec.needs, bid) !== undefined) return
+  if (!hasJustAsked(turn, job) || !mayJoin(turn, job, gang, peer) || bidFault(job.spec.needs, bid) !== undefined) return
   const received: ReceivedBid = { peer, bid, atMonoMs: turn.at.monoMs }
   const newcomerMs = expectedComputeMs(turn, job, received)
   const slow = slowMemberOf(turn, job, gang, newcomerMs)
@@ -107,8 +118,8 @@ function mayReplace(turn: Turn, job: Job, peer: PeerId): boolean {
   return replaced.length < MOST_REPLACED && !replaced.includes(peer)
 }
 
-function mayJoin(job: Job, gang: Gang, peer: PeerId): boolean {
-  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && !hasFailed(job, peer)
+function mayJoin(turn: Turn, job: Job, gang: Gang, peer: PeerId): boolean {
+  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && !hasFailed(job, peer) && turn.allows(job, peer)
 }
 
 /** How long a bidder will probably compute for a step: as long as the members do, by what is known of all their speeds. */

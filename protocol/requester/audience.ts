@@ -1,0 +1,33 @@
+/** Which providers may see a job (README, section 5.3). */
+import type { AudienceRule, Contacts, Relation } from '../machine.ts'
+import type { PeerId } from '../messages/messages.ts'
+
+export const NO_CONTACTS: Contacts = Object.freeze({ mine: [], friends: {}, banned: [] })
+
+export function relationOf({ mine, friends }: Contacts, peer: PeerId): Relation {
+  if (mine.includes(peer)) return 'mine'
+  return Object.hasOwn(friends, peer) ? 'friend' : 'stranger'
+}
+
+/** The providers that all rules allow, without banned ones. Undefined if the job may be offered to the whole network. */
+export function audienceOf(contacts: Contacts, rules: readonly AudienceRule[] = []): PeerId[] | undefined {
+  const lists = rules.map((rule) => peersOf(contacts, rule))
+  if (contacts.confinedTo !== undefined) lists.push(new Set([contacts.confinedTo]))
+  const [first] = lists
+  return first && [...first].filter((peer) => lists.every((list) => list.has(peer)) && !contacts.banned.includes(peer))
+}
+
+export function isInAudience(contacts: Contacts, rules: readonly AudienceRule[] | undefined, peer: PeerId): boolean {
+  return audienceOf(contacts, rules)?.includes(peer) ?? !contacts.banned.includes(peer)
+}
+
+function peersOf({ mine, friends }: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
+  const named = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
+  return new Set([...(group === undefined ? [] : mine), ...named.map(([peer]) => peer), ...peers])
+}
+
+/** What restricts a job, for people: `--only friends and dataset patients (only mine)`. Empty if nothing does. */
+export function describeAudience({ confinedTo }: Contacts, rules: readonly AudienceRule[] = []): string {
+  const unconfirmed = confinedTo === undefined ? [] : ['unconfirmed friends and bans (run `swarm friend confirm`)']
+  return [...rules.map(({ label }) => label), ...unconfirmed].join(' and ')
+}
