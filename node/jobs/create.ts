@@ -94,7 +94,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.defer(() => projects.stop())
   cleanup.defer(made.events.subscribe((event) => projects.onEvent(event)))
   const people = new PeopleNode({
-    ...{ people: known, guests, hosts: () => projects.machines },
+    ...{ people: known, config: made.config, guests, hosts: () => projects.machines },
     network: made.config.network,
     secret: made.closedNetwork?.secret,
     name: () => stateOf().provider.live.settings?.name ?? made.config.name,
@@ -147,6 +147,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
+  report({ type: 'contacts', contacts: people.contacts })
   promises.reportBroken()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))

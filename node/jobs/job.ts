@@ -13,8 +13,9 @@ import type {
   UnitOffer,
   UsageReceipt
 } from '../../protocol/messages/messages.ts'
-import type { JobTimes } from '../../protocol/machine.ts'
+import type { JobTimes, Relation } from '../../protocol/machine.ts'
 import type { RunTime } from '../../protocol/market/run-time.ts'
+import type { DatasetUse } from '../files/data/dataset-use.ts'
 import type { JobDataView } from '../files/data/progress.ts'
 import type { LogPart } from '../files/transfer/job-files.ts'
 import type { LogEvent } from '../core/events/events.ts'
@@ -61,6 +62,8 @@ export interface JobSubmission extends PartOf<'job'> {
    * if the user named one. With `isResult`, a map has written the folder, so no file of it is left out. Default: none.
    */
   data?: Array<{ name: string; path?: string | undefined; hub?: string | undefined; isResult?: boolean }>
+  /** The named datasets whose content it carries or derives from. Their rules restrict it. */
+  datasets?: DatasetUse[] | undefined
   /** Names or ids of jobs that have to end well before. The submission waits for them. Default: none */
   after?: string[] | undefined
   times?: JobTimes
@@ -177,6 +180,8 @@ export interface JobMember {
   name: string
   index: number
   region: string
+  /** Whose machine it was when it was chosen. Absent in jobs of older versions. */
+  relation?: Relation
   roles: Array<'head' | 'driver'>
   units: UnitOffer[]
   priceMicroPerGpuHour: number
@@ -227,6 +232,10 @@ export interface JobView {
   apt?: string
   /** Set if no provider could run the Python version of its project, such as `python 3.11 instead of 3.12`. */
   pythonChange?: string
+  /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
+  restrictedBy?: string[]
+  /** Names of the providers that still run it, although a later ban or change of friends excludes them. */
+  noLongerAllowed?: string[]
   output: string
   /** The planned, granted or leased providers, whichever is the latest. */
   members: JobMember[]

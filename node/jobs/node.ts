@@ -316,7 +316,21 @@ export interface SwarmNode {
   /** Friends and bans. */
   /** What the keepers of this node's network have signed. */
   readonly keepers: Pick<Maintainers, 'pack' | 'publish'>
-  readonly people: Pick<PeopleNode, 'view' | 'invite' | 'join' | 'removeFriend' | 'ban' | 'unban'>
+  readonly people: Pick<
+    PeopleNode,
+    | 'view'
+    | 'invite'
+    | 'join'
+    | 'removeFriend'
+    | 'ban'
+    | 'unban'
+    | 'own'
+    | 'setOwn'
+    | 'only'
+    | 'checkRule'
+    | 'relationOf'
+    | 'contacts'
+  >
   /** Keys with which fresh machines, such as those of a CI, use the machines of friends. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
 

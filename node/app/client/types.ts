@@ -30,6 +30,8 @@ export interface JobFields {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
+  only?: string | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -123,6 +125,8 @@ export interface TrialJob {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
+  only?: string | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -206,6 +210,8 @@ export interface ReplicaJob {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
+  only?: string | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -263,6 +269,7 @@ export interface ReplicaJob {
 
 /** The settings shared by the jobs of a map, a study or a service, in the form that the node accepts. */
 export interface ProgramJob {
+  only?: string | undefined
   image?: string | undefined
   apt?: string | undefined
   prefer?: 'fast' | 'cheap' | undefined
@@ -386,6 +393,8 @@ export interface JobState {
   apt?: string | undefined
   pythonChange?: string | undefined
   preparing?: string | undefined
+  restrictedBy?: Array<string> | undefined
+  noLongerAllowed?: Array<string> | undefined
   members: Array<{
     peer: string
     name: string
@@ -393,6 +402,7 @@ export interface JobState {
     index: number
     priceMicroPerGpuHour: number
     epoch: number
+    relation?: 'mine' | 'friend' | 'stranger' | undefined
     roles: Array<'head' | 'driver'>
     units: Array<Unit>
     lost?:
@@ -1421,6 +1431,7 @@ export interface Operations {
   /** Pack, journal and offer a job */
   'POST /v1/jobs': {
     body: {
+      only?: string | undefined
       image?: string | undefined
       apt?: string | undefined
       prefer?: 'fast' | 'cheap' | undefined
@@ -2165,6 +2176,7 @@ export interface Operations {
         name: string
         after?: Array<string> | undefined
         job: {
+          only?: string | undefined
           image?: string | undefined
           apt?: string | undefined
           prefer?: 'fast' | 'cheap' | undefined
@@ -2785,6 +2797,50 @@ export interface Operations {
         untold?: Array<string> | undefined
       }
       untold: Array<string>
+    }
+  }
+  /** The other machines that you have marked as your own */
+  'GET /v1/people/own': {
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** Mark a peer ID or a friend's current machines as your own */
+  'PUT /v1/people/own/:who': {
+    params: { who: string }
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** Stop counting a machine as your own */
+  'DELETE /v1/people/own/:who': {
+    params: { who: string }
+    answer: {
+      machines: Array<{
+        peer: string
+        friend?: string | undefined
+      }>
+    }
+  }
+  /** The providers that may see jobs without an `only` field */
+  'GET /v1/privacy': {
+    answer: {
+      only: string
+    }
+  }
+  /** Change and save the setting `only`; it applies to new jobs */
+  'PUT /v1/privacy': {
+    body: {
+      only: string
+    }
+    answer: {
+      only: string
     }
   }
   /** Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs */

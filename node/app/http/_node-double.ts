@@ -257,6 +257,12 @@ export function createNodeDouble(): NodeDouble {
       get view() {
         return node.state.people
       },
+      own: [],
+      setOwn: () => {},
+      only: '',
+      checkRule: () => {},
+      relationOf: () => 'stranger',
+      contacts: { mine: [], friends: {}, banned: [] },
       invite: () => 'swarm-friend-3mJr7AoUXx2Wqd',
       join: async (_text, name = 'anna') => ({ name, machines: [], sinceAt: 1 }),
       removeFriend: (name) => ({ name, machines: [], sinceAt: 1 }),

@@ -14,6 +14,7 @@ import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
 import { nodeRoutes } from './routes/node.ts'
 import { peopleRoutes } from './routes/people.ts'
+import { privacyRoutes } from './routes/privacy.ts'
 import { providerRoutes } from './routes/provider.ts'
 import { receiptRoutes } from './routes/receipts.ts'
 import { runRoutes } from './routes/run.ts'
@@ -41,6 +42,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
+    .route('/v1/privacy', privacyRoutes(context))
     .route('/v1/run', runRoutes(context))
     .route('/v1/jobs', jobRoutes(context))
     .route('/v1/jobs', jobFileRoutes(context))

@@ -248,6 +248,11 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     201
   ],
   'DELETE /v1/people/projects/:who': ["Revoke a project's key", people.ProjectRemovedSchema],
+  'GET /v1/people/own': ['The other machines that you have marked as your own', people.OwnMachinesSchema],
+  'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
+  'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
+  'GET /v1/privacy': ['The providers that may see jobs without an `only` field', people.PrivacySchema],
+  'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
   'POST /v1/people/bans': [
     'Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs',
     people.BannedSchema,

@@ -12,6 +12,7 @@ import { IMAGES, parseImages } from '../offering/images.ts'
 import { parsePowerLimits, POWER_LIMITS } from '../offering/power-limit.ts'
 import { expandPath } from './paths.ts'
 import { readProjectKey } from './project-key.ts'
+import { ONLY, ONLY_PATTERN } from '../text/only.ts'
 import { pastedToken } from '../text/pasted.ts'
 
 /** One type of value. */
@@ -35,6 +36,8 @@ const MAX_DURATION_MS = 365 * DAY_MS
 export function text(pattern: RegExp, accepted: string, placeholder: string): Kind<string> {
   return { schema: z.string().trim().regex(pattern), accepted, placeholder, write: String }
 }
+
+export const only: Kind<string> = text(new RegExp(`^$|${ONLY_PATTERN.source}`), ONLY, 'WHO')
 
 export const projectKey: Kind<string> = {
   schema: z

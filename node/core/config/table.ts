@@ -99,6 +99,13 @@ const node = {
     description:
       "Where to send notifications when one of this node's jobs finishes or this machine stops being offered: desktop, a webhook URL, or a program"
   }),
+  only: setting<string>({
+    kind: kinds.only,
+    default: '',
+    defaultText: 'anyone',
+    description:
+      "Providers that may see this node's jobs, unless a job has its own --only: mine, friends, friends' names, or anyone"
+  }),
   webOrigins: setting<string[]>({
     kind: kinds.webOrigins,
     default: [],

@@ -7,6 +7,7 @@ import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
+import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isPlace } from '../../files/data/address.ts'
 
 /** What a value looks like. */
@@ -179,6 +180,8 @@ export const jobName: Kind<string, string> = {
 
 /** The name of a study, a service or a data set. Names of these stand in addresses, or are folders in a sandbox. */
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
+
+export const only: Kind<string, string> = text(ONLY_PATTERN, ONLY, 'WHO')
 
 export const region = text(
   /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/,

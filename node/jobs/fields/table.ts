@@ -118,6 +118,11 @@ export const MACHINE_FIELDS = {
 
 /** What the program finds there. `swarm serve` has these flags too. */
 export const PROGRAM_FIELDS = {
+  only: field(
+    kinds.only,
+    "providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone)",
+    { topic: 'selection', to: 'job.only', page: 'privacy.md' }
+  ),
   egress: field(
     kinds.words({ none: '', internet: 'internet' }),
     'outbound network access for the program: none or internet (default: none)',

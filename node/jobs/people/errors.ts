@@ -4,6 +4,7 @@ export const PeopleErrorCode = {
   unknown: 'ERR_PERSON_UNKNOWN',
   own: 'ERR_PERSON_OWN',
   banned: 'ERR_PERSON_BANNED',
+  badRule: 'ERR_ONLY',
   tooMany: 'ERR_PERSON_TOO_MANY',
   unsaved: 'ERR_PEOPLE_UNSAVED',
   damaged: 'ERR_PEOPLE_DAMAGED',

@@ -1,11 +1,18 @@
 /** Friends and bans as the API sees them: invites people, accepts invitations, and tells the node's other parts. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { Contacts, Relation } from '../../../protocol/machine.ts'
+import { relationOf } from '../../../protocol/requester/audience.ts'
+import type { Config } from '../../core/config/index.ts'
+import { isOwnerOnly } from '../../core/disk/recoveries.ts'
+import { ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
+import { checkRule, nameKey } from './audience-rules.ts'
+import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type FriendInvitation, readFriendText, writeFriendText } from './friend-text.ts'
 import { oneLine, readOneLine } from './one-line.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
@@ -16,6 +23,7 @@ const MEET_MS = 20_000
 
 export interface PeopleNodeOptions {
   people: People
+  config: Pick<Config, 'dataDir' | 'only'>
   network: string
   /** Of a closed network. */
   secret?: Uint8Array | undefined
@@ -45,9 +53,12 @@ interface Greeting {
 
 export class PeopleNode {
   readonly #options: PeopleNodeOptions
+  /** The rule for jobs without `--only`. Empty until the owner has chosen one. */
+  only: string
 
   constructor(options: PeopleNodeOptions) {
     this.#options = options
+    this.only = options.config.only
   }
 
   /** Notes where friends are reached now. Who came by himself did so from a port that takes no calls. */
@@ -98,11 +109,12 @@ export class PeopleNode {
 
   /** Nobody may take the place of another by calling himself the same, nor be banned for that. */
   #freeName(called: string): string {
-    const taken = new Set([...this.view.friends, ...this.view.bans].map(({ name }) => name.toLowerCase()))
+    const { friends, bans, invitations } = this.view
+    const taken = new Set([...ONLY_KEYWORDS, ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))])
     const wish = FRIEND_NAME.test(called) ? called : 'friend'
     for (let number = 2; ; number++) {
-      const name = taken.has(wish.toLowerCase()) ? `${wish.slice(0, MAX_NAME_CHARS - 5)}-${number}` : wish
-      if (!taken.has(name.toLowerCase())) return name
+      const name = taken.has(nameKey(wish)) ? `${wish.slice(0, MAX_NAME_CHARS - 5)}-${number}` : wish
+      if (!taken.has(nameKey(name))) return name
     }
   }
 
@@ -153,6 +165,43 @@ export class PeopleNode {
     return this.#options.people.unban(who)
   }
 
+  /** The other machines that the owner has marked as her own. */
+  get own(): Array<{ peer: PeerId; friend?: string }> {
+    return this.#options.people.own.map((peer) => ({ peer, ...this.friendWith(peer) }))
+  }
+
+  setOwn(who: string, isOwn: boolean): void {
+    const { people, p2p } = this.#options
+    if (who === p2p.self)
+      throw new PeopleError(PeopleErrorCode.own, 'this node is always yours; use the peer ID of another machine')
+    if (isOwn) people.addOwn(who)
+    else people.removeOwn(who)
+  }
+
+  /** What decides where this node's jobs may go. The machines that host its project count as friends. */
+  get contacts(): Contacts {
+    const { people, p2p, hosts, config } = this.#options
+    return {
+      mine: [p2p.self, ...people.own],
+      friends: Object.fromEntries([...hosts(), ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])),
+      banned: this.banned,
+      ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
+    }
+  }
+
+  relationOf(peer: PeerId): Relation {
+    return relationOf(this.contacts, peer)
+  }
+
+  /** Checks the text of an `--only`. @throws PeopleError badRule */
+  checkRule(text: string): void {
+    checkRule(text, this.contacts)
+  }
+
+  #machines(): Array<{ peer: PeerId; name: string }> {
+    return this.view.friends.flatMap(({ name, machines }) => machines.map(({ peer }) => ({ peer, name })))
+  }
+
   /** The friend who has this machine, as a field that is absent for strangers. */
   friendWith(peer: PeerId): { friend?: string } {
     const { people, guests, p2p } = this.#options
@@ -167,8 +216,7 @@ export class PeopleNode {
     const hosts = this.#options.hosts()
     const connected = new Set(this.#options.p2p.peers().flatMap((view) => (view.connected ? view.peer : [])))
     for (const peer of this.banned) connected.delete(peer)
-    const all = this.view.friends.flatMap(({ name, machines }) => machines.map(({ peer }) => ({ peer, name })))
-    return [...all, ...hosts].filter(({ peer }) => connected.has(peer))
+    return [...this.#machines(), ...hosts].filter(({ peer }) => connected.has(peer))
   }
 
   /** Machines whose jobs may run here because their owner is a friend. */

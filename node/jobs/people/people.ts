@@ -49,6 +49,8 @@ interface Stored {
   friends: Friend[]
   bans: Ban[]
   invitations: StoredInvitation[]
+  /** The machines that the owner has marked as her own. Absent in files of older versions. */
+  own?: PeerId[]
 }
 
 export interface PeopleView {
@@ -107,6 +109,32 @@ export class People {
     return [...new Set(this.#stored.bans.flatMap(({ peers }) => peers))]
   }
 
+  get own(): PeerId[] {
+    return this.#stored.own ?? []
+  }
+
+  /** Marks a peer ID, or the machines that a friend's name has now, as the owner's. @throws PeopleError unknown, banned */
+  addOwn(who: string): void {
+    const peers = this.#machinesOf(who)
+    for (const peer of peers) this.checkNotBanned(peer)
+    this.#save({ ...this.#stored, own: [...new Set([...this.own, ...peers])] })
+  }
+
+  /** @throws PeopleError unknown */
+  removeOwn(who: string): void {
+    const peers = this.#machinesOf(who)
+    const own = this.own.filter((peer) => !peers.includes(peer))
+    if (own.length === this.own.length)
+      throw new PeopleError(PeopleErrorCode.unknown, `${who} is not marked as yours; \`swarm own\` lists your machines`)
+    this.#save({ ...this.#stored, own })
+  }
+
+  #machinesOf(who: string): PeerId[] {
+    const friend = this.#find(who)
+    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknown(who)
+    return friend?.machines.map(({ peer }) => peer) ?? [who]
+  }
+
   /**
    * Makes an invitation for one machine, and returns its key.
    * @throws PeopleError tooMany, banned
@@ -161,7 +189,7 @@ export class People {
     const bans = this.#stored.bans.map((ban) =>
       ban.name === name ? { ...ban, peers: [...new Set([...ban.peers, machine.peer])] } : ban
     )
-    this.#save({ friends, bans, invitations })
+    this.#save({ ...this.#stored, friends, bans, invitations })
     return friend
   }
 
@@ -182,7 +210,8 @@ export class People {
     if (friend === undefined) throw this.#unknown(name)
     const friends = this.#stored.friends.filter((each) => each !== friend)
     const invitations = this.#stored.invitations.filter((each) => !isSame(each.name, friend.name))
-    this.#save({ ...this.#stored, friends, invitations })
+    const own = this.own.filter((peer) => !friend.machines.some((machine) => machine.peer === peer))
+    this.#save({ ...this.#stored, friends, invitations, own })
     return friend
   }
 

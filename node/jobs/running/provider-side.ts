@@ -210,6 +210,7 @@ export class ProviderSide implements Provider {
     this.#isOwnerOnly = isOwnerOnly(config.dataDir)
     const inForce = this.#isOwnerOnly ? { ...this.#settings, allow: [self], friends: [] } : this.#settings
     interpreter.input({ type: 'command', command: { type: 'setProvider', settings: inForce } })
+    interpreter.report({ type: 'contacts', contacts: people.contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
     if (offering !== before)
       this.#parts.events.emit(

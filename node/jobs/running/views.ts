@@ -1,5 +1,6 @@
 /** Shows jobs and leases of the peer's state as people see them, without IO. */
 import type { PeerState } from '../../../protocol/peer.ts'
+import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf } from '../../../protocol/requester/state.ts'
 import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
@@ -43,7 +44,8 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     nodes: job.spec.needs.nodes,
     command: job.spec.command,
     ...systemOf(job.spec),
-    ...given({ pythonChange: pythonChange(job) }),
+    ...given({ pythonChange: pythonChange(job), restrictedBy: job.spec.only?.map(({ label }) => label) }),
+    ...noLongerAllowed(state, job),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),
@@ -54,6 +56,12 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)
   }
+}
+
+function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
+  const members = job.state === JobState.running ? (gangOf(job)?.members ?? []) : []
+  const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, job.spec.only, peer))
+  return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
 }
 
 function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
@@ -86,11 +94,12 @@ export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord |
 function plannedMembers(job: Job): JobMember[] {
   return job.plan
     .filter(({ role }) => role === 'member')
-    .map(({ peer, name, region, units, model, priceMicroPerGpuHour }) => ({
+    .map(({ peer, name, region, relation, units, model, priceMicroPerGpuHour }) => ({
       peer,
       name,
       index: 0,
       region,
+      ...given({ relation }),
       roles: [],
       units: units.map((unit) => partialUnit(unit, model)),
       priceMicroPerGpuHour,
@@ -112,7 +121,12 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       units: grant?.units ?? units.map((unit) => partialUnit(unit, row?.model ?? '')),
       priceMicroPerGpuHour,
       epoch,
-      ...given({ lost: gang.lost?.[peer], leavesAt: leaving[peer], unkept: unkept || undefined })
+      ...given({
+        relation: row?.relation,
+        lost: gang.lost?.[peer],
+        leavesAt: leaving[peer],
+        unkept: unkept || undefined
+      })
     }
   })
 }

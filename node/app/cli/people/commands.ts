@@ -26,13 +26,31 @@ export function addPeopleCommands(program: Command): void {
   friend('remove', 'remove a friend and stop accepting their jobs')
     .runs(load, 'removeFriend')
     .argument('<name>', 'name of the friend')
-  add('ban', 'refuse all jobs from a friend or peer until you unban them')
+  add('ban', 'refuse all jobs from a friend or peer, and send them none, until you unban them')
     .runs(load, 'ban')
     .argument('<who>', "a friend's name, or a peer ID")
     .option('--end-jobs', 'also stop their running jobs, after a grace period')
     .option('--no-end-jobs', 'leave their running jobs alone, without asking')
   add('unban', 'lift a ban').runs(load, 'unban').argument('<who>', "a friend's name, or a peer ID")
+  addPrivacyCommands(program)
   addProjectCommands(program)
+}
+
+function addPrivacyCommands(program: Command): void {
+  const load = () => import('./privacy.ts')
+  below(program)('only', 'show or change which providers may see your jobs by default')
+    .runs(load, 'only')
+    .argument('[who]', "mine, friends, friends' names like anna,ben, or anyone")
+  const add = below(below(program)('own', 'list or mark your own machines, for --only mine').runs(load, 'listOwn'))
+  const who = ['<who>', 'a name from `swarm friends`, or a peer ID'] as const
+  add('add', 'mark a machine as your own')
+    .runs(load, 'addOwn')
+    .argument(...who)
+  add('list', 'list the machines that you have marked').runs(load, 'listOwn').alias('ls')
+  add('remove', 'stop counting a machine as your own')
+    .runs(load, 'removeOwn')
+    .alias('rm')
+    .argument(...who)
 }
 
 function addProjectCommands(program: Command): void {

@@ -16,6 +16,7 @@ import { printInvitation } from '../terminal/print-invitation.ts'
 import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
 import { time } from '../run/submission/values.ts'
 import { pastedToken } from '../../../core/text/pasted.ts'
+import { warnOfRunningJobs } from './running-jobs.ts'
 
 interface JoinFlags {
   name?: string
@@ -154,9 +155,15 @@ export const listFriends = asking((client) => client.people.$get()).telling(
   }
 )
 
-export const removeFriend = asking((client, who) => client.people.friends[':who'].$delete({ param: { who } })).telling(
-  (friend, { err }) => err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
-)
+export async function removeFriend(invocation: Invocation<object>): Promise<void> {
+  const { args, output } = invocation
+  const [who = ''] = args
+  const client = await connect(invocation)
+  const friend = await answer(client.people.friends[':who'].$delete({ param: { who } }))
+  await warnOfRunningJobs(client, output.err)
+  if (output.json) return printJson(output, friend)
+  output.err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
+}
 
 export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promise<void> {
   const { flags, args, output } = invocation
@@ -167,6 +174,7 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
   const name = plain(asked.ban.name)
   const isEnded = flags.endJobs === true || (running.length > 0 && (await mayEnd(output.err, name, running, flags)))
   if (isEnded && flags.endJobs !== true) await answer(client.people.bans.$post({ json: { who, endJobs: true } }))
+  await warnOfRunningJobs(client, output.err)
   if (output.json) return printJson(output, { ...asked, ended: isEnded ? running : [] })
   output.err.line(`${name} can no longer run jobs here, even after a restart; to undo: swarm unban ${name}`)
   if (running.length > 0)

@@ -31,6 +31,15 @@ export function peopleRoutes({ node, services }: ApiContext) {
       if (asked.endJobs) node.provider.endJobs({ requesters: ban.peers })
       return c.json({ ban, running: running.map(({ job }) => job), withdrawn: keys.map(({ name }) => name) }, 201)
     })
+    .get('/own', (c) => c.json({ machines: node.people.own }))
+    .put('/own/:who', who, (c) => {
+      node.people.setOwn(c.req.valid('param').who, true)
+      return c.json({ machines: node.people.own })
+    })
+    .delete('/own/:who', who, (c) => {
+      node.people.setOwn(c.req.valid('param').who, false)
+      return c.json({ machines: node.people.own })
+    })
     .get('/projects', (c) => c.json({ projects: node.projects.view }))
     .post('/projects', accept('json', ProjectAddSchema), (c) =>
       c.json({ key: node.projects.add(c.req.valid('json')) }, 201)

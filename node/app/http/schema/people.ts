@@ -1,5 +1,7 @@
 /** Schemas of friends and bans. */
 import * as z from 'zod'
+import { only } from '../../../jobs/fields/kinds.ts'
+import { apiSchema } from '../../../jobs/fields/schema.ts'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { all, Count } from './common.ts'
 
@@ -30,6 +32,14 @@ export const BannedSchema = z.object({
   running: z.array(z.string()),
   withdrawn: z.array(z.string())
 })
+
+export const OwnMachinesSchema = z.object({
+  machines: z.array(z.object({ peer: z.string(), friend: z.string().optional() }))
+})
+
+export const PrivacyChangeSchema = z.strictObject({ only: apiSchema(only) })
+/** `only` is empty until the owner has chosen, which allows anyone. */
+export const PrivacySchema = z.object({ only: z.string() })
 
 /** `unitMs`: how long its jobs may have GPUs on each machine. */
 export const ProjectAddSchema = z.object({ name: Name, unitMs: Count.positive(), endsAt: Count })

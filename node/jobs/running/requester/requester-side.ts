@@ -2,12 +2,14 @@
 import { isProviderFault, REMEMBERED_MS } from '../../../../protocol/market/past-failures.ts'
 import type { Duplex } from 'node:stream'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
+import type { AudienceRule } from '../../../../protocol/machine.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult } from '../../node.ts'
 import { packageChanges } from '../../package-changes.ts'
+import { rulesOfJob } from '../../people/audience-rules.ts'
 import { listJobs } from '../../history/pages.ts'
 import { PastRuns } from '../../history/past-runs.ts'
 import { forecastOf } from './forecast.ts'
@@ -62,6 +64,8 @@ export class RequesterSide {
   /** @param signal aborts when the caller has left. The job is stopped then, because nobody learned its id. */
   async submit(asked: Job.JobSubmission, signal?: AbortSignal): Promise<Job.SubmittedJob> {
     this.parts.stopping.signal.throwIfAborted()
+    // A wrong rule fails before the wait for earlier jobs.
+    this.#rulesOf(asked)
     const submission = await this.#earlier.before(asked, signal)
     const { interpreter, files, clock, p2p } = this.parts
     const startMono = clock.monoMs()
@@ -69,12 +73,14 @@ export class RequesterSide {
     const { config } = this.parts
     // `swarm provider set` can have changed it since the start.
     const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
-    await this.parts.measured.beforeJob(submission.needs, signal)
+    const lacking = await leftOutOfResults(submission.data)
+    const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
+    const { job, trace, spec, ...packed } = await packJob(submission, packing, signal)
+    // The search for providers to measure shows the job's requirements to DHT servers.
+    if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await this.#reportFailures()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
-    const lacking = await leftOutOfResults(submission.data)
-    const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib } }
-    const { job, trace, spec, ...packed } = await packJob(submission, packing, signal)
+    interpreter.report({ type: 'contacts', contacts: this.parts.people.contacts })
     this.parts.stopping.signal.throwIfAborted()
     if (signal?.aborted === true) {
       await files.remove(job)
@@ -93,6 +99,12 @@ export class RequesterSide {
     }
     interpreter.emit({ event: 'span', step: 'offer', job, attempt: 1, startMono, ms: clock.monoMs() - startMono })
     return { job, ...packed, archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...lacking] } }
+  }
+
+  readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets'>): AudienceRule[] => {
+    const { people, self, config } = this.parts
+    const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
+    return rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
   }
 
   async forecast(intended: Job.IntendedRun): Promise<Job.Forecast> {

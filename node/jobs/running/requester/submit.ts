@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import type { JobSpec } from '../../../../protocol/machine.ts'
+import type { AudienceRule, JobSpec } from '../../../../protocol/machine.ts'
 import type { Blob, Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
@@ -45,6 +45,8 @@ export interface PackedJob extends SubmittedJob {
 export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets'> {
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
+  /** Throws if no provider meets them. */
+  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets'>) => AudienceRule[]
 }
 
 /**
@@ -71,7 +73,7 @@ export async function packJob(
 
 async function packAndKeep(
   asked: JobSubmission,
-  { self, blobs, files, clock, config, ownSets, ownImages }: SubmitOptions,
+  { self, blobs, files, clock, config, ownSets, ownImages, rulesOf }: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   await checkResultFolder(asked.output)
@@ -85,6 +87,8 @@ async function packAndKeep(
   try {
     const data = await ownSets.resolve(submission.data ?? [], submission.command)
     const { file, blob, count, leftOut } = await packSource(submission, data, into, config.maxArchiveMib * MIB)
+    const { datasets } = submission
+    const only = rulesOf({ only: submission.only, datasets })
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     // Two wishes can have the same packages.
@@ -92,7 +96,7 @@ async function packAndKeep(
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
     const system = systemOf(image, packages)
-    const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, image: system }) }
+    const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, datasets, image: system }) }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
     await files.create(
       { job, output, archive: blob, files: count, data, ...more, ...marks, logAttempt: 0, unpacked: [] },
@@ -101,7 +105,10 @@ async function packAndKeep(
     )
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
-      spec: specOf(submission, { archive: blob, data, image, packages, wishes }, self),
+      spec: {
+        ...specOf(submission, { archive: blob, data, image, packages, wishes }, self),
+        ...(only.length === 0 ? {} : { only })
+      },
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {

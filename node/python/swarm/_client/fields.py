@@ -39,6 +39,9 @@ class Fields(TypedDict, total=False):
     min_compute: str
     # also accept fake GPUs that providers advertise for testing
     accept_claimed: bool
+    # providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only
+    # setting, or else anyone)
+    only: str
     # outbound network access for the program: none or internet (default: none)
     egress: Literal["none", "internet"]
     # container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's

@@ -82,7 +82,9 @@ export function otherRegions(
 }
 
 /** Whether nobody fits, and all for this reason. A provider that is paused or too dear may well have what was asked for. */
-function isOnlyReason({ outcome, funnel }: JobView, reason: RefusalCode): boolean {
+function isOnlyReason({ outcome, funnel, restrictedBy }: JobView, reason: RefusalCode): boolean {
+  // A search would show the job's requirements to DHT servers, and find providers that it may not use.
+  if (restrictedBy !== undefined) return false
   const { matched, refusals } = funnel
   return outcome?.cause === EndCause.noProvider && matched === 0 && refusals.every(({ code }) => code === reason)
 }

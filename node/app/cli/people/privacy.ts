@@ -1,0 +1,54 @@
+/** `swarm only` and `swarm own`: which providers may see this node's jobs. */
+import { ANYONE } from '../../../core/text/only.ts'
+import { answer, type ApiClient } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { ensureNode } from '../connection/background.ts'
+import { findNode } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { printJson } from '../terminal/output.ts'
+import { warnOfRunningJobs } from './running-jobs.ts'
+
+export async function only(invocation: Invocation<object>): Promise<void> {
+  const { args, output } = invocation
+  const [who] = args
+  const client = await nodeOf(invocation)
+  const now = await (who === undefined
+    ? answer(client.privacy.$get())
+    : answer(client.privacy.$put({ json: { only: who } })))
+  if (output.json) return printJson(output, now)
+  if (who === undefined) return output.out.line(plain(now.only || ANYONE))
+  output.err.line(`new jobs without --only go to: ${plain(now.only)}; jobs that were already submitted keep their rule`)
+}
+
+export async function listOwn(invocation: Invocation<object>): Promise<void> {
+  const client = await nodeOf(invocation)
+  printOwn(invocation, await answer(client.people.own.$get()))
+}
+
+export async function addOwn(invocation: Invocation<object>): Promise<void> {
+  const [who = ''] = invocation.args
+  const client = await nodeOf(invocation)
+  printOwn(invocation, await answer(client.people.own[':who'].$put({ param: { who } })))
+}
+
+export async function removeOwn(invocation: Invocation<object>): Promise<void> {
+  const [who = ''] = invocation.args
+  const client = await nodeOf(invocation)
+  printOwn(invocation, await answer(client.people.own[':who'].$delete({ param: { who } })))
+  await warnOfRunningJobs(client, invocation.output.err)
+}
+
+function printOwn({ output }: Invocation<object>, own: { machines: Array<{ peer: string; friend?: string }> }): void {
+  if (output.json) return printJson(output, own)
+  if (own.machines.length === 0)
+    return output.err.line('only this node counts as yours; add another machine with: swarm own add NAME')
+  printTable(output.out, own.machines, [
+    { head: 'NAME', least: 8, cell: ({ friend = '' }) => plain(friend) },
+    { head: 'PEER ID', cell: ({ peer }) => peer }
+  ])
+}
+
+async function nodeOf(invocation: Invocation<object>): Promise<ApiClient> {
+  return await ensureNode(await findNode(invocation.flags, invocation.env), invocation)
+}

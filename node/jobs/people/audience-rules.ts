@@ -1,0 +1,80 @@
+/** Turns `--only`, the setting and the rules of datasets into the rules that the protocol enforces. */
+import type { AudienceRule, Contacts } from '../../../protocol/machine.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { audienceOf, describeAudience } from '../../../protocol/requester/audience.ts'
+import { given } from '../../core/given.ts'
+import { commaList } from '../../core/text/comma-list.ts'
+import { ANYONE, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { PEER_ID } from '../../core/text/peer-id.ts'
+import type { DatasetUse } from '../../files/data/dataset-use.ts'
+import { PeopleError, PeopleErrorCode } from './errors.ts'
+
+/** Names match whatever their case and Unicode form. */
+export function nameKey(name: string): string {
+  return name.normalize().toLowerCase()
+}
+
+/** Undefined for `anyone`. */
+export function parseRule(text: string, label: string = `--only ${text}`): AudienceRule | undefined {
+  if (nameKey(text) === ANYONE) return undefined
+  const words = commaList(text)
+  const keys = words.filter((word) => !PEER_ID.test(word)).map(nameKey)
+  return {
+    label,
+    ...given({ group: (['friends', 'mine'] as const).find((group) => keys.includes(group)) }),
+    names: keys.filter((key) => !ONLY_KEYWORDS.includes(key)),
+    peers: words.filter((word) => PEER_ID.test(word))
+  }
+}
+
+/** Checks that each word of a rule means somebody. @throws PeopleError badRule */
+export function checkRule(text: string, { friends }: Contacts, label: string = `--only ${text}`): void {
+  const rule = parseRule(text)
+  if (rule === undefined) return
+  if (commaList(text).map(nameKey).includes(ANYONE))
+    throw new PeopleError(
+      PeopleErrorCode.badRule,
+      `${label}: anyone cannot be combined with others; remove one of them`
+    )
+  const known = [...new Set(Object.values(friends))]
+  const unknown = rule.names.find((name) => !known.includes(name))
+  if (unknown === undefined) return
+  const others = known.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${known.join(', ')}`
+  throw new PeopleError(
+    PeopleErrorCode.badRule,
+    `${label}: you have no friend named ${unknown}; use mine, friends, anyone, a peer ID, or ${others}`
+  )
+}
+
+export interface RuleContext {
+  contacts: Contacts
+  /** The setting `only`. */
+  setting: string
+  self: PeerId
+  /** Whether this node can run jobs itself. */
+  isProvider: boolean
+}
+
+/**
+ * All rules of a job. In stored rules a name that is no longer a friend allows nobody, and the other names still count.
+ * @throws PeopleError badRule if no machine meets them all
+ */
+export function rulesOfJob(
+  { only, datasets = [] }: { only?: string | undefined; datasets?: readonly DatasetUse[] | undefined },
+  { contacts, setting, self, isProvider }: RuleContext
+): AudienceRule[] {
+  if (only !== undefined) checkRule(only, contacts)
+  const rules = [
+    only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
+    ...datasets.map(({ name, only: text = ANYONE }) => parseRule(text, `the dataset ${name} (only ${text})`))
+  ].filter((rule) => rule !== undefined)
+  if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
+  const advice =
+    rules.length === 0
+      ? ''
+      : '; `swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'
+  throw new PeopleError(
+    PeopleErrorCode.badRule,
+    `no provider is allowed by ${describeAudience(contacts, rules)}, so nothing was sent${advice}`
+  )
+}
