@@ -3,7 +3,7 @@ import { isDeadlineForOthers } from '../patience.ts'
 import type { LogLine } from '../checker/checker.ts'
 import { Driver } from '../driver.ts'
 import { decodeRecords, encodeRecords, fold, recordSummary } from '../journal.ts'
-import type { Effect, Input, Machine, ProviderSettings, SwarmEvent } from '../machine.ts'
+import type { Contacts, Effect, Input, Machine, ProviderSettings, SwarmEvent } from '../machine.ts'
 import { MAX_SKEW_MS } from '../limits.ts'
 import type { Message, PeerId } from '../messages/messages.ts'
 import { createPeer, durableState, type PeerMachineOptions, type PeerRecord, type PeerState } from '../peer.ts'
@@ -31,6 +31,7 @@ export interface NodeOptions {
   rng: Rng
   peer: Omit<PeerMachineOptions, 'self'>
   settings: ProviderSettings
+  contacts?: Contacts | undefined
   world: WorldOptions
   /** Wall clock minus true time, in ms. */
   skewMs: number
@@ -121,6 +122,12 @@ export class SimNode implements Endpoint {
     if (this.#life > 0) this.input({ type: 'restarted' })
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
+    if (this.#options.contacts !== undefined) this.setContacts(this.#options.contacts)
+  }
+
+  setContacts(contacts: Contacts): void {
+    this.#options = { ...this.#options, contacts }
+    this.input({ type: 'report', report: { type: 'contacts', contacts } })
   }
 
   /** Crashes now. Records that were not on disk yet are written up to a random one. */

@@ -95,11 +95,12 @@ class Run {
               `${body.job}/${body.attempt}/${body.members.map((member) => member.grant.body.epoch).join()}`
           },
           settings: plan.settings,
+          contacts: plan.contacts,
           world: {
             kernel: this.#kernel,
             network: this.#network,
             rng: rng.fork(`world ${plan.self}`),
-            providers: () => scenario.nodes.filter((node) => node.settings.offering).map((node) => node.self),
+            providers: (job) => this.#lookup(job),
             fail: (message) => this.#fail(message),
             programs,
             faulty: () => options.faulty && this.#kernel.now < scenario.healAtMs,
@@ -196,6 +197,9 @@ class Run {
               this.#node(self).input({ type: 'report', report: { type: 'peerSlow', peer: fault.peer } })
             )
         return undefined
+      case 'contacts':
+        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setContacts(fault.contacts))
+        return undefined
       case 'endLeases': {
         const command = { type: 'endLeases', cause: EndCause.stopped } as const
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).input({ type: 'command', command }))
@@ -246,7 +250,18 @@ class Run {
     return this.#nodes.find((node) => node.self === peer) as SimNode
   }
 
+  #lookup(job: string): PeerId[] {
+    if (this.#hiddenFrom(job).length > 0) this.#fail(`I13 a lookup shows ${job} to DHT servers`)
+    return this.#scenario.nodes.filter((node) => node.settings.offering).map((node) => node.self)
+  }
+
+  #hiddenFrom(job: string | undefined): PeerId[] {
+    return this.#scenario.jobs.find((plan) => plan.job === job)?.hiddenFrom ?? []
+  }
+
   #see(line: LogLine): void {
+    if (line.event === 'message:received' && this.#hiddenFrom(line.job).includes(line.node))
+      this.#fail(`I13 ${line.node} is excluded from ${line.job}, and got a ${String(line['type'])}`)
     this.#checker.see(line)
     if (line.event === 'receipt:disputed')
       this.#fail(`I14 ${line.node} disputes an honest receipt: ${String(line['reason'])}`)

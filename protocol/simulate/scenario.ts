@@ -1,6 +1,6 @@
 /** Scenarios of simulated runs, drawn at random from a seed. */
 import { jobIdOf } from '../job-id.ts'
-import type { Edition, JobSpec, ProviderSettings } from '../machine.ts'
+import type { Contacts, Edition, JobSpec, ProviderSettings } from '../machine.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
@@ -17,6 +17,8 @@ export interface NodePlan {
   cheats?: true
   /** Nodes of edition 1 do not know the messages that came with edition 2. @default 1 */
   edition?: Edition
+  /** Its owner's machines, friends and bans. @default none */
+  contacts?: Contacts
 }
 
 /** A job. Times are in ms from the beginning of the run. */
@@ -27,6 +29,8 @@ export interface JobPlan {
   trace: string
   spec: JobSpec
   stopAtMs: number | undefined
+  /** Peers that must learn nothing of it (I13). @default none */
+  hiddenFrom?: PeerId[]
 }
 
 /** A fault. Times are in ms from the beginning of the run. */
@@ -44,6 +48,8 @@ export type FaultPlan =
   | { type: 'suspend'; atMs: number; peer: PeerId; forMs: number; offlineMs: number; countsSleep: boolean }
   /** The node gets no CPU, while its host still answers. */
   | { type: 'starve'; atMs: number; peer: PeerId; forMs: number }
+  /** The owner changes her friends or bans. */
+  | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
   | { type: 'endLeases'; atMs: number; peer: PeerId }
   /** A member of a running job crashes or is cut off, `afterMs` after the `start`th start (from 1) of its program. */
   | {

@@ -1,6 +1,6 @@
 /** What surrounds a simulated node besides the network: its sandboxes, its disk and its directory. */
 import type { Effect, LeaseKey, Report } from '../machine.ts'
-import { EndCause, type Outcome, type Output, type PeerId } from '../messages/messages.ts'
+import { EndCause, type JobId, type Outcome, type Output, type PeerId } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
@@ -11,7 +11,7 @@ export interface WorldOptions {
   network: Network
   rng: Rng
   /** All peers that offer something, for lookups. */
-  providers: () => PeerId[]
+  providers: (job: JobId) => PeerId[]
   /** Reports something that must never happen. */
   fail: (message: string) => void
   /**
@@ -76,7 +76,7 @@ export class World {
   }
 
   #lookup({ job, attempt, limit }: Extract<Effect, { type: 'lookup' }>): void {
-    const all = this.#options.providers()
+    const all = this.#options.providers(job)
     const found = this.#options.faulty() ? all.filter(() => this.#chance(800)) : all
     const peers = found.slice(0, limit).map((peer) => ({ peer, name: peer }))
     this.#later(20, 400, {

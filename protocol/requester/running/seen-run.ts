@@ -58,6 +58,8 @@ function surpriseOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun,
 
 /** What this peer says about the provider's speed. It goes with the signature under the receipt, for others to learn from. */
 export function speedNoteFor(turn: Turn, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
+  // The provider shows its notes to other requesters.
+  if (job.spec.only !== undefined) return {}
   const run = seenRun(job, turn.state.progress[job.job])
   if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === turn.context.self) return {}
   const { family, gpu, gpus, stepsPerSecond } = run
