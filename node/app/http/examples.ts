@@ -31,6 +31,7 @@ const VALUES: Readonly<Record<string, string>> = {
   ...all(ADDRESS, 'address', 'addrs'),
   ...all('j-00112233445566aa', 'activeJobs', 'ending', 'job', 'running'),
   ...all(SHA256, 'archive', 'sha256'),
+  only: 'friends',
   ...all(FOLDER, 'dir', 'folder', 'from'),
   ...all('CgVzd2FybQ==', 'envelope', 'file', 'login'),
   ...all('audio/7.mp3', 'failed', 'input'),

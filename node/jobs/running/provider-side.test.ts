@@ -16,6 +16,7 @@ test('a new advert follows when the way in which this node is reached changes, a
     people: { friendly: [], banned: [] },
     keepers: { excludedBut: () => [] },
     interpreter: {
+      report() {},
       input(input: Input) {
         if (input.type !== 'command' || input.command.type !== 'setProvider') return
         const { udp, relays, addrs } = input.command.settings
