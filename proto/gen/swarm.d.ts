@@ -695,6 +695,9 @@ export namespace swarm {
         /** Requirements image. */
         image?: (swarm.ImageNeed.$Properties|null);
 
+        /** Requirements forget. */
+        forget?: (boolean|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -798,6 +801,9 @@ export namespace swarm {
 
             /** Requirements image */
             image?: (swarm.ImageNeed.$Properties|null);
+
+            /** Requirements forget */
+            forget?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1031,6 +1037,9 @@ export namespace swarm {
         /** Versions pythons. */
         pythons: string[];
 
+        /** Versions forgets. */
+        forgets?: (boolean|null);
+
         /**
          * Encodes the specified Versions message. Does not implicitly {@link swarm.Versions.verify|verify} messages.
          * @param message Versions message or plain object to encode
@@ -1107,6 +1116,9 @@ export namespace swarm {
 
             /** Versions pythons */
             pythons?: (string[]|null);
+
+            /** Versions forgets */
+            forgets?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1190,6 +1190,15 @@ Requirements.prototype.extraIndexes = $util.emptyArray;
 Requirements.prototype.hub = false;
 Requirements.prototype.family = "";
 Requirements.prototype.image = null;
+Requirements.prototype.forget = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_forget", {
+get: $util.oneOfGetter($oneOfFields = ["forget"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Requirements.encode = function (message, writer, _depth) {
 if (!writer)
@@ -1243,6 +1252,8 @@ if (message.family != null && $Object.hasOwnProperty.call(message, "family") && 
 writer.uint32(170).string(message.family);
 if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.ImageNeed.encode(message.image, writer.uint32(178).fork(), _depth + 1).ldelim();
+if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
+writer.uint32(184).bool(message.forget);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1467,6 +1478,13 @@ break;
 message.image = $root.swarm.ImageNeed.decode(reader, reader.size(), $undefined, _depth + 1, message.image);
 continue;
 }
+case 23: {
+if (wireType !== 0)
+break;
+message.forget = reader.bool();
+message._forget = "forget";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1618,6 +1636,8 @@ if (message.family != null && $Object.hasOwnProperty.call(message, "family"))
 object.family = message.family;
 if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.ImageNeed.toObject(message.image, options, _depth + 1);
+if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
+object.forget = message.forget;
 return object;
 };
 
@@ -1930,6 +1950,15 @@ Versions.prototype.dataFiles = "";
 Versions.prototype.images = false;
 Versions.prototype.libc = "";
 Versions.prototype.pythons = $util.emptyArray;
+Versions.prototype.forgets = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Versions.prototype, "_forgets", {
+get: $util.oneOfGetter($oneOfFields = ["forgets"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Versions.encode = function (message, writer, _depth) {
 if (!writer)
@@ -1965,6 +1994,8 @@ writer.uint32(98).string(message.libc);
 if (message.pythons != null && message.pythons.length)
 for (let i = 0; i < message.pythons.length; ++i)
 writer.uint32(106).string(message.pythons[i]);
+if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
+writer.uint32(112).bool(message.forgets);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2114,6 +2145,13 @@ message.pythons = [];
 message.pythons.push(reader.stringVerify());
 continue;
 }
+case 14: {
+if (wireType !== 0)
+break;
+message.forgets = reader.bool();
+message._forgets = "forgets";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2184,6 +2222,8 @@ object.pythons = $Array(message.pythons.length);
 for (let j = 0; j < message.pythons.length; ++j)
 object.pythons[j] = message.pythons[j];
 }
+if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
+object.forgets = message.forgets;
 return object;
 };
 

@@ -1,4 +1,5 @@
 /** Whether a provider's advert fits a job. */
+import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
 import { unreadIndex } from './indexes.ts'
 import { driverMismatch, mismatchText } from './nvidia.ts'
@@ -54,6 +55,7 @@ export function advertMismatch(needs: Requirements, advert: ResourceAdvert): Mis
     driverMismatch(needs.gpus, advert.versions, advert.units) ??
     unreadIndex(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
+    forgetMismatch(needs, advert.versions) ??
     imageMismatch(needs, advert.versions) ??
     noteMismatch(needs, advert.notes)
   )

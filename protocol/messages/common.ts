@@ -146,6 +146,8 @@ export interface Requirements {
   extraIndexes?: string[]
   /** Whether providers have to fetch data sets from a model hub. */
   hub?: boolean
+  /** Providers have to delete all of the job afterwards. */
+  forget?: boolean
   /** What is run, so that speeds of runs can be compared. Absent or empty: it cannot be compared with anything. */
   family?: string
   /** Absent: the program runs in the provider's own system. */
@@ -213,6 +215,8 @@ export interface Versions {
   mixedArch?: boolean
   /** Whether it fetches data sets from a model hub. Providers of older versions do not. */
   hub?: boolean
+  /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
+  forgets?: boolean
   /** Whether it runs programs in container images. Providers of older versions do not. */
   images?: boolean
   /**

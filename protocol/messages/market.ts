@@ -83,6 +83,7 @@ export const RefusalCode = {
   disk: 'disk',
   environment: 'environment',
   hub: 'hub',
+  forget: 'forget',
   image: 'image',
   packages: 'packages',
   egress: 'egress',

@@ -45,6 +45,8 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   service: 'elsewhere',
   // What it brings is signed, and the answer says nothing of this node's own jobs.
   promise: 'elsewhere',
+  // Only what the asking peer has brought is deleted.
+  forget: 'elsewhere',
   // The provider's own rules decide.
   measure: 'elsewhere'
 }

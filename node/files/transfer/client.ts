@@ -19,8 +19,9 @@ import type { PairView } from '../../network/paths/view.ts'
 import { checkPiece, type UsagePiece } from '../../core/usage/view.ts'
 import { ask, askJson, type Dialler } from './ask.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
+import { askToForget, type ForgetAnswer, type ForgetScope } from './deletion.ts'
 import { duplexOf } from './bridge.ts'
-import { leaseIn, type Local } from './local.ts'
+import { forgetIn, leaseIn, type Local } from './local.ts'
 import { askToKeep } from './kept-results.ts'
 import { askLock } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
@@ -144,6 +145,17 @@ export class TransferClient {
         ? await this.#local.keep(keep)
         : await askJson(this.#network, provider, keep, signal)
     return await askToKeep(ask, signal)
+  }
+
+  /** Asks a provider once to delete a job of this node. Idempotent. Rejects if it is away, refuses or fails. */
+  async forget(provider: PeerId, { job, digests }: ForgetScope, signal: AbortSignal): Promise<ForgetAnswer> {
+    const { self } = this.#network
+    const request = { kind: 'forget' as const, job, attempt: 1, digests: [...digests] }
+    const ask = async (): Promise<unknown> =>
+      await (provider === self
+        ? forgetIn(this.#local, request, self)
+        : askJson(this.#network, provider, request, signal))
+    return await askToForget(ask, { provider, requester: self, job, digests })
   }
 
   /** How long each step took on a member, as that member says; only shown to people. */

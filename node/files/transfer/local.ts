@@ -1,9 +1,10 @@
 /** What a node has itself of its jobs and of the leases on its machine. Others ask for it over streams. */
 import type { Duplex } from 'node:stream'
-import type { Blob, Digest, JobId } from '../../../protocol/messages/messages.ts'
+import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { UsageFeed } from '../../core/usage/feed.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { SetProgress } from '../data/progress.ts'
+import type { ForgetScope, SignedDeletion } from './deletion.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
@@ -18,6 +19,8 @@ export interface Local {
   liveLog(job: JobId, attempt: number): LiveLog | undefined
   /** Keeps the result of a lease for a later job. */
   keep(request: KeepRequest): Promise<KeptResult>
+  /** Deletes a job that `from` requested. Absent until the node has started. */
+  forget?: (scope: ForgetScope, from: PeerId) => Promise<SignedDeletion>
   /** A lease that is prepared or runs here. */
   lease(job: JobId, attempt: number): LocalLease | undefined
 }
@@ -50,4 +53,14 @@ export function leaseIn(local: Pick<Local, 'lease'>, job: JobId, attempt: number
   const lease = local.lease(job, attempt)
   if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} is not running here`)
   return lease
+}
+
+/** @throws TransferError, with `busy` if the requester should ask again */
+export async function forgetIn(
+  local: Pick<Local, 'forget'>,
+  scope: ForgetScope,
+  from: PeerId
+): Promise<SignedDeletion> {
+  if (local.forget === undefined) throw new TransferError(TransferErrorCode.busy, 'the node is starting')
+  return await local.forget(scope, from)
 }

@@ -11,7 +11,7 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import { type Access, isAllowed } from './access.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
-import { leaseIn, type Local } from './local.ts'
+import { forgetIn, leaseIn, type Local } from './local.ts'
 import { lockAnswer } from './lock.ts'
 import { Slots, type Slot } from '../../core/slots.ts'
 import {
@@ -141,6 +141,8 @@ export class TransferServer {
         return await sendJson(stream, await this.#options.spans(job, attempt))
       case 'keep':
         return await sendJson(stream, await local.keep(request))
+      case 'forget':
+        return await sendJson(stream, await forgetIn(local, request, from))
       case 'data':
         return await sendJson(stream, await this.#options.data(job, attempt))
       case 'ticket':

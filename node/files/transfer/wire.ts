@@ -71,6 +71,8 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('promise'), ...OF_NO_JOB, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
   /** The packed result with this digest is to stay with its provider, see `kept-results.ts`. Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
+  /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
+  z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
   /** Measures how fast the units of this node are (`node/lease/gpus/meter.ts`). Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('measure'), ...OF_NO_JOB })
 ])

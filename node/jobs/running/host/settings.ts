@@ -48,6 +48,7 @@ export function hostSettings(config: Pick<Config, 'egress' | 'modelHub'>, host: 
       arch: process.arch,
       ...driverVersions(resources),
       indexes: true,
+      forgets: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),
       ...(host.imagesMissing === undefined ? { images: true } : {}),
