@@ -32,6 +32,8 @@ export interface JobFields {
   acceptClaimed?: boolean | undefined
   /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
   only?: string | undefined
+  /** have providers delete the data, image, results, command and log after the job, and sign that they did */
+  forget?: boolean | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -127,6 +129,8 @@ export interface TrialJob {
   acceptClaimed?: boolean | undefined
   /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
   only?: string | undefined
+  /** have providers delete the data, image, results, command and log after the job, and sign that they did */
+  forget?: boolean | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -212,6 +216,8 @@ export interface ReplicaJob {
   acceptClaimed?: boolean | undefined
   /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
   only?: string | undefined
+  /** have providers delete the data, image, results, command and log after the job, and sign that they did */
+  forget?: boolean | undefined
   /** outbound network access for the program: none or internet (default: none) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
@@ -284,6 +290,7 @@ export interface ProgramJob {
     region: string
     maxPriceMicroPerGpuHour: number
     acceptClaimed: boolean
+    forget?: boolean | undefined
     ray: string
     python: string
     termMs: number
@@ -733,6 +740,7 @@ export interface ProviderState {
       mixedArch?: boolean | undefined
       hub?: boolean | undefined
       images?: boolean | undefined
+      forgets?: boolean | undefined
     }
     installedPythons?: Record<string, Array<string>> | undefined
     addrs: Array<string>
@@ -1045,6 +1053,7 @@ export interface Operations {
         region: string
         maxPriceMicroPerGpuHour: number
         acceptClaimed: boolean
+        forget?: boolean | undefined
         ray: string
         python: string
         termMs: number
@@ -1094,6 +1103,7 @@ export interface Operations {
             mixedArch?: boolean | undefined
             hub?: boolean | undefined
             images?: boolean | undefined
+            forgets?: boolean | undefined
           }
           addrs: Array<string>
           notes: Record<string, string>
@@ -1450,6 +1460,7 @@ export interface Operations {
         region: string
         maxPriceMicroPerGpuHour: number
         acceptClaimed: boolean
+        forget?: boolean | undefined
         ray: string
         python: string
         termMs: number
@@ -2194,6 +2205,7 @@ export interface Operations {
             region: string
             maxPriceMicroPerGpuHour: number
             acceptClaimed: boolean
+            forget?: boolean | undefined
             ray: string
             python: string
             termMs: number

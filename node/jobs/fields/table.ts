@@ -123,6 +123,15 @@ export const PROGRAM_FIELDS = {
     "providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone)",
     { topic: 'selection', to: 'job.only', page: 'privacy.md' }
   ),
+  forget: field(
+    yes,
+    'have providers delete the data, image, results, command and log after the job, and sign that they did',
+    {
+      topic: 'selection',
+      to: 'needs.forget',
+      page: 'privacy.md'
+    }
+  ),
   egress: field(
     kinds.words({ none: '', internet: 'internet' }),
     'outbound network access for the program: none or internet (default: none)',

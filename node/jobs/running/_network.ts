@@ -273,7 +273,7 @@ export class TestNetwork {
         settings: {
           units: role === 'provider' ? [unit] : [],
           diskMib: 10_000,
-          versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+          versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64', forgets: true }
         },
         failure: crash.signal,
         ...this.#overrides,

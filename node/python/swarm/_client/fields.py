@@ -42,6 +42,8 @@ class Fields(TypedDict, total=False):
     # providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only
     # setting, or else anyone)
     only: str
+    # have providers delete the data, image, results, command and log after the job, and sign that they did
+    forget: bool
     # outbound network access for the program: none or internet (default: none)
     egress: Literal["none", "internet"]
     # container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's

@@ -31,6 +31,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
     'does not install requirements, or not from the index they specify; remove --requirements or the index line',
   [RefusalCode.hub]: () =>
     'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
+  [RefusalCode.forget]: () =>
+    'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
   [RefusalCode.image]: (_, example) => {
     const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
     return arch === undefined
