@@ -137,6 +137,8 @@ export type Command =
   | { type: 'replaceMember'; job: JobId; peer: PeerId; now: boolean }
   /** Removes an ended job from the state, if nothing about it can change any more. */
   | { type: 'forgetJob'; job: JobId }
+  /** Removes the text of a job that has ended here from the provider's state. */
+  | { type: 'eraseJob'; job: JobId; requester: PeerId }
   /** Replaces what this node's provider offers: units, price, region, who is allowed, and more. */
   | { type: 'setProvider'; settings: ProviderSettings }
   /** Ends the holds and leases of a job or of these requesters. Without either: all, as after a second Ctrl+C. */

@@ -220,5 +220,5 @@ function reportTarget(report: Report): Target {
 
 function commandTarget(command: Command): Target {
   if (command.type === 'setProvider') return 'both'
-  return command.type === 'endLeases' ? 'provider' : 'requester'
+  return command.type === 'endLeases' || command.type === 'eraseJob' ? 'provider' : 'requester'
 }

@@ -1,5 +1,6 @@
 /** The fold: the only way in which a provider's state changes. A record that does not fit the state has no effect. */
 import type { LeaseKey } from '../machine.ts'
+import { applyErased } from './erase.ts'
 import type { DurableRecord, ProviderRecord } from './record.ts'
 import type { LeaseRow, ProviderLive, ProviderState, ProviderTable, Copy, Gang } from './state.ts'
 import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
@@ -12,7 +13,10 @@ import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITION
  */
 export function apply(state: ProviderState, record: ProviderRecord): ProviderState {
   if (record.type === 'provider/liveChanged') return { ...state, live: { ...state.live, ...record.change } }
-  const table = applyGang(applyLease(state.table, record), record)
+  const table =
+    record.type === 'provider/leaseErased'
+      ? applyErased(state.table, record.lease, record.requester)
+      : applyGang(applyLease(state.table, record), record)
   return table === state.table ? state : { table, live: tidy(state.live, table, record.lease) }
 }
 

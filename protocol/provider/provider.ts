@@ -10,6 +10,7 @@ import { settleReady, settleWork } from './lease/start.ts'
 import { ADVERT_TIMER, announce, changeSettings } from './bidding/advert.ts'
 import { apply } from './apply.ts'
 import type { ProviderRecord } from './record.ts'
+import { eraseJob } from './erase.ts'
 import { endLeases } from './release.ts'
 import { onRestarted } from './restart.ts'
 import { onMessage } from './route-message.ts'
@@ -82,6 +83,7 @@ function receive(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct')
 
 function command(turn: Turn, order: Command): LeaseKey[] {
   if (order.type === 'setProvider') changeSettings(turn, order.settings)
+  if (order.type === 'eraseJob') eraseJob(turn, order)
   if (order.type !== 'endLeases') return []
   endLeases(turn, order)
   return all(turn)

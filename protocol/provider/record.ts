@@ -81,6 +81,8 @@ export type DurableRecord = About &
         introduced?: Introduced
       }
     | { type: 'provider/leaseForgotten' }
+    /** Removes the row's text, the gang and the copy. */
+    | { type: 'provider/leaseErased'; requester: PeerId }
     | { type: 'provider/gangReady'; peer: PeerId; ready: Signed<Lease> }
     /** Also starts the lead's own lease, so billing at the lead begins with this journal write. */
     | { type: 'provider/gangStarted'; leases: Array<Signed<Lease>>; mono: number; wall: number }

@@ -84,6 +84,8 @@ export interface LeaseRow {
   introduced?: Introducer
   /** A copy of the result was kept here and then removed. A late repeat of the Result must not create another one. */
   copied?: true
+  /** The job's name, command and log lines have been removed. */
+  erased?: true
 }
 
 /** A gang, as its lead stores it. */

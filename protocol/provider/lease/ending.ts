@@ -101,7 +101,8 @@ export function onStopped(turn: Turn, row: LeaseRow, report: Report & { type: 's
   sendEnd(turn, lease)
   for (const peer of Object.keys(turn.member(lease).tunnels)) turn.emit('tunnel:closed', row, { peer })
   turn.emit('work:stopped', row, { units: unitIds(row) })
-  turn.emit('lease:ended', row, { units: unitIds(row), cause, detail })
+  // The detail can quote the command, and is printed to terminals and system logs, from which nothing can be deleted.
+  turn.emit('lease:ended', row, { units: unitIds(row), cause, detail: row.needs.forget === true ? '' : detail })
   if (receipt) turn.emit('receipt:issued', row, { unitMs: receipt.body.unitMs, amountMicro: receipt.body.amountMicro })
   const { endingMono } = turn.member(lease)
   if (endingMono !== 0) turn.span(row, 'teardown', endingMono)

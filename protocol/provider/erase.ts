@@ -1,0 +1,65 @@
+/** Removes a job's name, command and log lines from the provider's state (README, section 10.4). */
+import type { LeaseKey } from '../machine.ts'
+import type { JobId, PeerId } from '../messages/messages.ts'
+import { GangPhase } from './gang-phases.ts'
+import { takesUnits } from './lease-phases.ts'
+import type { LeaseRow, ProviderTable } from './state.ts'
+import type { Turn } from './turn.ts'
+
+/** Requesters choose job ids, so an id alone says nothing about ownership. */
+export interface RequestedJob {
+  job: JobId
+  requester: PeerId
+}
+
+function ofJob<T extends RequestedJob>(all: Record<LeaseKey, T>, { job, requester }: RequestedJob): T[] {
+  return Object.values(all).filter((one) => one.job === job && one.requester === requester)
+}
+
+/** Why the job cannot be erased yet, or undefined if it can. */
+export function whyNotErasable({ leases, gangs }: ProviderTable, asked: RequestedJob): string | undefined {
+  if (ofJob(leases, asked).some(({ phase }) => takesUnits(phase))) return 'its lease has not ended'
+  if (ofJob(gangs, asked).some(({ started, phase }) => started !== undefined && phase !== GangPhase.closed))
+    return 'its result has not been acknowledged'
+  return undefined
+}
+
+/** The leases of a job of which the table still has text. */
+export function unerasedLeases({ leases, gangs, copies }: ProviderTable, asked: RequestedJob): LeaseKey[] {
+  const rows = ofJob(leases, asked).filter(({ erased }) => erased !== true)
+  return [...new Set([...rows, ...ofJob(gangs, asked), ...ofJob(copies, asked)].map(({ lease }) => lease))]
+}
+
+export function eraseJob(turn: Turn, asked: RequestedJob): void {
+  const { table } = turn.state
+  if (whyNotErasable(table, asked) !== undefined) return
+  for (const lease of unerasedLeases(table, asked)) {
+    turn.record({ type: 'provider/leaseErased', lease, epoch: turn.row(lease)?.epoch ?? 0, requester: asked.requester })
+    if (turn.gang(lease) === undefined) turn.clearTimers(lease, 'gang', 'finish', 'result')
+    if (turn.state.table.copies[lease] === undefined) turn.clearTimers(lease, 'copy')
+  }
+}
+
+/** The row stays without its text, so that its receipt is still delivered and a repeated Award starts nothing. */
+export function applyErased(table: ProviderTable, lease: LeaseKey, requester: PeerId): ProviderTable {
+  const others = <T extends RequestedJob>(all: Record<LeaseKey, T>): Record<LeaseKey, T> =>
+    Object.fromEntries(Object.entries(all).filter(([key, one]) => key !== lease || one.requester !== requester))
+  const rest = { ...table, gangs: others(table.gangs), copies: others(table.copies) }
+  const row = table.leases[lease]
+  if (row?.requester !== requester) return rest
+  return { ...rest, leases: { ...table.leases, [lease]: withoutText(row) } }
+}
+
+function withoutText({ exited: _exited, ...row }: LeaseRow): LeaseRow {
+  const { family: _family, index: _index, extraIndexes: _extra, image: _image, ...needs } = row.needs
+  // `copied` keeps a late Result from bringing the log back.
+  const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
+  if (row.commit) {
+    const { image: _, ...commit } = row.commit
+    erased.commit = { ...commit, name: '', command: [], data: [] }
+  }
+  if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }
+  if (row.ending) erased.ending = { ...row.ending, detail: '' }
+  if (row.end) erased.end = { ...row.end, detail: '', ...(row.end.lost ? { lost: 'deleted' } : {}) }
+  return erased
+}
