@@ -14,6 +14,7 @@ import {
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
 import { makeFolderSync } from '../disk/folder.ts'
+import { redactFile } from './redact.ts'
 
 export interface EventFileOptions {
   file: string
@@ -115,6 +116,10 @@ export class EventFile {
         if (line.includes(part)) yield line
       }
     }
+  }
+
+  redact(job: string): void {
+    for (let age = 0; age < this.#options.keep; age++) redactFile(this.#path(age), job)
   }
 
   close(): void {

@@ -6,6 +6,7 @@ import { EventEmitter, on } from 'node:events'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { Clock } from '../clock.ts'
 import { EventFile } from './event-file.ts'
+import { redacted } from './redact.ts'
 import { valueIn } from '../text/json.ts'
 
 /** A line of the event log. `t` is wall clock and `mono` monotonic clock in ms, `node` the peer id. */
@@ -131,14 +132,32 @@ export class EventLog {
 
   /** All events about a job that the files (or the memory) have, oldest first. */
   async history(job: string): Promise<LogEvent[]> {
+    return await this.#find('job', job)
+  }
+
+  /** Like `history`, for all events with this name. */
+  async named(event: string): Promise<LogEvent[]> {
+    return await this.#find('event', event)
+  }
+
+  async #find(field: 'job' | 'event', value: string): Promise<LogEvent[]> {
     this.flush()
-    if (this.#file === undefined) return this.recent({ job })
+    if (this.#file === undefined) return this.#ring.filter((event) => event[field] === value)
     const events: LogEvent[] = []
-    for await (const line of this.#file.lines(`"job":${JSON.stringify(job)}`)) {
+    for await (const line of this.#file.lines(`"${field}":${JSON.stringify(value)}`)) {
       const event = valueIn(line) as LogEvent | undefined
-      if (event?.job === job) events.push(event)
+      if (event?.[field] === value) events.push(event)
     }
     return events
+  }
+
+  /** Removes the text from a job's events, in memory and in all files. Throws if a file cannot be written. */
+  redact(job: string): void {
+    this.#ring = this.#ring.map((event) => (event.job === job ? redacted(event) : event))
+    this.#lines = this.#lines.map((line) =>
+      line.includes(job) ? stringify(redacted(JSON.parse(line) as LogEvent)) : line
+    )
+    this.#file?.redact(job)
   }
 
   /** Events in memory since `sinceAt`, then new ones, until the signal aborts or the log is closed. */

@@ -1,7 +1,33 @@
 /** The LevelDB database of a node, and its sections. Keys are text, values are bytes. */
 import { type BatchOperation, Level } from 'level'
+import { within } from '../waiting.ts'
 
-export type Database = Level<string, Uint8Array>
+type Resource = Parameters<Level['attachResource']>[0]
+
+const READERS_MS = 30_000
+
+/** Knows its open iterators and snapshots, because they keep deleted values on the disk. */
+export class Database extends Level<string, Uint8Array> {
+  readonly #readers = new Map<Resource, PromiseWithResolvers<void>>()
+
+  override attachResource(resource: Resource): void {
+    super.attachResource(resource)
+    if ('nextv' in resource || 'ref' in resource) this.#readers.set(resource, Promise.withResolvers())
+  }
+
+  override detachResource(resource: Resource): void {
+    super.detachResource(resource)
+    this.#readers.get(resource)?.resolve()
+    this.#readers.delete(resource)
+  }
+
+  /** Waits for those that are open now. */
+  async readersClosed(): Promise<void> {
+    const closed = Promise.all([...this.#readers.values()].map(({ promise }) => promise))
+    if ((await within(READERS_MS, closed)) === undefined)
+      throw new Error('a long read keeps the store from being compacted')
+  }
+}
 
 /** The sections. Each key belongs to one of them. A name is never used for something else later. */
 export const SectionName = {
@@ -21,6 +47,8 @@ export const SectionName = {
   history: 'history',
   /** end and job → what others have run here, for years: `node/jobs/hosted/hosted-jobs.ts` */
   hosted: 'hosted',
+  /** Which requester brought which content: `node/jobs/hosted/claims.ts` */
+  claims: 'claims',
   /** SHA-256 → owners of a file in `blobs/` */
   blobs: 'blobs',
   /**
@@ -46,7 +74,7 @@ export function timeKey(at: number): string {
 
 /** Creates the database object, which still has to be opened. */
 export function createDatabase(location: string): Database {
-  return new Level<string, Uint8Array>(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
+  return new Database(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
 }
 
 /** Options for a write to one section that has to be on the disk when it resolves. */

@@ -67,3 +67,22 @@ export async function writeSnapshot(
   await section.clear({ lt: sequenceKey(previous) })
   await journal.forget(previous)
 }
+
+/** Writes a snapshot and deletes all before it. It is written twice, since no older one is left in case it is damaged. */
+export async function replaceHistory(
+  db: Database,
+  section: Section,
+  journal: Journal,
+  snapshot: Snapshot<unknown>
+): Promise<void> {
+  const { seq } = snapshot.position
+  const value = await encode(snapshot)
+  // Both keys read as the same number, also for older versions.
+  const keys = [sequenceKey(seq), `${sequenceKey(seq)}.0`]
+  await writeSynced(
+    db,
+    keys.map((key) => ({ type: 'put', sublevel: section, key, value }))
+  )
+  await section.clear({ lt: sequenceKey(seq) })
+  await journal.forget(seq)
+}

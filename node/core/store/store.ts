@@ -2,11 +2,12 @@
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
+import { compact, flush } from './compact.ts'
 import { createDatabase, type Database, section, type Section, SectionName, writeSynced } from './database.ts'
 import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
-import { type Fold, foldAll, latestSnapshot, writeSnapshot } from './snapshot.ts'
+import { type Fold, foldAll, latestSnapshot, replaceHistory, writeSnapshot } from './snapshot.ts'
 
 /** Records between two snapshots. 10,000 are replayed within a second (`recover_10k_ms`). */
 export const SNAPSHOT_EVERY = 10_000
@@ -36,6 +37,7 @@ export class Store {
   readonly jobs: Section
   readonly history: Section
   readonly hosted: Section
+  readonly claims: Section
   readonly blobs: Section
   readonly data: Section
   #db: Database
@@ -55,6 +57,7 @@ export class Store {
     this.jobs = section(db, SectionName.jobs)
     this.history = section(db, SectionName.history)
     this.hosted = section(db, SectionName.hosted)
+    this.claims = section(db, SectionName.claims)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
     this.journal = new Journal(db, section(db, SectionName.journal), dir)
@@ -97,6 +100,25 @@ export class Store {
     await this.journal.settled()
     const [previous = '0'] = await this.#snapshots.keys({ reverse: true, limit: 1 }).all()
     await writeSnapshot(this.#db, this.#snapshots, this.journal, { position, state }, Number(previous))
+  }
+
+  /** Removes all earlier states of the protocol, and overwritten hosted jobs, from the database's files. */
+  async purge(stateOf: () => unknown): Promise<void> {
+    while (this.#snapshotting !== undefined) await this.#snapshotting
+    const purging = this.#purge(stateOf())
+    const onEnd = (): void => void (this.#snapshotting = undefined)
+    this.#snapshotting = purging.then(onEnd, onEnd)
+    await purging
+  }
+
+  async #purge(state: unknown): Promise<void> {
+    const { position } = this.journal
+    this.#sinceSnapshot = 0
+    await this.journal.settled()
+    // A value and its deletion in the same file would both be kept.
+    await flush(this.#db)
+    await replaceHistory(this.#db, this.#snapshots, this.journal, { position, state })
+    await compact(this.#db, [SectionName.hosted, SectionName.journal, SectionName.snapshots])
   }
 
   /** Waits for running writes and closes the database. Idempotent. */
