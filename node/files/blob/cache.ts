@@ -11,6 +11,7 @@ import { usableBytes } from '../../core/disk/disk-space.ts'
 import { CachedBlob, diskBytesOf } from './cached-blob.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { type Manifest, openManifest } from './manifest.ts'
+import { overlapping } from './overlap.ts'
 import { Queue } from '../../core/turns.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -52,6 +53,7 @@ export class BlobCache {
   readonly dir: string
   #freeBytes: () => Promise<number>
   #entries = new Map<Digest, Entry>()
+  #undeleted = new Map<Digest, Entry>()
   /** Holds, releases and deletions run one after the other. */
   #changes = new Queue()
 
@@ -211,13 +213,32 @@ export class BlobCache {
       .catch(() => {})
   }
 
+  has(digest: Digest): boolean {
+    return this.#entries.has(digest) || this.#undeleted.has(digest)
+  }
+
+  isKept(digest: Digest): boolean {
+    return (this.#entries.get(digest)?.keptUntilAt ?? 0) > Date.now()
+  }
+
+  /** The other blobs that have a file of this one. */
+  async overlapping(digest: Digest): Promise<Digest[]> {
+    const folders = new Map([...this.#entries].map(([each, { diskBytes }]) => [each, this.#folder(each, diskBytes)]))
+    return await overlapping(digest, folders)
+  }
+
   /** Deletes a blob unless somebody holds it. Resolves with whether it is gone. */
   async remove(digest: Digest): Promise<boolean> {
     return await this.#changes.run(async () => {
-      const entry = this.#entries.get(digest)
+      const entry = this.#entries.get(digest) ?? this.#undeleted.get(digest)
       if (entry === undefined) return true
       if (entry.holders.size > 0) return false
-      await this.#drop(digest, entry)
+      await this.#drop(digest, entry).catch((error: unknown) => {
+        // The next call must not report it as gone.
+        this.#undeleted.set(digest, entry)
+        throw error
+      })
+      this.#undeleted.delete(digest)
       return true
     })
   }

@@ -88,6 +88,15 @@ export class StoreRegistry {
     await this.#turns.take(job, async () => await this.#remove(job))
   }
 
+  /** Deletes a store unless it is another requester's. Resolves with false if it is open. */
+  async erase(job: JobId, requester: PeerId): Promise<boolean> {
+    return await this.#turns.take(job, async () => {
+      if (((await this.note(job))?.requester ?? requester) !== requester) return true
+      await this.#remove(job)
+      return !this.#open.has(job)
+    })
+  }
+
   /** Deletes closed stores that are past their retention time, or that exceed the limit for all. */
   async sweep(): Promise<void> {
     const { maxBytes, retentionMs } = this.#limits

@@ -5,6 +5,7 @@
 import { copyFile, link, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
+import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Turns } from '../../core/turns.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
@@ -118,6 +119,18 @@ export class BlobStore {
   /** Drops everything that this owner has. */
   async disown(owner: string): Promise<void> {
     for (const [sha256, owners] of this.#owners) if (owners.has(owner)) await this.#drop(sha256, owner)
+  }
+
+  /** Like `disown`, and also deletes the owner's partial downloads and files that an earlier drop has failed to delete. */
+  async erase(owner: string): Promise<void> {
+    await this.disown(owner)
+    for (const name of await readdir(this.dir)) {
+      const isPart = name.endsWith(`.${owner.replaceAll('/', '.')}.part`)
+      if (!isPart && !DIGEST_PATTERN.test(name)) continue
+      await this.#turns.take(name, async () => {
+        if (!this.#owners.has(name)) await rm(join(this.dir, name), { force: true })
+      })
+    }
   }
 
   /** Drops what other owners than those to keep have had since before `sinceAt`. */

@@ -31,12 +31,15 @@ export interface KeptResultsOptions {
   blobs: Pick<BlobStore, 'path' | 'sizeOf'>
   clock: Clock
   addrs: () => string[]
+  /** Called before a result enters the cache. */
+  onKeep?: (request: KeepRequest, manifest: Digest, untilAt: number) => Promise<void>
 }
 
 export class KeptResults {
   readonly #options: KeptResultsOptions
-  /** By digest of the packed result, for requesters that ask again. */
-  readonly #kept = new Map<Digest, Promise<KeptResult>>()
+  /** By job and digest of the packed result, for requesters that ask again. Each job's result can be deleted separately. */
+  readonly #kept = new Map<string, Promise<KeptResult>>()
+  readonly #pending = new Set<KeepRequest>()
   /** One is unpacked after the other, since all of them need the same room. */
   readonly #unpacking = new Queue()
 
@@ -45,22 +48,31 @@ export class KeptResults {
   }
 
   /** Rejects with `busy` if it takes longer, and the requester asks again; with other errors if the result cannot be kept. */
-  async keep({ job, attempt, sha256, keepMs }: KeepRequest): Promise<KeptResult> {
+  async keep(request: KeepRequest): Promise<KeptResult> {
+    const { job, attempt, sha256 } = request
+    const key = `${job} ${sha256}`
     const { blobs } = this.#options
     if (blobs.sizeOf(sha256, attemptOwner(job, attempt)) === undefined)
       throw new TransferError(TransferErrorCode.refused, `${job}/${attempt} has no result ${sha256} here`)
-    const keeping =
-      this.#kept.get(sha256) ??
-      this.#unpacking.run(async () => await this.#keep(sha256, Math.min(keepMs, MAX_RETENTION_MS)))
-    this.#kept.set(sha256, keeping)
-    const forget = (): void => void setTimeout(() => this.#kept.delete(sha256), REMEMBERED_MS).unref()
+    const keeping = this.#kept.get(key) ?? this.#unpacking.run(async () => await this.#keep(request))
+    this.#kept.set(key, keeping)
+    this.#pending.add(request)
+    const forget = (): void => {
+      this.#pending.delete(request)
+      setTimeout(() => this.#kept.delete(key), REMEMBERED_MS).unref()
+    }
     keeping.then(forget, forget)
     const kept = await within(ANSWER_WITHIN_MS, keeping)
     if (kept === undefined) throw new TransferError(TransferErrorCode.busy, 'the result is still being unpacked')
     return kept
   }
 
-  async #keep(sha256: Digest, keepMs: number): Promise<KeptResult> {
+  isKeeping(job: string): boolean {
+    return [...this.#pending].some((request) => request.job === job)
+  }
+
+  async #keep(request: KeepRequest): Promise<KeptResult> {
+    const { sha256, keepMs } = request
     const { cache, blobs, clock, addrs } = this.#options
     const into = await mkdtemp(join(cache.dir, '.unpacking-'))
     try {
@@ -73,7 +85,8 @@ export class KeptResults {
       // Whoever knows the digest of the list may fetch the files. So it has a secret, or strangers could guess at the content.
       const sealed = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
       const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
-      const untilAt = clock.wallMs() + keepMs
+      const untilAt = clock.wallMs() + Math.min(keepMs, MAX_RETENTION_MS)
+      await this.#options.onKeep?.(request, sealed.digest, untilAt)
       await cache.keep(sealed, folder, untilAt)
       const manifest = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
       return {

@@ -45,6 +45,7 @@ export class NodeBlobs {
   #server: BlobServer
   #whole = new RecentMap<Digest, { file: WholeFile; sentBytes: number }>(MAX_HASHED_FILES)
   #sentBytes = 0
+  #opening: Promise<void> | undefined
 
   constructor(options: NodeBlobsOptions) {
     const { dataDir, blobCacheMib, emit, metrics } = options
@@ -64,7 +65,11 @@ export class NodeBlobs {
 
   /** Opens the cache. Only a node that provides needs it. */
   async openCache(): Promise<void> {
-    await this.cache.open()
+    this.#opening ??= this.cache.open().catch((error: unknown) => {
+      this.#opening = undefined
+      throw error
+    })
+    await this.#opening
   }
 
   /** Handler for `P2p.handleBlobStream`. Never rejects. */

@@ -90,6 +90,10 @@ export class ResultHolder {
     })
   }
 
+  isFetching(job: JobId, attempt: number): boolean {
+    return this.#running.has(attemptOwner(job, attempt))
+  }
+
   stop(): void {
     for (const running of this.#running.values()) running.abort()
   }

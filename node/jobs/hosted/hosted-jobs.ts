@@ -73,6 +73,17 @@ export class HostedJobs {
     void this.#writing.run(async () => await write().catch(onFailure))
   }
 
+  /** Removes a job's name. Its usage stays, as its receipts do. */
+  async eraseName(job: JobId, requester: PeerId): Promise<void> {
+    const { section } = this.#options
+    await this.#writing.idle()
+    for await (const slice of entrySlices(section, JOBS_PER_SLICE, {}))
+      for (const [key, bytes] of slice.filter(([each]) => each.includes(`/${job}/`))) {
+        const hosted = JSON.parse(Buffer.from(bytes).toString()) as HostedJob
+        if (hosted.requester === requester) await section.put(key, Buffer.from(JSON.stringify({ ...hosted, name: '' })))
+      }
+  }
+
   /** Those that ended in this time, the oldest first. */
   async list(fromAt: number, toAt: number): Promise<HostedJob[]> {
     await this.#writing.idle()

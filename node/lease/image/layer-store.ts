@@ -52,7 +52,8 @@ interface Layer {
 export interface LayerStoreOptions {
   dir: string
   maxBytes: number
-  privileged: Pick<Privileged, 'build' | 'adopt' | 'destroy'>
+  /** Without it, layers can only be deleted. */
+  privileged: Pick<Privileged, 'build' | 'adopt' | 'destroy'> | undefined
   /** Called when an image has become complete, or no longer is. */
   onChange?: () => void
 }
@@ -111,6 +112,7 @@ export class LayerStore {
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
       if (image?.layers.every((key) => this.#layers.has(key)) === true) this.#images.set(digest, image)
+      else await rm(join(dir, 'images', digest), { force: true })
     }
   }
 
@@ -184,6 +186,39 @@ export class LayerStore {
     })
   }
 
+  /** The other images that have a layer of this one. */
+  overlapping(list: Digest): Digest[] {
+    const own = this.#images.get(list)?.layers ?? []
+    return this.images.filter(
+      (other) => other !== list && this.#images.get(other)?.layers.some((key) => own.includes(key))
+    )
+  }
+
+  /** Resolves with false if a lease holds one of its layers that no other image has. `removeOrphans` deletes the layers. */
+  async removeImage(list: Digest): Promise<boolean> {
+    return await this.#changes.run(async () => {
+      const others = [...this.#images].flatMap(([other, { layers }]) => (other === list ? [] : layers))
+      if (this.#images.get(list)?.layers.some((key) => this.#isHeld(key) && !others.includes(key))) return false
+      await rm(join(this.#options.dir, 'images', list), { force: true })
+      if (this.#images.delete(list)) this.#options.onChange?.()
+      return true
+    })
+  }
+
+  /** Deletes the layers that belong to no image or lease. Resolves with false while such a layer is being unpacked. */
+  async removeOrphans(): Promise<boolean> {
+    return await this.#changes.run(async () => {
+      if ([...this.#lastRuns.keys()].some((key) => !this.#isHeld(key))) return false
+      const used = new Set([...this.#images.values()].flatMap(({ layers }) => layers))
+      for (const key of await readdir(this.folder)) if (!used.has(key) && !this.#isHeld(key)) await this.#remove(key)
+      return true
+    })
+  }
+
+  #isHeld(key: string): boolean {
+    return [...this.#held.values()].some((keys) => keys.has(key))
+  }
+
   async close(): Promise<void> {
     await this.#unpacking.settle()
   }
@@ -223,6 +258,7 @@ export class LayerStore {
   /** Takes room piece by piece, since nobody knows to how much a layer unpacks. */
   async #unpackNow(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
     const { dir, privileged } = this.#options
+    if (privileged === undefined) throw new Error('this host does not unpack images')
     const target = join(this.folder, key)
     const claimed = { bytes: 0 }
     this.#arriving.add(claimed)
@@ -258,8 +294,9 @@ export class LayerStore {
     for (;;) {
       const leftBytes = Math.min(await usableBytes(dir), maxBytes - this.usedBytes - this.#arrivingBytes)
       if (leftBytes >= newBytes) return leftBytes
-      const held = new Set([...this.#held.values()].flatMap((keys) => [...keys]))
-      const [oldest] = [...this.#layers].filter(([key]) => !held.has(key)).sort(([, a], [, b]) => a.usedAt - b.usedAt)
+      const [oldest] = [...this.#layers]
+        .filter(([key]) => !this.#isHeld(key))
+        .sort(([, a], [, b]) => a.usedAt - b.usedAt)
       if (oldest === undefined) return leftBytes
       await this.#remove(oldest[0])
     }

@@ -2,6 +2,7 @@
  * What a node has while it can run jobs of others: a cache of data sets, built environments, a network that is ready, a watch
  * over its GPUs, and the runtime of leases. A node that offers nothing has none of it, and gets it when its machine can and shall offer.
  */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import type { PeerId, UnitId } from '../../../../protocol/messages/messages.ts'
@@ -103,6 +104,16 @@ export class Hosting {
   get imageSpace(): { usedBytes: number; maxBytes: number } | undefined {
     const layers = this.#imageLayers
     return layers && { usedBytes: layers.usedBytes, maxBytes: layers.maxBytes }
+  }
+
+  /** The images on this disk, for deletion: also if the machine no longer runs any. */
+  async storedImages(): Promise<LayerStore | undefined> {
+    const dir = join(this.#options.config.dataDir, 'image-layers')
+    if (this.#imageLayers !== undefined || !existsSync(dir)) return this.#imageLayers
+    const { LayerStore } = await import('../../../lease/image/layer-store.ts')
+    const store = new LayerStore({ dir, maxBytes: Infinity, privileged: undefined })
+    await store.open()
+    return store
   }
 
   /** What this machine cannot do although the settings allow it, one sentence each. */

@@ -11,7 +11,7 @@ import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { checkGpus } from '../../environment/packages/cuda.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
-import { CHANGES_NOTE, LAYER_INSIDE, packagesId } from '../../environment/layer-names.ts'
+import { CHANGES_NOTE, digestOfText, LAYER_INSIDE, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
@@ -144,7 +144,11 @@ export class LeaseEnvironment {
     })
     const changes = driver === this.#options.self ? await layers.locks.changes(packages) : []
     if (changes.length > 0) this.#options.onNote?.(`${CHANGES_NOTE}${changes.join('; ')}`)
-    emit('environment:ready', { wasBuilt: used.wasBuilt, ...(changes.length === 0 ? {} : { changes }) })
+    emit('environment:ready', {
+      lock: digestOfText(lock),
+      wasBuilt: used.wasBuilt,
+      ...(changes.length === 0 ? {} : { changes })
+    })
   }
 
   #packagesId({ sha256 }: Blob): string {

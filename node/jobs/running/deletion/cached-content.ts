@@ -1,0 +1,94 @@
+/** Deletes what jobs share by content: datasets, images, kept results and Python environments. */
+import type { Digest } from '../../../../protocol/messages/messages.ts'
+import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
+import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
+import type { Remaining } from '../../../files/transfer/deletion.ts'
+import { eraseEnvironment, hasEnvironment, isBuilding, locksOf } from '../../../lease/environment/layers/erase.ts'
+import type { JobClaim } from '../../hosted/claims.ts'
+import { EMPTY_LOCK, manifestsOf } from './claim-recorder.ts'
+import { type DeletionParts, notYet } from './parts.ts'
+
+interface Content {
+  digest: Digest
+  isHere: boolean
+  /** Another job of the same requester needs it. */
+  isNeeded: boolean
+  /** Resolves with false if a lease holds it. */
+  remove: () => Promise<boolean>
+}
+
+/** Removes the requester's claim, and the content with the last claim. Returns why the content stays, if it does. */
+async function release(
+  { claims }: DeletionParts,
+  { requester }: RequestedJob,
+  { digest, isHere, isNeeded, remove }: Content
+): Promise<Remaining['reason'] | undefined> {
+  if (isNeeded) return 'in-use'
+  const isShared = isHere && (await claims.claimantsOf(digest)).some((peer) => peer !== requester)
+  if (isHere && !isShared && !(await remove())) return 'in-use'
+  await claims.release(digest, requester)
+  return isShared ? 'other-requester' : undefined
+}
+
+/** Returns what stays. */
+export async function deleteData(parts: DeletionParts, asked: RequestedJob, claim: JobClaim): Promise<Remaining[]> {
+  const { bulk, claims, hosting, interpreter } = parts
+  const own = [...new Set([...claim.data, ...claim.kept])]
+  if (own.length === 0) return []
+  await bulk.openCache()
+  const { cache } = bulk
+  const images = await hosting.storedImages()
+  // Versions of a dataset or image share files. The pairs are saved, since a repeat cannot find them any more.
+  const found: string[] = []
+  for (const digest of own)
+    for (const other of [...(await cache.overlapping(digest)), ...(images?.overlapping(digest) ?? [])])
+      if (!own.includes(other)) found.push(`${digest} ${other}`)
+  const { overlaps } = await claims.add(asked, { overlaps: found })
+  const remaining = new Map<string, Remaining>()
+  for (const [named = '', digest = named] of [...own, ...overlaps].map((pair) => pair.split(' '))) {
+    const isLeased = Object.values(interpreter.state.provider.table.leases).some(
+      (row) => row.requester === asked.requester && takesUnits(row.phase) && manifestsOf(row).includes(digest)
+    )
+    const reason = await release(parts, asked, {
+      digest,
+      isHere: cache.has(digest) || images?.images.includes(digest) === true,
+      isNeeded: isLeased,
+      async remove() {
+        // A kept result may be the only copy, so it goes only with the job that made it.
+        if (cache.isKept(digest) && !claim.kept.includes(digest)) return false
+        return (await cache.remove(digest)) && (await images?.removeImage(digest)) !== false
+      }
+    })
+    // The other manifest's digest would give access to somebody else's files.
+    if (reason !== undefined) remaining.set(`${named} ${reason}`, { kind: 'data', digest: named, reason })
+  }
+  if ((await images?.removeOrphans()) === false) throw notYet('an image is still being unpacked')
+  return [...remaining.values()]
+}
+
+/** Returns what stays. */
+export async function deleteEnvironments(
+  parts: DeletionParts,
+  asked: RequestedJob,
+  claim: JobClaim
+): Promise<Remaining[]> {
+  const remaining: Remaining[] = []
+  for (const dir of claim.environmentDirs) {
+    const locks = new Set(claim.locks)
+    for (const requirements of claim.requirements) {
+      if (await isBuilding(dir, requirements)) throw notYet('its requirements are still being resolved')
+      for (const lock of await locksOf(dir, requirements)) locks.add(lock)
+    }
+    for (const digest of locks) {
+      const remove = async (): Promise<boolean> => await eraseEnvironment(dir, digest)
+      const reason = await release(parts, asked, {
+        digest,
+        isHere: await hasEnvironment(dir, digest),
+        isNeeded: false,
+        remove
+      })
+      if (reason !== undefined && digest !== EMPTY_LOCK) remaining.push({ kind: 'environment', digest, reason })
+    }
+  }
+  return remaining
+}

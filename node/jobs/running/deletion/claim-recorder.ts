@@ -1,0 +1,95 @@
+/** Writes claims as leases come and go, and reconstructs them for jobs that ran under a version without claims. */
+import type { Digest } from '../../../../protocol/messages/messages.ts'
+import { type RequestedJob, unerasedLeases } from '../../../../protocol/provider/erase.ts'
+import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
+import { type LeaseRow, leaseKey } from '../../../../protocol/provider/state.ts'
+import type { LogEvent } from '../../../core/events/events.ts'
+import { digestOfText, layersFolder } from '../../../lease/environment/layer-names.ts'
+import type { JobClaim } from '../../hosted/claims.ts'
+import type { DeletionParts } from './parts.ts'
+
+const LEASE_EVENTS: ReadonlySet<string> = new Set(['hold:granted', 'lease:granted', 'lease:ended'])
+/** Jobs that need no further packages share this lock, which has no content. */
+export const EMPTY_LOCK: Digest = digestOfText('')
+
+export function manifestsOf({ commit }: LeaseRow): Digest[] {
+  return [...(commit?.data ?? []), ...(commit?.image ? [commit.image] : [])].map(({ manifest }) => manifest.sha256)
+}
+
+function locksIn(event: LogEvent): Digest[] {
+  return event.event.startsWith('environment:') && typeof event['lock'] === 'string' ? [event['lock']] : []
+}
+
+export class ClaimRecorder {
+  readonly #parts: DeletionParts
+  /** Read once, so that requests for unknown jobs are cheap. */
+  #loggedHolds: LogEvent[] | undefined
+
+  constructor(parts: DeletionParts) {
+    this.#parts = parts
+  }
+
+  /** Records the leases that the journal has, in case a crash came before their claims were written. */
+  async catchUp(job?: string): Promise<void> {
+    const rows = Object.values(this.#parts.interpreter.state.provider.table.leases)
+    await Promise.all(rows.filter((row) => (job ?? row.job) === row.job).map(async (row) => await this.#record(row)))
+  }
+
+  async onEvent(event: LogEvent): Promise<void> {
+    const locks = locksIn(event)
+    if (locks.length === 0 && !LEASE_EVENTS.has(event.event)) return
+    const row = this.#parts.interpreter.state.provider.table.leases[leaseKey(event.job ?? '', event.attempt ?? 0)]
+    if (row === undefined) return
+    await Promise.all([event.event === 'lease:granted' && this.#dropStale(row), this.#record(row, locks)])
+  }
+
+  /** Claims on content that was evicted must not keep the copy that this lease is about to bring. */
+  async #dropStale(row: LeaseRow): Promise<void> {
+    const { bulk, claims, interpreter } = this.#parts
+    const { table, live } = interpreter.state.provider
+    const leased = Object.values(table.leases).filter((other) => other !== row && takesUnits(other.phase))
+    const present = [...leased.flatMap(manifestsOf), ...(live.settings?.heldImages ?? [])]
+    const absent = manifestsOf(row).filter((digest) => !bulk.cache.has(digest) && !present.includes(digest))
+    await Promise.all(absent.map(async (digest) => await claims.releaseAll(digest)))
+  }
+
+  /** Undefined if this requester has never had the job here. */
+  async find(asked: RequestedJob): Promise<JobClaim | undefined> {
+    const { claims, events, receipts, interpreter, self } = this.#parts
+    const { job, requester } = asked
+    await this.catchUp(job)
+    const known = await claims.get(asked)
+    if (known?.isErased === true) return known
+    const leases = unerasedLeases(interpreter.state.provider.table, asked)
+    for await (const receipt of receipts.list({ job }))
+      if (receipt.requester === requester && receipt.provider === self) leases.push(leaseKey(job, receipt.attempt))
+    this.#loggedHolds ??= await events.named('hold:granted')
+    for (const hold of this.#loggedHolds)
+      if (hold.job === job && hold.peer === requester) leases.push(leaseKey(job, hold.attempt ?? 0))
+    if (leases.every((lease) => known?.leases.includes(lease))) return known
+    const locks = (await events.history(job)).flatMap(locksIn)
+    return await claims.add(asked, { leases, locks, environmentDirs: this.#environmentDirs() })
+  }
+
+  async #record(row: LeaseRow, locks: Digest[] = []): Promise<void> {
+    if (row.erased === true) return
+    const { claims, clock } = this.#parts
+    const { lease, commit, needs, endedAt = clock.wallMs() } = row
+    const packages = commit?.requirements && {
+      requirements: [commit.requirements.sha256],
+      environmentDirs: this.#environmentDirs()
+    }
+    const dueAt = endedAt + (commit?.terms.retentionMs ?? 0)
+    await Promise.all([
+      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, isErased: false }),
+      needs.forget === true && claims.schedule(row, (before = 0) => Math.max(before, dueAt))
+    ])
+  }
+
+  #environmentDirs(): string[] {
+    const { config, hosting } = this.#parts
+    const { environment } = hosting.host
+    const dir = config.environmentsDir ?? (environment && layersFolder(environment))
+    return dir === undefined ? [] : [dir]
+  }
+}

@@ -1,0 +1,117 @@
+import { appendFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test from 'ava'
+import type { SwarmNode } from '../../node.ts'
+import { needs, TestNetwork, unit } from '../_network.ts'
+import { forgotten, markers, partsOf, search } from './_markers.ts'
+
+const ONE = { ...needs, nodes: 1 }
+const soon = (): AbortSignal => AbortSignal.timeout(60_000)
+
+async function happened(node: SwarmNode, name: string): Promise<void> {
+  for await (const { event } of node.events({ sinceAt: 0, signal: soon() })) if (event === name) return
+  throw new Error(`no ${name}`)
+}
+
+test('members and spares delete a job once it has ended, only for its requester, and keep the receipts', async (t) => {
+  const planted = markers('name', 'command', 'log')
+  const end = Promise.withResolvers<number>()
+  const network = await TestNetwork.create(t, {
+    program: async (print) => await print(planted.log).then(() => end.promise)
+  })
+  const names = ['a', 'b', 'c']
+  for (const name of names) await network.start(name, 'provider')
+  const providers = [...network.nodes.values()]
+  const anna = await network.start('anna', 'requester')
+  const { job } = await anna.submit(
+    await network.submission(undefined, { name: planted.name, command: ['python', planted.command] })
+  )
+  await happened(anna, 'job:started')
+  const member = providers.find((node) =>
+    partsOf(node)
+      .events.recent({ job })
+      .some(({ event }) => event === 'lease:granted')
+  )!
+  const scope = { job, digests: [] }
+  t.like(await partsOf(anna).client.forget(member.peer, scope, soon()), { status: 'not-yet' })
+  end.resolve(0)
+  t.is((await anna.wait(job)).outcome?.cause, 'succeeded')
+  await happened(member, 'receipt:countersigned')
+  const { config, events, receipts, hosted } = partsOf(member)
+  events.emit({ event: 'work:unready', job, lastLines: [planted.log] })
+  await appendFile(join(config.dataDir, 'node.log.1'), `ended ${job}: ${planted.log}\nanother line\n`)
+
+  const other = providers.find((node) => node !== member)!
+  await t.throwsAsync(partsOf(other).client.forget(member.peer, scope, soon()), { code: 'refused' })
+  t.deepEqual(Object.keys(await search(config.dataDir, planted)).sort(), ['command', 'log', 'name'])
+
+  for (const { peer } of [...providers, member]) t.deepEqual((await forgotten(anna, peer, job)).remaining, [])
+  for (const name of names) t.deepEqual(await search(join(network.dir, name), planted), {})
+  t.truthy((await search(config.dataDir, { other: 'another line' }))['other'])
+  t.like(await Array.fromAsync(receipts.list({ job })), [{ signed: 'both' }])
+  t.like(await hosted.list(0, Date.now() + 60_000), [{ job, name: '' }])
+  t.true((await events.history(job)).some(({ event }) => event === 'lease:ended'))
+})
+
+test('a job from before claims were recorded is deleted, also by a node that no longer offers anything', async (t) => {
+  const planted = markers('name')
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const anna = await network.start('anna', 'requester')
+  const first = await network.start('a', 'provider')
+  const { job } = await anna.submit(await network.submission(undefined, { name: planted.name, needs: ONE }))
+  await happened(first, 'gang:closed')
+  const { interpreter, store, claims } = partsOf(first)
+  for (const kind of ['phase', 'gang']) interpreter.input({ type: 'timer', key: `provider/${kind}/${job}/1` })
+  t.deepEqual(interpreter.state.provider.table.leases, {})
+  await Promise.all([interpreter.written(), claims.close()])
+  await store.claims.clear()
+  await network.crash('a')
+  const again = await network.start('a', 'requester')
+  t.truthy((await search(join(network.dir, 'a'), planted))['name'])
+  await partsOf(again).local.forget?.({ job, digests: [] }, anna.peer)
+  t.deepEqual(await search(join(network.dir, 'a'), planted), {})
+})
+
+test('a provider deletes a --forget job by itself when the retention ends', async (t) => {
+  const planted = markers('name', 'log')
+  const end = Promise.withResolvers<number>()
+  const network = await TestNetwork.create(t, {
+    program: async (print) => await print(planted.log).then(() => end.promise)
+  })
+  const first = await network.start('a', 'provider')
+  const anna = await network.start('anna', 'requester', { machine: { terms: { retentionMs: 200 } } })
+  await anna.submit(await network.submission(undefined, { name: planted.name, needs: { ...ONE, forget: true } }))
+  await happened(first, 'program:running')
+  await network.crash('anna')
+  end.resolve(0)
+  await happened(first, 'gang:closed')
+  await network.crash('a')
+  await happened(await network.start('a', 'provider'), 'deletion:done')
+  t.deepEqual(await search(join(network.dir, 'a'), planted), {})
+})
+
+test('a provider that does not confirm deletion gets no Award for a --forget job', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const versions = { swarm: '0.2.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+  const old = await network.start('old', 'provider', { settings: { units: [unit], diskMib: 1000, versions } })
+  const anna = await network.start('anna', 'requester')
+  await anna.wait((await anna.submit(await network.submission(undefined, { needs: ONE }))).job)
+  const { job } = await anna.submit(
+    await network.submission(undefined, { needs: { ...ONE, forget: true }, waitMs: 0, times: { bidsMs: 3000 } })
+  )
+  t.like((await anna.wait(job)).funnel?.refusals, [{ code: 'forget' }])
+  t.false(
+    partsOf(old)
+      .events.recent({ job })
+      .some((event) => event['type'] === 'award')
+  )
+})
+
+test('a node deletes a job that it ran for itself', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const anna = await network.start('anna', 'provider')
+  const { job } = await anna.submit(await network.submission(undefined, { needs: ONE }))
+  await anna.wait(job)
+  t.like(await forgotten(anna, anna.peer, job), { provider: anna.peer, requester: anna.peer })
+  t.like(await anna.wait(job), { name: 'test' })
+})

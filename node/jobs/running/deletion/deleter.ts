@@ -1,0 +1,132 @@
+/** Deletes a job at its requester's request and signs that it did (protocol/README.md, section 10.4). */
+import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
+import { type RequestedJob, unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
+import { Slots } from '../../../core/slots.ts'
+import { Queue } from '../../../core/turns.ts'
+import { within } from '../../../core/waiting.ts'
+import {
+  type ForgetScope,
+  type Remaining,
+  type SignedDeletion,
+  signDeletion
+} from '../../../files/transfer/deletion.ts'
+import { isTransient, TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import { deleteData, deleteEnvironments } from './cached-content.ts'
+import { ClaimRecorder } from './claim-recorder.ts'
+import { confirmOnDisk, deleteFiles, deleteLogLines, deleteText } from './job-content.ts'
+import { type DeletionParts, notYet } from './parts.ts'
+
+/** Shorter than the silence after which a client gives up. The deletion goes on, and a repeat finds it done. */
+const ANSWER_WITHIN_MS = 10_000
+const SWEEP_EVERY_MS = 60_000
+const MAX_WAITING_PER_PEER = 16
+const MAX_WAITING = 256
+
+/** Each step can be repeated, so a deletion that a crash interrupts is simply done again. */
+export class Deleter {
+  readonly #parts: DeletionParts
+  readonly #recorder: ClaimRecorder
+  readonly #queue = new Queue()
+  readonly #waiting = new Slots(MAX_WAITING_PER_PEER, MAX_WAITING)
+  #timer: NodeJS.Timeout | undefined
+  #unsubscribe: () => void = () => {}
+  #isStopped = false
+
+  constructor(parts: DeletionParts) {
+    this.#parts = parts
+    this.#recorder = new ClaimRecorder(parts)
+  }
+
+  /** Call it once the protocol has had its `restarted` input, and before it gets messages. */
+  start(): void {
+    const { events, local } = this.#parts
+    this.#unsubscribe = events.subscribe((event) => {
+      if (event.job !== undefined) this.#recorder.onEvent(event).catch(this.#onError)
+    })
+    local.forget = async (scope, from) => await this.#answer(scope, from)
+    this.#recorder.catchUp().catch(this.#onError)
+    void this.#sweep()
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    clearTimeout(this.#timer)
+    this.#unsubscribe()
+    await this.#queue.idle()
+  }
+
+  readonly #onError = (error: Error): void => {
+    if (!isTransient(error)) this.#parts.events.emit({ event: 'housekeeping:failed', reason: error.message })
+  }
+
+  async #answer({ job, digests }: ForgetScope, requester: PeerId): Promise<SignedDeletion> {
+    const { self: provider, clock, sign } = this.#parts
+    const slot = this.#waiting.take(requester)
+    if (slot === undefined) throw notYet('too many deletions are waiting')
+    const deleting = this.#queue.run(async () => await this.#delete({ job, requester }, digests))
+    const remaining = await within(
+      ANSWER_WITHIN_MS,
+      deleting.finally(() => slot.free())
+    )
+    if (remaining === undefined) throw notYet('the deletion is under way')
+    const deletedAt = Math.floor(clock.wallMs())
+    return signDeletion({ provider, requester, job, deletedAt, digests: [...digests], remaining }, sign)
+  }
+
+  /** Deletes `--forget` jobs whose retention has ended, and finishes earlier deletions. */
+  async #sweep(): Promise<void> {
+    const { claims, clock } = this.#parts
+    for (const asked of (await claims.due(clock.wallMs()).catch(this.#onError)) ?? [])
+      await this.#queue.run(async () => await this.#delete(asked, [])).catch(this.#onError)
+    if (!this.#isStopped) this.#timer = setTimeout(() => void this.#sweep(), SWEEP_EVERY_MS).unref()
+  }
+
+  async #delete(asked: RequestedJob, named: readonly Digest[]): Promise<Remaining[]> {
+    const parts = this.#parts
+    const { claims, interpreter, kept, events, config } = parts
+    if (this.#isStopped) throw notYet('the node is stopping')
+    const isKnown = (await this.#recorder.find(asked)) !== undefined
+    if (!isKnown && (await claims.requestersOf(asked.job)).length > 0)
+      throw new TransferError(TransferErrorCode.refused, `${asked.job} is not a job of this peer`)
+    const data = await this.#ownAmong(named, asked, isKnown)
+    // Its Award was refused or never arrived.
+    if (!isKnown && data.length === 0) return []
+    const reason = whyNotErasable(interpreter.state.provider.table, asked)
+    if (reason !== undefined) throw notYet(reason)
+    if (kept.isKeeping(asked.job)) throw notYet('its result is still being unpacked')
+    interpreter.input({ type: 'command', command: { type: 'eraseJob', ...asked } })
+    const [claim] = await Promise.all([
+      claims.add(asked, { data, ...(isKnown ? {} : { isErased: true }) }),
+      claims.schedule(asked, () => 0),
+      interpreter.written()
+    ])
+    await deleteFiles(parts, asked, claim)
+    const remaining = [...(await deleteData(parts, asked, claim)), ...(await deleteEnvironments(parts, asked, claim))]
+    if (claim.isErased !== true) await deleteText(parts, asked)
+    if (unerasedLeases(interpreter.state.provider.table, asked).length > 0) throw notYet('another attempt has begun')
+    await claims.add(asked, { isErased: true })
+    await confirmOnDisk(config.dataDir)
+    if (remaining.some((content) => content.reason === 'in-use')) return remaining
+    // A build that outlived its lease may have logged more.
+    if (claim.isErased === true && claim.locks.length > 0) await deleteLogLines(parts, asked)
+    await claims.schedule(asked, () => undefined)
+    events.emit({ event: 'deletion:done', job: asked.job, peer: asked.requester, remaining: remaining.length })
+    return remaining
+  }
+
+  /**
+   * The named manifests that the requester has brought. Content from before claims were recorded has no claimant, so a
+   * requester of a known job may name that too.
+   */
+  async #ownAmong(named: readonly Digest[], { requester }: RequestedJob, isKnown: boolean): Promise<Digest[]> {
+    const { claims, bulk, hosting } = this.#parts
+    const own: Digest[] = []
+    if (isKnown && named.length > 0) await bulk.openCache()
+    const images = isKnown ? ((await hosting.storedImages())?.images ?? []) : []
+    for (const digest of named) {
+      const isHere = isKnown && (bulk.cache.has(digest) || images.includes(digest))
+      if (isHere || (await claims.claimantsOf(digest)).includes(requester)) own.push(digest)
+    }
+    return own
+  }
+}

@@ -1,0 +1,63 @@
+/** Deletes what belongs to one job alone: its files, and its text in the store and the logs. */
+import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { withoutVolatile } from '../../../../protocol/peer.ts'
+import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
+import { syncAll } from '../../../core/disk/sync.ts'
+import { redactFile } from '../../../core/events/redact.ts'
+import { jobName } from '../../../lease/work/names.ts'
+import { emptyTrash } from '../../../machine/privileged/host/remove-folder.ts'
+import type { JobClaim } from '../../hosted/claims.ts'
+import { workFolder } from '../host/host.ts'
+import { type DeletionParts, notYet } from './parts.ts'
+
+/** Deletes outputs, logs and checkpoints, and checks that the sandboxes are gone. */
+export async function deleteFiles(
+  parts: DeletionParts,
+  { job, requester }: RequestedJob,
+  claim: JobClaim
+): Promise<void> {
+  const { config, self, interpreter, hosting, keeper, blobs } = parts
+  for (const lease of claim.leases) {
+    const { leases, gangs, copies } = interpreter.state.provider.table
+    if ([leases[lease], gangs[lease], copies[lease]].some((one) => one && one.requester !== requester)) continue
+    const attempt = Number(lease.split('/')[1])
+    const name = jobName(self, job, attempt)
+    const folders = [join(workFolder(config.dataDir), name), join(config.dataDir, 'host', 'jobs', name)]
+    if (hosting.work.lease(job, attempt) !== undefined || folders.some((folder) => existsSync(folder)))
+      throw notYet('its sandbox has not been removed')
+    await keeper.drop(job, attempt)
+    if (keeper.isFetching(job, attempt)) throw notYet('its result is still being copied')
+    await blobs.erase(lease)
+  }
+  for (const { stores } of [parts.storages, parts.saved])
+    if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
+}
+
+export async function deleteText(parts: DeletionParts, { job, requester }: RequestedJob): Promise<void> {
+  const { interpreter, hosted, store } = parts
+  await hosted.eraseName(job, requester)
+  await store.purge(() => withoutVolatile(interpreter.state))
+  await deleteLogLines(parts, { job, requester })
+}
+
+export async function deleteLogLines(parts: DeletionParts, { job, requester }: RequestedJob): Promise<void> {
+  const { config, self, events, files, history } = parts
+  // A node keeps the timeline of the jobs that it has requested itself.
+  if (requester === self || files.get(job) !== undefined || (await history.has(job))) return
+  events.redact(job)
+  for (const name of ['node.log', 'node.log.1']) redactFile(join(config.dataDir, name), job)
+}
+
+/** Large folders are deleted in the background, and a power cut could bring back what is not synced. */
+export async function confirmOnDisk(dataDir: string): Promise<void> {
+  const withTrash = [workFolder(dataDir), join(dataDir, 'host'), join(dataDir, 'image-layers')]
+  for (const trash of withTrash.map((folder) => join(folder, 'removed'))) {
+    if ((await readdir(trash).catch(() => [])).length === 0) continue
+    await emptyTrash(trash)
+    throw notYet('files are still being removed')
+  }
+  const others = ['blobs', 'blob-cache', 'storage', 'saved', 'store', 'image-layers/layers', 'image-layers/images']
+  await syncAll(dataDir, [...withTrash, ...others.map((name) => join(dataDir, name))])
+}

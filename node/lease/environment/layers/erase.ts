@@ -1,0 +1,72 @@
+/** Deletes the environments of a lock for all Python versions. `layer-index.ts` describes the files. */
+import { existsSync } from 'node:fs'
+import { readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Digest } from '../../../../protocol/messages/messages.ts'
+import { withFileLock } from '../../../core/disk/file-lock.ts'
+import { syncAll } from '../../../core/disk/sync.ts'
+import { readJson } from '../../../core/text/json.ts'
+import { type KnownLock, LayerIndex } from './layer-index.ts'
+
+const LOCK_WAIT_MS = 60_000
+
+async function namesIn(dir: string): Promise<string[]> {
+  return existsSync(dir) ? await readdir(dir) : []
+}
+
+async function knownLocks(dir: string, prefix = ''): Promise<Array<{ file: string; lock: Digest }>> {
+  const found: Array<{ file: string; lock: Digest }> = []
+  for (const name of await namesIn(join(dir, 'requirements'))) {
+    const file = join(dir, 'requirements', name)
+    const known = name.startsWith(prefix) ? await readJson<KnownLock>(file) : undefined
+    if (known !== undefined) found.push({ file, lock: known.lock })
+  }
+  return found
+}
+
+/** The locks to which a requirements file was last resolved. */
+export async function locksOf(dir: string, requirements: Digest): Promise<Digest[]> {
+  return (await knownLocks(dir, requirements)).map(({ lock }) => lock)
+}
+
+/** Whether pip works on this lock or requirements file. It goes on for a moment after its lease has ended. */
+export async function isBuilding(dir: string, digest: Digest): Promise<boolean> {
+  // Removes what dead processes have left.
+  if (existsSync(dir)) await new LayerIndex(dir, '').open()
+  return (await namesIn(dir)).some((name) => /^\.(building|queued|removing)-/.test(name) && name.includes(digest))
+}
+
+export async function hasEnvironment(dir: string, lock: Digest): Promise<boolean> {
+  return existsSync(join(dir, 'locks', lock)) || (await namesIn(dir)).some((name) => name.includes(lock))
+}
+
+/** Also deletes the lock, and the wheels that no other lock names. Resolves with false if the environment is in use. */
+export async function eraseEnvironment(dir: string, lock: Digest): Promise<boolean> {
+  if (await isBuilding(dir, lock)) return false
+  const index = new LayerIndex(dir, '')
+  const erase = async (): Promise<boolean> => {
+    if ([...(await index.inUse())].some((key) => key.startsWith(lock))) return false
+    for (const name of await namesIn(dir))
+      if (name.startsWith(lock) && !name.endsWith('.lock')) await index.remove(name.replace(/\.json$/, ''))
+    await eraseWheels(index, lock)
+    for (const known of await knownLocks(dir)) if (known.lock === lock) await rm(known.file, { force: true })
+    await rm(join(dir, 'locks', lock), { force: true })
+    await syncAll(
+      dir,
+      ['', 'wheels', 'requirements', 'locks'].map((name) => join(dir, name))
+    )
+    return true
+  }
+  return await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+}
+
+async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {
+  const own = (await index.lockText(lock)) ?? ''
+  let wheels = (await namesIn(join(index.dir, 'wheels'))).filter((sha256) => own.includes(sha256))
+  for (const other of await namesIn(join(index.dir, 'locks'))) {
+    if (other === lock || wheels.length === 0) continue
+    const text = (await index.lockText(other)) ?? ''
+    wheels = wheels.filter((sha256) => !text.includes(sha256))
+  }
+  for (const sha256 of wheels) await rm(join(index.dir, 'wheels', sha256), { recursive: true, force: true })
+}
