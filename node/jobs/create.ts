@@ -11,6 +11,7 @@ import { openHosting } from './running/assembly/hosting.ts'
 import { type InterpreterLink, runProtocol } from './running/assembly/interpreter.ts'
 import type { NodeOverrides } from './running/assembly/overrides.ts'
 import { openRecords } from './running/assembly/records.ts'
+import { Deleter } from './running/deletion/deleter.ts'
 import { startUpkeep } from './running/upkeep.ts'
 import type { Config } from '../core/config/index.ts'
 import { createDataNode } from '../files/data/data-node.ts'
@@ -147,6 +148,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   people.remember()
   reach.start()
   interpreter.input({ type: 'restarted' })
+  cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   promises.reportBroken()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))

@@ -1,5 +1,6 @@
 /** Whole nodes in one process for tests. Libp2p, level and transfers are real; only the work on the host is a double. */
 import { randomBytes } from 'node:crypto'
+import { mkdtempSync } from 'node:fs'
 import { appendFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -64,7 +65,8 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
     const works = new Map<string, LeaseWork>()
     const prepare = async (effect: LeaseWork['effect']): Promise<void> => {
       const { lease, epoch, requester, job, attempt, archive: blob } = effect
-      const dir = await mkdtemp(join(config.dataDir, 'double-'))
+      // Synchronous, so that a spare's stop cannot overtake it.
+      const dir = mkdtempSync(join(config.dataDir, 'double-'))
       const stopped = new AbortController()
       const archive = client
         .fetchBlob({ kind: 'work', job, attempt, blob }, [requester], join(dir, 'archive'), stopped.signal)

@@ -52,7 +52,18 @@ export function openExchange(
       blobCacheMib: config.blobCacheMib
     })
   )
-  const kept = new KeptResults({ ...parts, cache: bulk.cache, addrs: () => p2p.addrs() })
+  const kept = new KeptResults({
+    ...parts,
+    cache: bulk.cache,
+    addrs: () => p2p.addrs(),
+    async onKeep({ job, attempt }, manifest, untilAt) {
+      const { leases, gangs, copies } = stateOf().provider.table
+      const lease = attemptOwner(job, attempt)
+      const owner = leases[lease] ?? gangs[lease] ?? copies[lease]
+      if (owner === undefined) throw new Error(`${lease} is no longer known here`)
+      await parts.claims.addKept(owner, manifest, untilAt)
+    }
+  })
   const client = new TransferClient(p2p, local, metrics, emit)
   const shared = { ...parts, client, report, emit }
   const keeper = stoppedAtEnd(new ResultHolder(shared))
@@ -74,7 +85,7 @@ export function openExchange(
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stoppedAtEnd(new RequesterCopies({ ...copied, storages }))
   stoppedAtEnd(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
-  return { local, access, bulk, client, keeper, collector, storages, saved }
+  return { local, access, bulk, client, keeper, kept, collector, storages, saved }
 }
 
 export type Exchange = ReturnType<typeof openExchange>

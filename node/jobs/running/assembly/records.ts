@@ -6,6 +6,7 @@ import { OwnSets, type OwnSetsOptions } from '../../../files/data/own-sets.ts'
 import { Images } from '../../../files/images/images.ts'
 import { DebianPackages } from '../../../files/debian/debian-packages.ts'
 import { OwnImages } from '../../../files/images/own-images.ts'
+import { Claims } from '../../hosted/claims.ts'
 import { PassedBy } from '../../hosted/passed-by.ts'
 import { HostedJobs } from '../../hosted/hosted-jobs.ts'
 import { History } from '../../history/history.ts'
@@ -90,7 +91,9 @@ export async function openRecords(
   cleanup.defer(async () => await hosted.close())
   const passedBy = new PassedBy(store.hosted, self, () => clock.wallMs())
   cleanup.defer(async () => await passedBy.close())
-  const jobs = { files, history, endedJobs, hosted, passedBy }
+  const claims = new Claims(store.claims)
+  cleanup.defer(async () => await claims.close())
+  const jobs = { files, history, endedJobs, hosted, passedBy, claims }
   return {
     records: { ...jobs, blobs, receipts, library, models, ownSets, images, packages, ownImages, machine },
     state
