@@ -1,11 +1,12 @@
 /**
  * Remembers which damaged files were replaced, until the owner has confirmed the result. A ban or a setting may be missing from
- * it, so meanwhile the node serves nobody else.
+ * it, so meanwhile the node serves nobody else. The same holds for a node that was restored from a backup.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { readJsonSync } from '../text/json.ts'
 import { replaceFileSync } from './replace-file.ts'
+import { isUnconfirmedRestore, restoredNote } from './restored.ts'
 import { syncToDiskSync } from './sync.ts'
 
 /** What became of each damaged file, by its name. It is `lost` if it had no good copy, and `missing` if it was gone and restored. */
@@ -18,18 +19,19 @@ const OUTCOMES: Record<Recoveries[string], string> = {
 }
 
 export const CONFIRM = 'swarm friend confirm'
+export const CONFIRM_RESTORE = `turn the old node off, check \`swarm friends\`, then run: ${CONFIRM}`
 
 function noteIn(dataDir: string): string {
   return join(dataDir, 'recovered.json')
 }
 
-/** Undefined if there is nothing to confirm. A note that is damaged itself still counts. */
+/** Undefined if no file was replaced. A note that is damaged itself still counts. */
 export function unconfirmedRecoveries(dataDir: string): Recoveries | undefined {
-  return isOwnerOnly(dataDir) ? { ...readJsonSync<Recoveries>(noteIn(dataDir)) } : undefined
+  return existsSync(noteIn(dataDir)) ? { ...readJsonSync<Recoveries>(noteIn(dataDir)) } : undefined
 }
 
 export function isOwnerOnly(dataDir: string): boolean {
-  return existsSync(noteIn(dataDir))
+  return existsSync(noteIn(dataDir)) || isUnconfirmedRestore(dataDir)
 }
 
 export function noteRecovery(file: string, outcome: Recoveries[string]): void {
@@ -42,11 +44,17 @@ export function noteRecovery(file: string, outcome: Recoveries[string]): void {
 
 export function confirmRecoveries(dataDir: string): void {
   rmSync(noteIn(dataDir), { force: true })
+  rmSync(restoredNote(dataDir), { force: true })
   syncToDiskSync(dataDir)
 }
 
 /** What the owner has to know. Empty if there is nothing to confirm. */
 export function recoveryWarnings(dataDir: string): string[] {
+  const restored = `this node was restored from a backup, so it offers nothing, places no jobs and resumes no workloads; ${CONFIRM_RESTORE}`
+  return [...(isUnconfirmedRestore(dataDir) ? [restored] : []), ...damageWarnings(dataDir)]
+}
+
+function damageWarnings(dataDir: string): string[] {
   const recoveries = unconfirmedRecoveries(dataDir)
   if (recoveries === undefined) return []
   const parts = Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)

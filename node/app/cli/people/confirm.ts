@@ -1,19 +1,29 @@
-/** `swarm friend confirm`: lets a node serve others again after it has recovered from a damaged file. */
+/** `swarm friend confirm`: lets a node serve others again after it has recovered from a damaged file, or was restored. */
 import { join } from 'node:path'
 import { USUAL_NETWORK } from '../../../../protocol/network/names.ts'
 import { recoverAll } from '../../../core/disk/last-good.ts'
-import { confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
+import { CONFIRM, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
+import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
 import { People } from '../../../jobs/people/people.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
-import { findNode } from '../connection/connect.ts'
+import { UsageError } from '../command/errors.ts'
+import { findNode, placeFlags } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import { printJson } from '../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
 import { checkNotStray } from '../../../core/networks/networks.ts'
 
-export async function confirmPeople({ flags, env, output }: Invocation<unknown>): Promise<void> {
+const RESTORE_QUESTIONS = [
+  'Is the old node off, and will it stay off?',
+  'Are these friends, bans and own machines current?'
+]
+
+export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Promise<void> {
+  const { flags, env, output } = invocation
   const { dataDir, socket, config } = await findNode(flags, env)
+  checkNotRestoring(dataDir)
   const runs = await isAlive(socket)
   if (!runs) {
     recoverAll(dataDir)
@@ -21,18 +31,38 @@ export async function confirmPeople({ flags, env, output }: Invocation<unknown>)
     if (config.network === USUAL_NETWORK) checkNotStray(dataDir, config.network)
   }
   const recovered = unconfirmedRecoveries(dataDir)
-  const { friends, bans } = runs
-    ? await answer(apiClient(socket).people.$get())
-    : new People({ file: join(dataDir, 'people.json'), now: Date.now, onChange: () => {} }).view
-  if (recovered !== undefined) {
+  const restored = isUnconfirmedRestore(dataDir)
+  const saved = (): People => new People({ file: join(dataDir, 'people.json'), now: Date.now, onChange: () => {} })
+  const { friends, bans } = runs ? await answer(apiClient(socket).people.$get()) : saved().view
+  const isPending = restored || recovered !== undefined
+  if (isPending && !output.json) {
+    output.out.line(`friends: ${names(friends)}\nbanned: ${names(bans)}`)
+    if (restored) output.out.line(`own machines: ${plain(saved().own.join(', ')) || 'none'}`)
+  }
+  if (restored && flags.yes !== true) await askAboutRestore(invocation)
+  if (isPending) {
     confirmRecoveries(dataDir)
     // Any change of the offer makes the node look again at once.
     if (runs) await answer(apiClient(socket).provider.$patch({ json: {} }))
   }
-  if (output.json) return printJson(output, { recovered: recovered ?? {}, friends, bans })
-  if (recovered === undefined) return output.err.line('nothing to confirm: no damaged file was replaced')
-  const names = (all: ReadonlyArray<{ name: string }>): string =>
-    all.map(({ name }) => plain(name)).join(', ') || 'none'
-  output.out.line(`friends: ${names(friends)}\nbanned: ${names(bans)}`)
+  if (output.json) return printJson(output, { recovered: recovered ?? {}, restored, friends, bans })
+  if (!isPending) return output.err.line('nothing to confirm: no damaged file was replaced, and no restore is pending')
   output.err.line('confirmed; this node accepts jobs from others again, as its settings allow')
+  if (restored) output.err.line(`its jobs and workloads continue ${runs ? 'now' : 'when it starts'}`)
+}
+
+function names(all: ReadonlyArray<{ name: string }>): string {
+  return all.map(({ name }) => plain(name)).join(', ') || 'none'
+}
+
+/** Two nodes with one key can lease the same unit twice, and only the owner knows what has changed since the backup. */
+async function askAboutRestore({ flags, output }: Invocation<unknown>): Promise<void> {
+  const never = new AbortController().signal
+  for (const question of RESTORE_QUESTIONS) {
+    if (canAsk(output) && (await askConsent(output.err, `${question} [y/N]`, YES_NO, false, never)) === true) continue
+    throw new UsageError(
+      'this node was restored from a backup and is still not confirmed',
+      `once the old node is off and friends and bans are current, run: ${CONFIRM}${canAsk(output) ? '' : ' --yes'}${placeFlags(flags)}`
+    )
+  }
 }

@@ -1,0 +1,47 @@
+/** Keeps the workloads of a restored node closed until its owner has confirmed it. */
+import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
+import { isUnconfirmedRestore, restoredNote } from '../../core/disk/restored.ts'
+import { watchFile } from '../../core/disk/watch-file.ts'
+import { ApiError } from './errors.ts'
+
+/** Closed workloads would look stopped or missing, and a new one could overwrite them. */
+const WORKLOAD_PATHS = /^\/v1\/(?:studies|maps|steps|services|sharing|run\/(?!job$)[^/]+)(?:\/|$)/
+/** Keys that were revoked after the backup are back, so the owner needs to revoke them before she confirms. */
+const KEY_REQUESTS = /^(?:GET|DELETE) \/v1\/sharing\/keys(?:\/|$)/
+
+export class WorkloadHold {
+  readonly #dataDir: string
+  #open: (() => void) | undefined
+  #unwatch: (() => void) | undefined
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir
+  }
+
+  /** Calls `open` once: now, or after the confirmation. */
+  start(open: () => void): void {
+    this.#open = open
+    if (!this.#tryOpen()) this.#unwatch = watchFile(restoredNote(this.#dataDir), () => void this.#tryOpen())
+  }
+
+  /** @throws ApiError for a request about workloads while they are held */
+  check(method: string, path: string): void {
+    if (this.#tryOpen() || !WORKLOAD_PATHS.test(path) || KEY_REQUESTS.test(`${method} ${path}`)) return
+    const message = 'workloads are paused because this node was restored from a backup'
+    throw new ApiError(409, 'ERR_RESTORE_UNCONFIRMED', message, CONFIRM_RESTORE)
+  }
+
+  #tryOpen(): boolean {
+    const open = this.#open
+    if (open === undefined) return true
+    if (isUnconfirmedRestore(this.#dataDir)) return false
+    this.#open = undefined
+    this.close()
+    open()
+    return true
+  }
+
+  close(): void {
+    this.#unwatch?.()
+  }
+}

@@ -1,0 +1,27 @@
+/** Marks a data directory that is being restored from a backup, or was restored and is not confirmed yet. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { NodeError, NodeErrorCode } from '../errors.ts'
+
+/** Has the files of a backup until all of them are in place. */
+export function restoringFolder(dataDir: string): string {
+  return join(dataDir, 'restoring')
+}
+
+/** Exists until the owner has confirmed the restored node. */
+export function restoredNote(dataDir: string): string {
+  return join(dataDir, 'restored.json')
+}
+
+export function isUnconfirmedRestore(dataDir: string): boolean {
+  return existsSync(restoredNote(dataDir))
+}
+
+/** @throws NodeError if the directory may have only a part of a node */
+export function checkNotRestoring(dataDir: string): void {
+  if (!existsSync(restoringFolder(dataDir))) return
+  throw new NodeError(
+    NodeErrorCode.failed,
+    `a restore into ${dataDir} is running or was interrupted: wait for it, or run \`swarm restore\` again`
+  )
+}

@@ -1,0 +1,35 @@
+/** The whole database as text, for backups: one line `["KEY","BASE64"]` for each entry, whatever its section. */
+import type { Database } from './database.ts'
+import type { Entry } from './slices.ts'
+
+/** The last line, without which a dump was cut off. */
+export const DUMP_END = '"end"'
+
+const SLICE_ENTRIES = 1000
+const SLICE_BYTES = 256 * 1024
+/** An open iterator keeps deleted entries on the disk, so a reader that stalls loses it. */
+const STALL_MS = 60_000
+
+/** An iterator reads from a snapshot, so the dump shows one moment even while the node writes. */
+export async function* dumpDatabase(db: Database): AsyncGenerator<Buffer> {
+  const options = { keyEncoding: 'utf8', highWaterMarkBytes: SLICE_BYTES }
+  await using iterator = db.iterator(options)
+  using stall = setTimeout(() => void iterator.close().catch(() => {}), STALL_MS).unref()
+  for (;;) {
+    const entries = await iterator.nextv(SLICE_ENTRIES)
+    if (entries.length === 0) break
+    stall.refresh()
+    yield Buffer.from(entries.map(lineOf).join(''))
+  }
+  yield Buffer.from(`${DUMP_END}\n`)
+}
+
+function lineOf([key, value]: Entry): string {
+  return `${JSON.stringify([key, Buffer.from(value).toString('base64')])}\n`
+}
+
+/** The key begins with its section, as `!NAME!`. */
+export function entryOfLine(line: string): [key: string, value: Buffer] {
+  const [key, value] = JSON.parse(line) as [string, string]
+  return [key, Buffer.from(value, 'base64')]
+}
