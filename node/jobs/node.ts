@@ -346,6 +346,8 @@ export interface SwarmNode {
   events(options?: { job?: JobId; sinceAt?: number; signal?: AbortSignal }): AsyncIterable<LogEvent>
   /** Metrics in Prometheus' text format. */
   metrics(): Promise<string>
+  /** A consistent snapshot of the store, for a backup. */
+  dumpStore(): AsyncIterable<Uint8Array>
   /** Withdraws the node's advert, then takes its parts down in reverse order. Later calls return the same promise. */
   close(): Promise<void>
   /** Resolves when the node is closed. Rejects if it failed on its own, for example because its journal cannot be written. */

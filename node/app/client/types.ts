@@ -997,6 +997,8 @@ export interface Operations {
   }
   /** Prometheus metrics */
   'GET /v1/metrics': { answer: AsyncIterable<Uint8Array> }
+  /** An unencrypted snapshot of the database, for `swarm backup`; its format may change */
+  'GET /v1/store': { answer: AsyncIterable<Uint8Array> }
   /** Live events, as server-sent events */
   'GET /v1/events': {
     query?: { job?: string | undefined; sinceAt?: string | undefined }

@@ -84,7 +84,8 @@ export const offer = checkOf('offer', 'offered to others', 'provider', async ({ 
 
 /** Whom a node serves that offers its machine. */
 function audience({ peer, provider: { settings, isOwnerOnly } }: NodeStatus): Finding[] {
-  if (isOwnerOnly === true) return warn('no: a file was damaged, and you have not confirmed the result', CONFIRM)
+  if (isOwnerOnly === true)
+    return warn('no: a file was damaged or restored, and you have not confirmed the result', CONFIRM)
   const isOpen = servesFriends(settings.allow) || settings.allow.some((entry) => entry !== ME && entry !== peer)
   return fine(isOpen ? 'yes' : 'no, as configured (--allow me)')
 }

@@ -353,6 +353,9 @@ export function createNodeDouble(): NodeDouble {
         if (event.t >= sinceAt && (job === undefined || event.job === job)) yield event
       }
     },
+    async *dumpStore() {
+      yield Buffer.from('"end"\n')
+    },
     metrics: async () => '# HELP swarm_lease_active\n',
     close: async () => {},
     closed: new Promise(() => {})

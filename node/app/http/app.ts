@@ -36,6 +36,7 @@ export function createApi(context: ApiContext, version: string) {
   const app = new Hono({ getPath: (request) => withSingleSlashes(getPath(request)) })
     .use(async (c, next) => {
       c.header(VERSION_HEADER, COPY?.version ?? version)
+      context.hold?.check(c.req.method, c.req.path)
       await next()
     })
     .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limit(c, next)))

@@ -16,6 +16,7 @@ import type { SubmitSchema } from './schema/jobs.ts'
 import type { RunServiceSchema } from './schema/run.ts'
 import type { ServiceSubmitSchema } from './schema/services.ts'
 import type { StudySubmitSchema } from './schema/studies.ts'
+import type { WorkloadHold } from './workload-hold.ts'
 
 /** A submission, with a sentence for each file of its project whose packages it does not get. */
 export interface Made<Body> {
@@ -64,6 +65,7 @@ export interface ApiContext {
   /** The node's own page. */
   page: Pick<NodeDashboard, 'open' | 'openNetwork' | 'closeNetwork'>
   maker: JobMaker
+  hold?: Pick<WorkloadHold, 'check'>
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   steps: Pick<Steps, 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>

@@ -36,6 +36,12 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /v1/status': ['Identity, addresses and reachability of this node, and what it offers', node.StatusSchema],
   'GET /v1/peers': ['Known and connected peers', node.PeersSchema],
   'GET /v1/metrics': ['Prometheus metrics', Text, 200, 'text/plain'],
+  'GET /v1/store': [
+    'An unencrypted snapshot of the database, for `swarm backup`; its format may change',
+    Text,
+    200,
+    'application/octet-stream'
+  ],
   'GET /v1/events': ['Live events, as server-sent events', jobs.EventSchema, 200, 'text/event-stream'],
   'POST /v1/dashboard': ["Open this node's dashboard on loopback; the URL works once", node.NodeDashboardSchema],
   'PUT /v1/dashboard/network': [

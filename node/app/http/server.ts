@@ -17,6 +17,7 @@ import type { ApiContext, JobMaker } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
 import { listenOn } from './socket.ts'
+import { WorkloadHold } from './workload-hold.ts'
 
 /** What `serveApi` needs besides the node. */
 export interface ServeOptions {
@@ -55,10 +56,11 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
+  const hold = new WorkloadHold(dataDir)
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
   // The first request loads it. Before that, a node is ready sooner, and one that nobody asks stays smaller.
   let made: ReturnType<typeof makeApi> | undefined
-  const api = async (): ReturnType<typeof makeApi> => await (made ??= makeApi(parts, version))
+  const api = async (): ReturnType<typeof makeApi> => await (made ??= makeApi({ ...parts, hold }, version))
   // Without a copy of its own, a node's files could be others by then.
   if (COPY === undefined) await api()
   const server = createServer({ shouldUpgradeCallback: asksToAttach }, (req, res) => {
@@ -74,18 +76,21 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const closeAttachments = serveAttachments(server, { node, onFault })
   await listenOn(server, socket)
   // Continues what ran when the node last ended. A study that cannot continue keeps the reason in its state.
-  for (const works of [studies, maps, steps]) void works.open().catch(onFault)
-  void services
-    .open()
-    .catch(onFault)
-    .then(async () => await openAi.open())
-    .catch(onFault)
+  hold.start(() => {
+    for (const works of [studies, maps, steps]) void works.open().catch(onFault)
+    void services
+      .open()
+      .catch(onFault)
+      .then(async () => await openAi.open())
+      .catch(onFault)
+  })
   let closing: Promise<void> | undefined
   return {
     socket,
     close: () =>
       (closing ??= close(server, socket, async () => {
         closeAttachments()
+        hold.close()
         const closable = [page, uploads, studies, maps, steps, openAi, services]
         await Promise.all([...closable.map((part) => part.close()), dashboards.closeAll(), notebooks.closeAll()])
       }))

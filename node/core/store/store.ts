@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { compact, flush } from './compact.ts'
 import { createDatabase, type Database, section, type Section, SectionName, writeSynced } from './database.ts'
+import { dumpDatabase } from './dump.ts'
 import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
@@ -119,6 +120,11 @@ export class Store {
     await flush(this.#db)
     await replaceHistory(this.#db, this.#snapshots, this.journal, { position, state })
     await compact(this.#db, [SectionName.hosted, SectionName.journal, SectionName.snapshots])
+  }
+
+  /** All sections at one moment, for a backup. */
+  dump(): AsyncGenerator<Buffer> {
+    return dumpDatabase(this.#db)
   }
 
   /** Waits for running writes and closes the database. Idempotent. */

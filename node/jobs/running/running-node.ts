@@ -165,6 +165,10 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     return await registry.metrics()
   }
 
+  dumpStore(): AsyncIterable<Uint8Array> {
+    return this.parts.store.dump()
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

@@ -3,6 +3,8 @@ import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
 import { withheldText } from '../../lease/gpus/withheld.ts'
 import type { NodeParts } from './parts.ts'
+import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
+import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 
 /** With less free disk, the machine is not offered: the node needs the rest for its own journal. */
@@ -33,6 +35,7 @@ export function whyNotOffered(
   { clock, traffic, config }: Pick<NodeParts, 'clock' | 'traffic' | 'config'>
 ): WhyNot {
   if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
+  if (isUnconfirmedRestore(config.dataDir)) return { reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
   if (isDraining)
     return { reason: 'it is draining and accepts no new jobs (swarm drain); resume with: swarm provider resume' }
   const disk = diskProblem(config.dataDir)

@@ -157,7 +157,7 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
       settings.attach === false ? 'disabled: requesters cannot connect to their running jobs (--no-attach)' : '',
     'accepts jobs from':
       provider.isOwnerOnly === true
-        ? `this node only, because a file was damaged; check your friends and bans, then run: ${CONFIRM}`
+        ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
         : allowText(settings.allow, peer, settings.friends?.length),
     banned: (settings.banned ?? []).join('\n')
   }

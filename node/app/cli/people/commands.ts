@@ -19,10 +19,9 @@ export function addPeopleCommands(program: Command): void {
     .option('--name <NAME>', 'your name for the friend or service')
   add('friends', 'list your friends, invitations and bans').runs(load, 'listFriends')
   const friend = below(add('friend', 'manage your friends'))
-  friend('confirm', 'confirm friends and bans after a damaged file was replaced, and serve others again').runs(
-    () => import('./confirm.ts'),
-    'confirmPeople'
-  )
+  friend('confirm', 'confirm friends and bans after a restore or a damaged file, and serve others again')
+    .runs(() => import('./confirm.ts'), 'confirmPeople')
+    .option('-y, --yes', 'after a restore: confirm without asking that the old node is off and the lists are current')
   friend('remove', 'remove a friend and stop accepting their jobs')
     .runs(load, 'removeFriend')
     .argument('<name>', 'name of the friend')

@@ -75,7 +75,7 @@ function refusal(event: LogEvent, reported: Map<string, number>, isOwnerOnly: bo
   if (event.t - (reported.get(to) ?? -REPEAT_MS) < REPEAT_MS) return undefined
   reported.set(to, event.t)
   const why = isOwnerOnly
-    ? `this node serves only you, because a file was damaged; check your friends and bans, then run: ${CONFIRM}`
+    ? `this node serves only you, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
     : `its requester is not allowed here; allow it with: swarm provider set --allow ${to}`
   return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${why}` }
 }

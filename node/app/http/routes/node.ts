@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { webStream } from '../../../core/web-stream.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { EventsQuery } from '../schema/jobs.ts'
@@ -29,6 +30,7 @@ export function nodeRoutes(context: ApiContext) {
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))
     .get('/metrics', async (c) => c.text(await node.metrics(), 200, { 'content-type': 'text/plain; version=0.0.4' }))
+    .get('/store', (c) => c.body(webStream(node.dumpStore()), 200, { 'content-type': 'application/octet-stream' }))
     .get('/events', accept('query', EventsQuery), (c) => {
       const left = new AbortController()
       const events = node.events({ ...c.req.valid('query'), signal: left.signal })

@@ -15,6 +15,7 @@ import { closeKeyFile, createVerify, loadOrCreateIdentity } from '../../../netwo
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
 import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
+import { checkNotRestoring } from '../../../core/disk/restored.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
 
 /** @param cleanup gets what takes these parts down again */
@@ -27,6 +28,7 @@ export async function layFoundation(
   const startedAt = clock.wallMs()
   /** What could not be done at the start, for people. Parts add to it. */
   const warnings: string[] = []
+  checkNotRestoring(given.dataDir)
   checkDisk(given.dataDir)
   const store = await openStore({ dir: given.dataDir })
   cleanup.defer(async () => await store.close())
