@@ -1,0 +1,195 @@
+/** Writes a backup. Nothing unencrypted touches the disk, and the file gets its name only when it is complete. */
+import { existsSync } from 'node:fs'
+import {
+  access,
+  constants,
+  link,
+  lstat,
+  open,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile
+} from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createZstdCompress } from 'node:zlib'
+import { Header } from 'tar/header'
+import { SwarmError } from '../../../protocol/errors.ts'
+import { isDiskFull } from '../../core/disk/disk-space.ts'
+import { isAlive } from '../../core/disk/file-lock.ts'
+import { isNoLink } from '../../core/disk/hard-link.ts'
+import { checkNotRestoring } from '../../core/disk/restored.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
+import { swarmVersion } from '../../core/installation.ts'
+import { entryOfLine } from '../../core/store/dump.ts'
+import { STORE_VERSION } from '../../core/store/store.ts'
+import { isOfNode } from '../../files/archive/node-files.ts'
+import { KEY_FILE } from '../../files/archive/node-folder.ts'
+import type { SelectedEntry } from '../../files/archive/select.ts'
+import { BLOCK_BYTES } from '../../files/archive/tar-header.ts'
+import { writeEntries } from '../../files/archive/write-tar.ts'
+import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
+import { ownBlobOf, selectFiles, unlessGone } from './contents.ts'
+import { encrypt } from './encryption.ts'
+import { BackupError, FORMAT_VERSION, type Manifest, MANIFEST_PATH, type OnProgress, STORE_PREFIX } from './format.ts'
+import { unsavedSettings } from './settings.ts'
+import { type BackupSource, dumpParts } from './source.ts'
+
+export interface BackupOptions {
+  source: BackupSource
+  /** An absolute path. */
+  file: string
+  passphrase: string
+  signal: AbortSignal
+  onProgress?: OnProgress
+  /** For tests: see `encrypt`. */
+  workFactor?: number
+}
+
+export interface BackupReport extends Pick<Manifest, 'peer' | 'createdAt'> {
+  file: string
+  sizeBytes: number
+  warnings: string[]
+}
+
+/** Checks what can be known without the passphrase. @throws BackupError */
+export async function checkBackup(dataDir: string, file: string): Promise<void> {
+  checkNotRestoring(dataDir)
+  if (!existsSync(join(dataDir, KEY_FILE)))
+    throw new BackupError(
+      'ERR_BACKUP_NO_NODE',
+      `there is no node in ${dataDir}: name its data directory with --data-dir`
+    )
+  await checkAbsent(file)
+  await access(`${dirname(file)}/`, constants.W_OK).catch((cause: Error) => {
+    throw new BackupError('ERR_BACKUP_FILE', `cannot write ${file} (${cause.message}): choose another directory`)
+  })
+  if (`${await realpath(dirname(file))}/`.startsWith(`${await realpath(dataDir)}/`))
+    throw new BackupError('ERR_BACKUP_FILE', `${file} is inside the data directory: choose a place outside of it`)
+}
+
+async function checkAbsent(file: string): Promise<void> {
+  if ((await lstat(file).catch(() => undefined)) !== undefined)
+    throw new BackupError('ERR_BACKUP_EXISTS', `${file} already exists: choose another name for the backup`)
+}
+
+/** @throws BackupError, or the reason of the signal. No file is left then. */
+export async function writeBackup(options: BackupOptions): Promise<BackupReport> {
+  const { source, file, passphrase, signal, workFactor } = options
+  const { dataDir } = source
+  await checkBackup(dataDir, file)
+  await removeAbandonedParts(file)
+  const warnings: string[] = []
+  const { peer } = loadOrCreateIdentity(join(dataDir, KEY_FILE))
+  const manifest: Manifest = {
+    format: FORMAT_VERSION,
+    storeVersion: STORE_VERSION,
+    version: swarmVersion(),
+    peer,
+    host: hostname(),
+    createdAt: Date.now(),
+    dataDir,
+    settings: unsavedSettings(source.settings, warnings)
+  }
+  const part = `${file}.${process.pid}.part`
+  try {
+    await using archive = archiveOf(manifest, options, warnings)
+    await using handle = await open(part, 'wx', 0o600)
+    const write = async (packed: AsyncIterable<Buffer>): Promise<void> =>
+      await writeFile(handle, encrypt(packed, passphrase, workFactor))
+    await pipeline(archive, createZstdCompress(), write, { signal })
+    await handle.sync()
+    await publish(part, file)
+  } catch (cause) {
+    signal.throwIfAborted()
+    if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
+    const message = `the disk of ${file} is full, so no backup was written: free some space, or choose another disk`
+    throw new BackupError('ERR_DISK_FULL', message, { cause })
+  } finally {
+    await rm(part, { force: true })
+  }
+  await syncToDisk(dirname(file))
+  return { file, sizeBytes: (await stat(file)).size, peer, createdAt: manifest.createdAt, warnings }
+}
+
+/** Unlike a rename, a link never replaces a file that has appeared meanwhile. USB sticks have no links. */
+async function publish(part: string, file: string): Promise<void> {
+  await link(part, file).catch(async (error: unknown) => {
+    await checkAbsent(file)
+    if (!isNoLink(error)) throw error
+    await rename(part, file)
+  })
+}
+
+/** Removes what killed runs have left. */
+async function removeAbandonedParts(file: string): Promise<void> {
+  for (const name of await readdir(dirname(file)).catch(() => [])) {
+    const [, of, pid] = /^(.*)\.(\d+)\.part$/.exec(name) ?? []
+    if (of === basename(file) && (Number(pid) === process.pid || !isAlive(Number(pid))))
+      await rm(join(dirname(file), name), { force: true })
+  }
+}
+
+/** The store comes first: a node writes a file before the record that refers to it. */
+async function* archiveOf(
+  manifest: Manifest,
+  { source, signal, onProgress }: BackupOptions,
+  warnings: string[]
+): AsyncGenerator<Buffer> {
+  yield tarEntry(MANIFEST_PATH, Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`))
+  const ownBlobs = new Set<string>()
+  let [parts, doneBytes] = [0, 0]
+  for await (const lines of dumpParts(source.dump(signal))) {
+    for (const digest of lines.flatMap((line) => ownBlobOf(entryOfLine(line)[0]) ?? [])) ownBlobs.add(digest)
+    const content = Buffer.from(`${lines.join('\n')}\n`)
+    yield tarEntry(`${STORE_PREFIX}${String(++parts).padStart(6, '0')}.ndjson`, content)
+    doneBytes += content.length
+    onProgress?.(doneBytes)
+  }
+  const { dataDir, peer } = manifest
+  const without = source.settings.filter(({ key }) => key === 'environmentsDir').map(({ value }) => value)
+  const entries = await selectFiles({ dataDir, peer, ownBlobs, without, warnings })
+  const programs = await programStamps(dataDir, entries)
+  const totalBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, doneBytes)
+  for (const entry of entries) {
+    const endBytes = doneBytes + entry.sizeBytes
+    for await (const chunk of fileEntry(dataDir, entry)) {
+      yield chunk
+      doneBytes = Math.min(endBytes, doneBytes + chunk.length)
+      onProgress?.(doneBytes, totalBytes)
+    }
+    doneBytes = endBytes
+  }
+  if ((await programStamps(dataDir, entries)) !== programs) {
+    const message = 'a workload was updated or removed meanwhile, so no backup was written: repeat the command'
+    throw new BackupError('ERR_BACKUP_INCOMPLETE', message)
+  }
+  yield Buffer.alloc(2 * BLOCK_BYTES)
+}
+
+/** A workload's program and its state, which says who may see the program, are replaced together and must not be mixed. */
+async function programStamps(dataDir: string, entries: readonly SelectedEntry[]): Promise<string> {
+  const programs = entries.filter(({ path }) => basename(path) === 'program.tar.zst')
+  const found = await Promise.all(programs.map(async ({ path }) => await stat(join(dataDir, path)).catch(unlessGone)))
+  return found.map((info) => `${info?.ino} ${info?.size} ${info?.mtimeMs}`).join()
+}
+
+/** The node replaces files as a whole or appends to them, so each is read as a crash could have left it. */
+async function* fileEntry(dataDir: string, entry: SelectedEntry): AsyncGenerator<Buffer> {
+  const { path, type } = entry
+  const info = type === 'file' && isOfNode(path) ? await lstat(join(dataDir, path)).catch(unlessGone) : undefined
+  if (info?.isSymbolicLink() === true) yield tarEntry(path, await readFile(join(dataDir, path)))
+  else yield* writeEntries(dataDir, [entry], { files: 0, bytes: 0, leftOut: [] }, true)
+}
+
+function tarEntry(path: string, content: Buffer): Buffer {
+  const entry = Buffer.alloc((1 + Math.ceil(content.length / BLOCK_BYTES)) * BLOCK_BYTES)
+  new Header({ path, type: 'File', mode: 0o600, size: content.length, mtime: new Date(), uid: 0, gid: 0 }).encode(entry)
+  content.copy(entry, BLOCK_BYTES)
+  return entry
+}

@@ -1,0 +1,50 @@
+/**
+ * A backup is a tar archive, compressed with zstd and encrypted with age. It has the manifest, then a dump of the store in
+ * parts, then the files of the data directory under their own names.
+ */
+import * as z from 'zod'
+import { errorsNamed } from '../../../protocol/errors.ts'
+import { STORE_VERSION } from '../../core/store/store.ts'
+import { fieldsIn } from '../../core/text/json.ts'
+
+export const FORMAT_VERSION = 1
+export const MANIFEST_PATH = '.swarm-backup/manifest.json'
+export const STORE_PREFIX = '.swarm-backup/store-'
+
+type Fault = 'EXISTS' | 'FILE' | 'FOREIGN' | 'PASSPHRASE' | 'DAMAGED' | 'NEWER' | 'NO_NODE' | 'OCCUPIED' | 'INCOMPLETE'
+
+export class BackupError extends errorsNamed<`ERR_BACKUP_${Fault}` | 'ERR_DISK_FULL'>('BackupError') {}
+
+const ManifestSchema = z.object({
+  format: z.number(),
+  storeVersion: z.number(),
+  version: z.string(),
+  peer: z.string(),
+  host: z.string(),
+  createdAt: z.number(),
+  dataDir: z.string(),
+  /** From flags and variables, so config.json lacks them. Null stands for the default. */
+  settings: z.record(z.string(), z.string().nullable())
+})
+export type Manifest = z.infer<typeof ManifestSchema>
+
+/** `totalBytes` is undefined while it is not known yet. */
+export type OnProgress = (doneBytes: number, totalBytes?: number) => void
+
+export function readManifest(text: string, file: string): Manifest {
+  const fields = fieldsIn(text)
+  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > STORE_VERSION)
+    throw new BackupError('ERR_BACKUP_NEWER', `${file} was written by a newer Swarm: run \`swarm update\` first`)
+  const { data } = ManifestSchema.safeParse(fields)
+  if (data === undefined) throw foreignFile(file)
+  return data
+}
+
+export function foreignFile(file: string): BackupError {
+  return new BackupError('ERR_BACKUP_FOREIGN', `${file} is not a Swarm backup: name a file that \`swarm backup\` wrote`)
+}
+
+export function damagedFile(file: string, cause?: unknown): BackupError {
+  const message = `${file} is truncated or damaged, so nothing was restored: copy it again, or use another backup`
+  return new BackupError('ERR_BACKUP_DAMAGED', message, { cause })
+}

@@ -1,0 +1,91 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { confirmRecoveries } from '../../core/disk/recoveries.ts'
+import { startOld, unpackOld } from '../../jobs/_released.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { needs, TestNetwork } from '../../jobs/running/_network.ts'
+import { createIdentity } from '../../network/p2p/identity.ts'
+import { answer, apiClient, callOperation } from '../http/client.ts'
+import type { ApiContext } from '../http/context.ts'
+import { serveApi } from '../http/server.ts'
+import { socketPath } from '../http/socket.ts'
+import { backUp, restore } from './_backups.ts'
+
+async function serve(t: ExecutionContext, node: SwarmNode) {
+  const socket = socketPath((await node.status()).dataDir)
+  const { close } = await serveApi(node, {
+    socket,
+    version: '0.3.0',
+    maker: {} as ApiContext['maker'],
+    shutdown: async () => {},
+    onFault: (error) => t.fail(String(error))
+  })
+  t.teardown(close)
+  const get = async (...paths: string[]): Promise<unknown[]> =>
+    await Promise.all(paths.map(async (path) => await callOperation(socket, `GET /v1/${path}`, {})))
+  return { socket, client: apiClient(socket), get, close }
+}
+
+test('a restored node neither offers nor places jobs until it is confirmed', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const [file, fresh, data] = [join(network.dir, 'node.age'), join(network.dir, 'new'), join(network.dir, 'p.csv')]
+  await network.start('olga', 'provider')
+  const old = await network.start('old', 'provider')
+  const run = async (node: SwarmNode, more = {}) => {
+    const { job } = await node.submit(await network.submission(undefined, more))
+    return await node.wait(job)
+  }
+  t.like(await run(old), { outcome: { cause: 'succeeded' } })
+  const before = await serve(t, old)
+  writeFileSync(data, 'patients')
+  await callOperation(before.socket, 'POST /v1/data', { body: { name: 'patients', path: data, only: 'mine' } })
+  old.people.ban(createIdentity().peer)
+  const known = await before.get('people', 'data')
+  await backUp(join(network.dir, 'old'), file)
+  await network.crash('old')
+
+  await restore(file, fresh)
+  const node = await network.start('new', 'provider')
+  const { client, get } = await serve(t, node)
+  t.is(node.peer, old.peer)
+  t.deepEqual(await get('people', 'data'), known)
+  t.is((await answer(client.jobs.$get({ query: {} }))).jobs.length, 1)
+  t.false(node.provider.view().settings.offering)
+  t.regex((await node.status()).warnings.join(), /restored from a backup/)
+  const refused = await run(node, { needs: { ...needs, nodes: 1 }, waitMs: 0, times: { bidsMs: 200 } })
+  t.regex(JSON.stringify(refused), /swarm friend confirm/)
+
+  confirmRecoveries(fresh)
+  await answer(client.provider.$patch({ json: {} }))
+  t.like(await run(node), { outcome: { cause: 'succeeded' } })
+})
+
+test('friends, network, receipts and workloads are restored, and workloads wait for the confirmation', async (t) => {
+  const dir = await unpackOld(t, '0.3.0')
+  const [file, fresh] = [join(dir, 'node.age'), join(dir, 'new')]
+  const { node: old } = await startOld(t, '0.3.0', join(dir, 'ann'))
+  const before = await serve(t, old)
+  const [records, workloads] = [
+    ['people', 'people/projects', 'receipts', 'sharing/keys'],
+    ['maps', 'steps']
+  ]
+  const known = [await before.get(...records), await before.get(...workloads)]
+  const { key } = await answer(before.client.services.$get())
+  const { peer, networkMark } = await old.status()
+  await backUp(join(dir, 'ann'), file)
+  await before.close()
+  await old.close()
+
+  await restore(file, fresh)
+  const { node } = await startOld(t, '0.3.0', fresh)
+  const { client, get } = await serve(t, node)
+  t.like(await node.status(), { peer, network: 'lab', networkMark })
+  t.deepEqual(await get(...records), known[0])
+  for (const path of [...workloads, 'services', 'studies'])
+    await t.throwsAsync(get(path), { code: 'ERR_RESTORE_UNCONFIRMED' })
+  confirmRecoveries(fresh)
+  t.deepEqual(await get(...workloads), known[1])
+  t.not(key, '')
+  t.like(await answer(client.services.$get()), { key })
+})

@@ -1,0 +1,154 @@
+/** Restores a backup into a data directory without a node. The node then waits for its owner's confirmation. */
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { isDiskFull } from '../../core/disk/disk-space.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
+import { recoverAll } from '../../core/disk/last-good.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { restoredNote, restoringFolder } from '../../core/disk/restored.ts'
+import { checkDisk } from '../../core/disk/unwritable.ts'
+import { createDatabase, type Database, section, SectionName } from '../../core/store/database.ts'
+import { entryOfLine } from '../../core/store/dump.ts'
+import { storeFolder } from '../../core/store/errors.ts'
+import { readJson } from '../../core/text/json.ts'
+import { ArchiveScan } from '../../files/archive/inspect.ts'
+import { KEY_FILE } from '../../files/archive/node-folder.ts'
+import { readEntries, type TarEntry } from '../../files/archive/read-tar.ts'
+import { EntryWriter } from '../../files/archive/write-entries.ts'
+import { decompressZstd } from '../../files/archive/zstd.ts'
+import { DataLibrary } from '../../files/data/library.ts'
+import { checkEncrypted, decrypt } from './encryption.ts'
+import {
+  BackupError,
+  damagedFile,
+  foreignFile,
+  type Manifest,
+  MANIFEST_PATH,
+  type OnProgress,
+  readManifest,
+  STORE_PREFIX
+} from './format.ts'
+import { isStateFile, type Move, relocateJson, relocateKey } from './relocation.ts'
+import { restoreSettings } from './settings.ts'
+import { checkVacant, withStaging } from './staging.ts'
+
+const WORKLOAD_FILE = /^(?:services|studies|maps|steps)\/([^/]+)\/(service|study|map|steps)\.json$/
+
+export interface RestoreOptions {
+  file: string
+  /** An absolute path. */
+  dataDir: string
+  passphrase: string
+  signal: AbortSignal
+  onProgress?: OnProgress
+}
+
+export interface RestoreReport extends Pick<Manifest, 'peer' | 'host' | 'createdAt' | 'version'> {
+  dataDir: string
+  workloads: Array<{ kind: string; name: string }>
+  warnings: string[]
+}
+
+/** Checks what can be known without the passphrase. @throws BackupError */
+export async function checkRestore(dataDir: string, file: string): Promise<void> {
+  await checkEncrypted(file)
+  // What an interrupted restore has left is removed first, and may be what fills the disk.
+  if (existsSync(restoringFolder(dataDir))) return
+  await checkVacant(dataDir)
+  checkDisk(dataDir)
+}
+
+/** @throws BackupError, or the reason of the signal. The data directory is as before then. */
+export async function restoreBackup(options: RestoreOptions): Promise<RestoreReport> {
+  const { file, dataDir, signal } = options
+  await checkRestore(dataDir, file)
+  try {
+    return await withStaging(dataDir, async (dir) => await fill(dir, options))
+  } catch (cause) {
+    signal.throwIfAborted()
+    if (!isDiskFull(cause)) throw cause
+    const next = 'free some space, or choose another directory with --data-dir'
+    throw new BackupError('ERR_DISK_FULL', `the disk of ${dataDir} is full, so nothing was restored: ${next}`, {
+      cause
+    })
+  }
+}
+
+async function fill(dir: string, options: RestoreOptions): Promise<RestoreReport> {
+  const { file, dataDir, signal } = options
+  await makeFolder(storeFolder(dir), 0o700)
+  await using db = createDatabase(storeFolder(dir))
+  await db.open()
+  const { manifest, paths } = await unpack(dir, db, options)
+  if (!paths.includes(KEY_FILE)) throw damagedFile(file)
+  const warnings = restoreSettings(dir, manifest)
+  for (const path of new Set(['config.json', ...paths.filter(isStateFile)])) {
+    const bytes = await readFile(join(dir, path))
+    const moved = relocateJson(bytes, { from: manifest.dataDir, to: dataDir })
+    if (moved !== bytes) await replaceFile(join(dir, path), moved)
+  }
+  recoverAll(dir)
+  const { peer, host, createdAt, version } = manifest
+  await replaceFile(restoredNote(dir), `${JSON.stringify({ host, createdAt })}\n`)
+
+  const isMissing = (path: string): boolean => !path.startsWith(`${dataDir}/`) && !existsSync(path)
+  const library = new DataLibrary(section(db, SectionName.data))
+  await library.open()
+  for (const { name, path } of library.names())
+    if (isMissing(path)) warnings.push(`the files of dataset ${name} are not on this machine: copy them to ${path}`)
+  const workloads: RestoreReport['workloads'] = []
+  for (const path of paths) {
+    const [, name, stored = ''] = WORKLOAD_FILE.exec(path) ?? []
+    if (name === undefined) continue
+    const kind = stored === 'steps' ? 'pipeline' : stored
+    workloads.push({ kind, name })
+    const output = (await readJson<{ output?: string }>(join(dir, path)))?.output
+    if (output !== undefined && isMissing(output))
+      warnings.push(`the results of ${kind} ${name} are not on this machine: copy them to ${output}`)
+  }
+  signal.throwIfAborted()
+  return { dataDir, peer, host, createdAt, version, workloads, warnings }
+}
+
+/** Reads the backup to its end. `paths` are its regular files. */
+async function unpack(
+  dir: string,
+  db: Database,
+  { file, dataDir, passphrase, signal, onProgress }: RestoreOptions
+): Promise<{ manifest: Manifest; paths: string[] }> {
+  const scan = new ArchiveScan(Infinity, 'refuse')
+  const writer = new EntryWriter(dir, false, true)
+  let manifest: Manifest | undefined
+  const take = async (entry: TarEntry): Promise<void> => {
+    if (manifest === undefined) {
+      if (entry.path !== MANIFEST_PATH) throw foreignFile(file)
+      manifest = readManifest(await text(entry.content()), file)
+    } else if (entry.path.startsWith(STORE_PREFIX)) {
+      await loadPart(db, await text(entry.content()), { from: manifest.dataDir, to: dataDir })
+    } else {
+      scan.add(entry)
+      await writer.add({ ...entry, mode: (entry.mode & 0o755) | 0o400 })
+      if (entry.mtime !== undefined) await writer.setTime(entry.path, entry.mtime)
+    }
+  }
+  async function* archive(): AsyncGenerator<Buffer> {
+    for await (const chunk of decompressZstd({ chunkSize: 256 * 1024 })(decrypt(file, passphrase, onProgress))) {
+      signal.throwIfAborted()
+      yield chunk
+    }
+  }
+  await readEntries(archive(), Infinity, take).catch((error: unknown) => {
+    throw manifest !== undefined || error instanceof BackupError ? error : foreignFile(file)
+  })
+  if (manifest === undefined) throw foreignFile(file)
+  return { manifest, paths: scan.contents.entries.filter(({ type }) => type === 'file').map(({ path }) => path) }
+}
+
+async function loadPart(db: Database, lines: string, move: Move): Promise<void> {
+  const entries = lines.trimEnd().split('\n').map(entryOfLine)
+  await db.batch(
+    entries.map(([key, value]) => ({ type: 'put', key: relocateKey(key, move), value: relocateJson(value, move) }))
+  )
+}

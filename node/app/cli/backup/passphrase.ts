@@ -1,0 +1,66 @@
+/** Reads a passphrase from a hidden prompt, a file or stdin. An argument would show in `ps` and the shell's history. */
+import { isUtf8 } from 'node:buffer'
+import { createReadStream } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { UsageError } from '../command/errors.ts'
+import type { Sink } from '../terminal/output.ts'
+
+const MIN_LENGTH = 10
+const MAX_BYTES = 4096
+
+/**
+ * Undefined after Ctrl+C and Ctrl+D.
+ * @param isNew whether it is being chosen, so that it has to be long enough and is typed twice
+ */
+export async function readPassphrase(err: Sink, file: string | undefined, isNew: boolean): Promise<string | undefined> {
+  if ((file ?? '-') === '-' && process.stdin.isTTY && err.isTerminal) return await ask(err, isNew)
+  if (file !== undefined) return checked(await readLine(file), isNew)
+  throw new UsageError(
+    'there is no terminal to ask for the passphrase',
+    'add --passphrase-file PATH, or --passphrase-file - to read it from stdin'
+  )
+}
+
+function checked(passphrase: string, isNew: boolean): string {
+  if (isNew && passphrase.length < MIN_LENGTH)
+    throw new UsageError(`the passphrase has fewer than ${MIN_LENGTH} characters`, 'use several random words')
+  if (passphrase === '') throw new UsageError('the passphrase is empty', 'use the one that the backup was written with')
+  return passphrase
+}
+
+async function readLine(file: string): Promise<string> {
+  let bytes = Buffer.alloc(0)
+  try {
+    for await (const chunk of file === '-' ? process.stdin : createReadStream(file)) {
+      bytes = Buffer.concat([bytes, chunk as Buffer])
+      if (bytes.length > MAX_BYTES) break
+    }
+  } catch (error) {
+    // Without the path, which may be the passphrase itself.
+    const { code } = error as NodeJS.ErrnoException
+    throw new UsageError(`cannot read the passphrase file (${code})`, 'check the path after --passphrase-file')
+  }
+  const line = new TextDecoder().decode(bytes).replace(/[\r\n]+$/, '')
+  if (bytes.length > MAX_BYTES || !isUtf8(bytes) || /[\r\n]/.test(line))
+    throw new UsageError(`the passphrase must be one line of UTF-8 text, of at most ${MAX_BYTES} bytes`)
+  return line
+}
+
+async function ask(err: Sink, isNew: boolean): Promise<string | undefined> {
+  // Without an output, readline edits the line but shows nothing.
+  using terminal = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
+  terminal.on('SIGINT', () => terminal.close())
+  const lines = terminal[Symbol.asyncIterator]()
+  const prompt = async (question: string): Promise<string | undefined> => {
+    err.write(`${err.colors.bold(question)} `)
+    const typed = await lines.next()
+    err.line()
+    return typed.done === true ? undefined : typed.value
+  }
+  const first = await prompt(isNew ? `Choose a passphrase (at least ${MIN_LENGTH} characters):` : 'Passphrase:')
+  if (first === undefined) return undefined
+  checked(first, isNew)
+  const second = isNew ? await prompt('Repeat it:') : first
+  if (second === undefined || second === first) return second
+  throw new UsageError('the two passphrases differ, so no backup was written', 'repeat the command')
+}
