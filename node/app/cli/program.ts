@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
+import { addBackupCommands } from './backup/commands.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
 import { COMMON_GROUP } from './command/help.ts'
@@ -139,6 +140,7 @@ function addSetupGroup(program: Command): void {
     'new',
     'generate a new identity key, as needed after copying a data directory; all other data is kept'
   ).runs(() => import('./own-node/key.ts'), 'newKey')
+  addBackupCommands(program)
   add('completion', 'print a shell completion script')
     .runs(() => import('./completion/completion.ts'), 'printCompletion')
     .argument('<shell>', 'bash, zsh or fish')
