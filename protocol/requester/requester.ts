@@ -105,6 +105,7 @@ function onCommand(turn: Turn, command: Command): void {
       const { addrs, offering } = command.settings
       return turn.record({ type: 'requester/viewChanged', volatile: true, change: { addrs, offering } })
     }
+    case 'eraseJob':
     case 'endLeases':
       return undefined
   }
