@@ -12,8 +12,8 @@ const SIGNED_PREFIX = 'swarm/deletion/1/'
 const DIGEST = z.string().regex(DIGEST_PATTERN)
 
 const REMAINING = z.object({
-  /** `data`: a dataset, image or kept result, by its manifest. `file`: an archive, output or log. */
-  kind: z.enum(['data', 'file', 'environment']),
+  /** `data`: a dataset, image or kept result, by its manifest. `environment`: by its lock. */
+  kind: z.enum(['data', 'environment']),
   digest: DIGEST,
   /** `other-requester` is final. `in-use` ends when the job that uses it does, so ask again. */
   reason: z.enum(['other-requester', 'in-use'])
@@ -44,7 +44,7 @@ export interface ForgetScope {
 
 export type ForgetAnswer =
   | { status: 'deleted'; statement: DeletionStatement; signed: SignedDeletion }
-  /** A lease still runs, its result or receipt is not acknowledged, or the deletion takes longer. Ask again. */
+  /** A lease still runs, its result is not acknowledged, or the deletion takes longer. Ask again. */
   | { status: 'not-yet'; reason: string }
   /** The provider runs 0.3.0 or older. */
   | { status: 'unsupported' }

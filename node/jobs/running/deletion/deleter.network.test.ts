@@ -115,3 +115,24 @@ test('a node deletes a job that it ran for itself', async (t) => {
   t.like(await forgotten(anna, anna.peer, job), { provider: anna.peer, requester: anna.peer })
   t.like(await anna.wait(job), { name: 'test' })
 })
+
+test('a kept result is deleted only with the job that produced it', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const provider = await network.start('a', 'provider')
+  const anna = await network.start('anna', 'requester')
+  const run = async (result: 'both' | 'here'): Promise<string> => {
+    const { job } = await anna.submit(
+      await network.submission(undefined, { needs: ONE, result, output: join(network.dir, result) })
+    )
+    return (await anna.wait(job)).job
+  }
+  const [producer, consumer] = [await run('both'), await run('here')]
+  const digest = partsOf(anna).files.get(producer)?.unpacked[0]?.kept?.manifest.sha256 ?? ''
+  const { cache } = partsOf(provider).bulk
+  t.deepEqual((await forgotten(anna, provider.peer, consumer, [digest])).remaining, [
+    { kind: 'data', digest, reason: 'in-use' }
+  ])
+  t.truthy(await cache.findKept(digest))
+  t.deepEqual((await forgotten(anna, provider.peer, producer)).remaining, [])
+  t.false(cache.has(digest))
+})
