@@ -8,15 +8,34 @@ import { printTable } from './format/table.ts'
 import { plain } from './format/text.ts'
 import { bytes, count } from './format/units.ts'
 import { printJson } from './terminal/output.ts'
+import { UsageError } from './command/errors.ts'
+import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 
 /** Names a file or folder, and reads it once to hash it. Like `swarm run`, this starts a node if none runs. */
-export async function addData(invocation: Invocation<object>): Promise<void> {
+export async function addData(invocation: Invocation<{ only?: string }>): Promise<void> {
   const { args, flags, env, output } = invocation
   const [name = '', path = ''] = args
+  const { only } = flags
+  if (only !== undefined && !ONLY_PATTERN.test(only))
+    throw new UsageError(`--only '${plain(only)}' is not valid`, `use ${ONLY}`)
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const set = await answer(client.data.$post({ json: { name, path: resolve(path) } }))
+  const set = await answer(client.data.$post({ json: { name, path: resolve(path), only } }))
+  // A node that was started before an upgrade ignores the field.
+  if (only !== undefined && only.toLowerCase() !== ANYONE && set.only === undefined)
+    throw new UsageError(
+      `${name} has no rule, because the running node is too old`,
+      'restart the node, and repeat this command'
+    )
+  for (const { job, name: jobName, isStopped } of set.widerJobs ?? [])
+    output.err.line(
+      isStopped
+        ? `stopped ${plain(jobName)} (${job}), which has this data and allowed other providers; maps and services replace their jobs, others must be run again`
+        : `warning: ${plain(jobName)} (${job}) is already running with this data and is not bound by the rule; stop it with: swarm job stop ${job}`
+    )
   if (output.json) return printJson(output, set)
   output.out.line(`${set.name}  ${plain(set.path)}  ${count(set.files, 'file')}, ${bytes(set.sizeBytes)}`)
+  if (set.only !== undefined)
+    output.err.line(`new jobs with its files, or with results derived from them, go only to: ${plain(set.only)}`)
   output.err.line(output.err.colors.dim(`use it with: swarm run --data ${set.name} -- …`))
 }
 
@@ -28,6 +47,7 @@ export const listData = asking((client) => client.data.$get()).telling(({ sets, 
       { head: 'SIZE', right: true, cell: ({ sizeBytes }) => bytes(sizeBytes) },
       { head: 'FILES', leaveOut: 1, right: true, cell: ({ files }) => files },
       { head: 'STATE', cell: ({ state }) => (state === 'ready' ? out.colors.green(state) : out.colors.red(state)) },
+      { head: 'ONLY', least: 8, cell: ({ only = ANYONE }) => plain(only) },
       {
         head: 'PATH',
         least: 16,
@@ -42,7 +62,10 @@ export async function removeData(invocation: Invocation<unknown>): Promise<void>
   const { args, output } = invocation
   const [name = ''] = args
   const client = await connect(invocation)
+  const only = (await answer(client.data.$get())).sets.find((set) => set.name === name)?.only
   await answer(client.data[':name'].$delete({ param: { name } }))
-  if (output.json) return printJson(output, { removed: name })
+  if (output.json) return printJson(output, { removed: name, removedRule: only })
   output.err.line(`removed the name ${name}; its files are unchanged`)
+  if (only !== undefined)
+    output.err.line(`its rule (only ${plain(only)}) is removed too, and no longer restricts its files or their results`)
 }

@@ -14,6 +14,8 @@ export interface DataView {
   /** Absolute path of its file or folder. */
   path: string
   addedAt: number
+  /** The providers that may get it. Absent for anyone. */
+  only?: string | undefined
   sizeBytes: number
   files: number
   /** `changed`: some files have changed since they were hashed, and the next run reads them again. */
@@ -32,8 +34,8 @@ export interface CacheView {
 export interface DataNode {
   list(): Promise<{ sets: DataView[]; cache: CacheView }>
   /** Gives a file or folder a name and hashes it. */
-  add(name: string, path: string): Promise<DataView>
-  /** Forgets the name. The files stay. */
+  add(name: string, path: string, only?: string): Promise<DataView>
+  /** Forgets the name and its rule. The files stay. */
   remove(name: string): Promise<void>
   /** Stands for the content of a file or folder, or of the set with this name. Rejects with `DataError`. */
   digest(name: string, path?: string, isResult?: boolean): Promise<Digest>
@@ -59,7 +61,7 @@ export function createDataNode(
       sets: await Promise.all(library.names().map(async (named) => await viewOf(library, named))),
       cache: { usedBytes: cache.usedBytes, maxBytes: cache.maxBytes }
     }),
-    add: async (name, path) => await viewOf(library, await library.add(name, path, clock.wallMs())),
+    add: async (name, path, only) => await viewOf(library, await library.add(name, path, clock.wallMs(), only)),
     remove: async (name) => await library.remove(name),
     digest: async (name, path, isResult) => (await library.hash(path ?? library.path(name), isResult)).sealed.digest,
     leftOut: async (sets) => await leftOutOf(library, sets),
@@ -77,12 +79,12 @@ async function leftOutOf(library: DataLibrary, data: readonly RequestedData[]): 
   return notes
 }
 
-async function viewOf(library: DataLibrary, { name, path, addedAt }: NamedData): Promise<DataView> {
+async function viewOf(library: DataLibrary, named: NamedData): Promise<DataView> {
   try {
-    const { sizeBytes, files, unread } = await library.inspect(path)
+    const { sizeBytes, files, unread } = await library.inspect(named.path)
     const problem = unread === 0 ? '' : `${unread} of ${files} files changed; the next run reads them again`
-    return { name, path, addedAt, sizeBytes, files, state: unread === 0 ? 'ready' : 'changed', problem }
+    return { ...named, sizeBytes, files, state: unread === 0 ? 'ready' : 'changed', problem }
   } catch (error) {
-    return { name, path, addedAt, sizeBytes: 0, files: 0, state: 'missing', problem: (error as Error).message }
+    return { ...named, sizeBytes: 0, files: 0, state: 'missing', problem: (error as Error).message }
   }
 }

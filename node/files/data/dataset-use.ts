@@ -3,4 +3,26 @@ export interface DatasetUse {
   name: string
   /** The dataset's rule, written as for `--only`. Absent if it has none. */
   only?: string | undefined
+  /** A file or result that brings the dataset into a job that does not name it. Only for datasets with a rule. */
+  via?: string | undefined
+}
+
+/** Where a job's content comes from, as far as its data and its archive do not show that. It never leaves this node. */
+export interface JobOrigin {
+  /** The directories from which its archive was packed. */
+  dirs?: string[]
+  /** Its workload's copy of that archive. */
+  archive?: string
+  /** Other files and directories whose content reaches it. */
+  paths?: string[]
+  /** A JSON file with more such paths. The inputs of a map are too many to store with each worker. */
+  inputList?: string
+  /** The jobs whose results it reads. */
+  jobs?: string[]
+  /** Where its workload stores what it returns. */
+  results?: string[]
+  /** Its workload replaces it if it is stopped. */
+  isReplica?: boolean
+  /** The `DataLibrary.version` with which its datasets were found. */
+  checkedWith?: string
 }

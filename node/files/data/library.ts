@@ -2,6 +2,7 @@
  * The requester's data sets: files on its disk that are hashed once and read where they are. The digests are stored
  * under path, size, times and inode, so that a second run with the same set reads nothing.
  */
+import { hash } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -20,6 +21,7 @@ import { type Section, SYNCED } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
 import { type FileStamp, type FoundFile, sameStamp, scan } from './scan.ts'
+import { given } from '../../core/given.ts'
 
 /** Longest path of a set's root, which is part of a key in the store. */
 const MAX_ROOT_BYTES = 4096
@@ -30,6 +32,8 @@ export interface NamedData {
   /** Absolute path of its file or folder. */
   path: string
   addedAt: number
+  /** The providers that may get it, written as for `--only`. Absent for anyone. */
+  only?: string | undefined
 }
 
 /** A hashed file. `digests` is the base64 text of 32 bytes for each chunk. */
@@ -52,20 +56,33 @@ export class DataLibrary {
       this.#names.set(key.slice('name '.length), JSON.parse(Buffer.from(bytes).toString()) as NamedData)
   }
 
-  /** Gives a set a name and hashes it. Refuses a name that is already used. @throws DataError */
-  async add(name: string, path: string, wallMs: number): Promise<NamedData> {
+  /** Gives a set a name and hashes it. A used name is refused, except to give its set a first rule. @throws DataError */
+  async add(name: string, path: string, wallMs: number, only?: string): Promise<NamedData> {
     checkName(name)
-    const before = this.#names.get(name)
-    if (before !== undefined)
-      throw new DataError(
-        DataErrorCode.name,
-        `the name ${name} is taken by ${before.path}: choose another one, or free it with \`swarm data remove ${name}\``
-      )
+    this.#checkFree(name, path, only)
     await this.hash(path)
-    const named = { name, path, addedAt: wallMs }
+    // Another request may have added a rule meanwhile.
+    this.#checkFree(name, path, only)
+    const named = { name, path, addedAt: this.#names.get(name)?.addedAt ?? wallMs, ...given({ only }) }
     await this.#section.put(`name ${name}`, Buffer.from(JSON.stringify(named)), SYNCED)
     this.#names.set(name, named)
     return named
+  }
+
+  #checkFree(name: string, path: string, only: string | undefined): void {
+    const before = this.#names.get(name)
+    if (before?.path === path && only !== undefined && (before.only ?? only) === only) return
+    const rule = before?.only === undefined ? '' : ` (only ${before.only})`
+    if (before !== undefined)
+      throw new DataError(
+        DataErrorCode.name,
+        `the name ${name} is taken by ${before.path}${rule}: choose another one, or free it with \`swarm data remove ${name}\``
+      )
+  }
+
+  /** Changes with the names, their paths and their rules. */
+  get version(): string {
+    return hash('sha256', JSON.stringify(this.names())).slice(0, 16)
   }
 
   /** Named sets, sorted by name. */
@@ -85,13 +102,13 @@ export class DataLibrary {
   }
 
   /**
-   * Forgets a name and the digests of the files below its path. The files stay as they are. @throws DataError unknown
+   * Forgets a name, its rule and the digests of the files below its path. The files stay as they are. @throws DataError unknown
    */
   async remove(name: string): Promise<void> {
     const root = this.path(name)
     this.#names.delete(name)
     const kept = this.names().map(({ path }) => path)
-    const keys: string[] = [`name ${name}`]
+    const keys: string[] = [`name ${name}`, `prints ${name}`]
     for (const file of await this.#filesBelow(root))
       if (!kept.some((other) => isBelow(file, other))) keys.push(`file ${file}`)
     await this.#section.batch(
@@ -111,7 +128,7 @@ export class DataLibrary {
     const chunkBytes = chunkBytesOf(root, found)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     for (const each of found) {
-      const digests = (await this.#known(each, chunkBytes)) ?? (await this.#read(each, chunkBytes))
+      const digests = (await this.known(each, chunkBytes)) ?? (await this.#read(each, chunkBytes))
       files.push({ path: each.path, chunks: chunksFrom(digests, each.stamp.sizeBytes, chunkBytes) })
     }
     const present = new Set(found.map(({ file }) => file))
@@ -168,7 +185,7 @@ export class DataLibrary {
     const found = await scan(root)
     const chunkBytes = chunkBytesOf(root, found)
     let unread = 0
-    for (const each of found) if ((await this.#known(each, chunkBytes)) === undefined) unread += 1
+    for (const each of found) if ((await this.known(each, chunkBytes)) === undefined) unread += 1
     return { sizeBytes: found.reduce((sum, { stamp }) => sum + stamp.sizeBytes, 0), files: found.length, unread }
   }
 
@@ -183,7 +200,8 @@ export class DataLibrary {
     return digests
   }
 
-  async #known({ file, stamp }: FoundFile, chunkBytes: number): Promise<Uint8Array | undefined> {
+  /** The stored digests of a file's chunks, unless it has changed. */
+  async known({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array | undefined> {
     const bytes = await this.#section.get(`file ${file}`)
     if (bytes === undefined) return undefined
     const known = JSON.parse(Buffer.from(bytes).toString()) as KnownFile

@@ -1,15 +1,29 @@
 /** Routes below `/v1/data`: the data sets that this node knows by name. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { DataAddSchema, DataParam, HubTokenSchema, ImageLoginSchema } from '../schema/data.ts'
+import { DataAddSchema, DataAdmitSchema, DataParam, HubTokenSchema, ImageLoginSchema } from '../schema/data.ts'
 import { accept } from '../validate.ts'
+import { parseRule } from '../../../jobs/people/audience-rules.ts'
 
 export function dataRoutes({ node }: ApiContext) {
   return new Hono()
     .get('/', async (c) => c.json(await node.data.list()))
     .post('/', accept('json', DataAddSchema), async (c) => {
-      const { name, path } = c.req.valid('json')
-      return c.json(await node.data.add(name, path), 201)
+      const { name, path, only } = c.req.valid('json')
+      if (only !== undefined) node.people.checkRule(only)
+      const set = await node.data.add(
+        name,
+        path,
+        only !== undefined && parseRule(only) !== undefined ? only : undefined
+      )
+      const wider = await node.datasetRules.apply(name)
+      return c.json({ ...set, widerJobs: wider.length === 0 ? undefined : wider }, 201)
+    })
+    .post('/admit', accept('json', DataAdmitSchema), async (c) => {
+      const { job, path } = c.req.valid('json')
+      await node.findJob(job)
+      await node.datasetRules.admit(job, [path])
+      return c.json({ admitted: true })
     })
     .put('/hub-token', accept('json', HubTokenSchema), async (c) => {
       const { token, hub } = c.req.valid('json')

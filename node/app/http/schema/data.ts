@@ -3,19 +3,32 @@ import * as z from 'zod'
 import type { CacheView, DataView } from '../../../files/data/data-node.ts'
 import { type JobDataView, type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { all, AbsolutePath, Count } from './common.ts'
+import { only } from '../../../jobs/fields/kinds.ts'
+import { apiSchema } from '../../../jobs/fields/schema.ts'
 
 /** The node checks the name, because its error says which names are accepted. */
-export const DataAddSchema = z.object({ name: z.string().max(256), path: AbsolutePath })
+export const DataAddSchema = z.object({
+  name: z.string().max(256),
+  path: AbsolutePath,
+  only: apiSchema(only).optional()
+})
+export const DataAdmitSchema = z.object({ job: z.string().max(256), path: AbsolutePath })
 /** The hub is that of `HF_ENDPOINT`, if the person named one. */
 export const HubTokenSchema = z.object({ token: z.string().min(1).max(1024), hub: z.string().max(1024).optional() })
 /** `login` is what `loginText` writes of the login that docker or podman has. */
 export const ImageLoginSchema = z.object({ image: z.string().min(1).max(4096), login: z.string().min(1).max(65_536) })
 export const DataParam = z.object({ name: z.string().max(256) })
 
-export const DataSchema: z.ZodType<DataView> = z.object({
+const DataSchema = z.object({
   ...all(z.string(), 'name', 'path', 'problem'),
   ...all(Count, 'addedAt', 'sizeBytes', 'files'),
-  state: z.enum(['ready', 'changed', 'missing'])
+  state: z.enum(['ready', 'changed', 'missing']),
+  only: z.string().optional()
+}) satisfies z.ZodType<DataView>
+
+/** `widerJobs` were submitted before the rule, and allow providers that it excludes. */
+export const DataAddedSchema = DataSchema.extend({
+  widerJobs: z.array(z.object({ job: z.string(), name: z.string(), isStopped: z.boolean() })).optional()
 })
 
 const CacheSchema: z.ZodType<CacheView> = z.object({ usedBytes: Count, maxBytes: Count })

@@ -52,7 +52,8 @@ export class EarlierJobs {
       const word = jobInAddress(set.path ?? '')
       data.push(word === undefined ? set : { name: set.name, ...(await this.#resultOf(word, signal)) })
     }
-    return { ...submission, data }
+    const jobs = [...(submission.origin?.jobs ?? []), ...data.flatMap(({ from }) => from ?? [])]
+    return { ...submission, data, ...(jobs.length === 0 ? {} : { origin: { ...submission.origin, jobs } }) }
   }
 
   async #untilDone(word: string, signal: AbortSignal | undefined): Promise<JobId> {

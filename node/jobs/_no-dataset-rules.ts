@@ -1,0 +1,8 @@
+/** For node doubles without datasets. */
+import type { DatasetRules } from './dataset-rules.ts'
+
+export const NO_DATASET_RULES: DatasetRules = {
+  check: async () => ({ restrictedBy: [] }),
+  admit: async () => {},
+  apply: async () => []
+}

@@ -1,0 +1,110 @@
+import { randomBytes } from 'node:crypto'
+import { linkSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import test from 'ava'
+import { packDirectory } from '../../../files/archive/pack.ts'
+import type { JobSubmission } from '../../job.ts'
+import { needs } from '../_network.ts'
+import { type Clinic, openClinic, RECORDS } from '../_patients.ts'
+
+const RULE = /the dataset patients \(only mine\)/
+
+async function submit({ network, node }: Clinic, more: Partial<JobSubmission>): Promise<string> {
+  const asked = await network.submission(undefined, { needs: { ...needs, nodes: 1 }, only: 'anyone', ...more })
+  return (await node.submit(asked)).job
+}
+
+async function rulesOf(clinic: Clinic, more: Partial<JobSubmission>): Promise<string> {
+  const job = await submit(clinic, { ...more, dryRun: true })
+  return clinic.node.job(job).restrictedBy?.join() ?? ''
+}
+
+const reading = (path: string): Partial<JobSubmission> => ({ data: [{ name: 'other', path }] })
+
+test('a rule holds however a job carries the files, and only then', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  const scan = randomBytes(2 ** 21 + 5)
+  write({ 'lab/p/scan': scan, 'lab/p/label': '1', 'lab/p/empty': '', 'outside/x': '2', 'hard/main.py': '' })
+  symlinkSync(at('outside/x'), at('lab/p/linked'))
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  write({ 'copy/renamed': scan, 'lab/p/later': 'added after the rule', 'late/x': 'added after the rule' })
+  write({ 'lab/p2/empty': '', 'lab/p2/one': '1', 'lab/p2/scan': Buffer.concat([scan.subarray(0, -5), randomBytes(5)]) })
+  symlinkSync(at('lab/p'), at('soft'))
+  linkSync(at('lab/p/label'), at('hard/renamed'))
+  t.is(await rulesOf(clinic, { data: [{ name: 'patients' }] }), 'the dataset patients (only mine)')
+  t.regex(await rulesOf(clinic, reading(at('lab/p/label'))), /via .*lab\/p\/label$/)
+  symlinkSync(at('nowhere'), at('lab/p/broken'))
+  t.regex(await rulesOf(clinic, reading(at('late'))), RULE, 'a dataset that cannot be used keeps its rule')
+  rmSync(at('lab/p/broken'))
+  t.regex(await rulesOf(clinic, reading(at('outside'))), RULE)
+  rmSync(at('lab/p/linked'))
+  for (const path of ['lab', 'lab/p', 'lab/p/2025', 'soft', 'hard', 'copy', 'late']) {
+    t.regex(await rulesOf(clinic, reading(at(path))), RULE, path)
+    t.regex(await rulesOf(clinic, { source: { dir: at(path) } }), RULE, path)
+  }
+  const { file: archive } = await packDirectory(at('copy'), { into: at('packed') })
+  t.regex(await rulesOf(clinic, { source: { archive } }), RULE)
+  write({ 'lab/.swarmignore': 'p\n' })
+  t.is(await rulesOf(clinic, { source: { dir: at('lab') } }), '')
+  t.is(await rulesOf(clinic, reading(at('lab/p2'))), '')
+
+  const built = async (digest: string): Promise<string> =>
+    (await node.datasetRules.check({ image: `${at('lab')}@sha256:${digest}` })).restrictedBy.join()
+  t.regex(await built('aa'), RULE)
+  write({ 'lab/.dockerignore': 'p\n' })
+  t.is(await built('bb'), '')
+  t.regex(await built('aa'), RULE, 'the earlier image still has the files')
+
+  await t.throwsAsync(node.data.add('patients', at('lab/p'), 'friends'), { message: /taken.*only mine/ })
+  renameSync(at('lab/p/2025'), at('moved'))
+  t.regex(await rulesOf(clinic, reading(at('moved'))), RULE)
+  await node.data.remove('patients')
+  t.is(await rulesOf(clinic, reading(at('lab/p'))), '')
+})
+
+test('results inherit a rule through several jobs, a restart and their directories', async (t) => {
+  const clinic = await openClinic(t)
+  const { network, node, at } = clinic
+  const run = async (name: string, more: Partial<JobSubmission>): Promise<string> => {
+    const { job } = await node.wait(await submit(clinic, { name, ...more }))
+    return job
+  }
+  await run('before-the-rule', reading(at('lab/p')))
+  await node.data.add('patients', at('lab/p'), 'mine')
+  const second = await run('second', reading('job:before-the-rule'))
+  t.like(node.job(second), { outcome: { cause: 'succeeded' }, members: [{ name: 'own' }] })
+  const { providers, log } = await node.result(second)
+  await node.result(second, { output: at('elsewhere') })
+  const unrelated = await node.result(await run('unrelated', {}))
+  await network.crash('requester')
+  clinic.node = await network.start('requester', 'requester')
+  for (const path of ['job:second', providers[0]!.folder, at('results'), at('elsewhere')])
+    t.regex(await rulesOf(clinic, reading(path)), RULE, path)
+  t.regex(await rulesOf(clinic, { origin: { paths: [log] } }), RULE)
+  t.is(await rulesOf(clinic, reading(unrelated.providers[0]!.folder)), '', 'it only shares the output directory')
+})
+
+test('a late rule stops what has not started, reports what runs, and guards copies into jobs', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  const env = { STAY: '1' }
+  const planned = await submit(clinic, { source: { dir: at('lab') }, confirm: true })
+  const strict = await submit(clinic, { name: 'strict', only: 'mine', env })
+  await node.wait(strict, { until: 'running' })
+  const open = await submit(clinic, { source: { dir: at('lab') }, env })
+  await node.wait(open, { until: 'running' })
+  await node.data.add('patients', at('lab/p'), 'mine')
+  const wider = await node.datasetRules.apply('patients')
+  t.deepEqual(Object.fromEntries(wider.map(({ job, isStopped }) => [job, isStopped])), {
+    [planned]: true,
+    [open]: false
+  })
+  t.is((await node.wait(planned)).outcome?.cause, 'stopped')
+
+  write({ upload: RECORDS })
+  await node.datasetRules.admit(open, [at('code')])
+  await t.throwsAsync(node.datasetRules.admit(open, [at('upload')]), { code: 'ERR_ONLY', message: RULE })
+  await node.datasetRules.admit(strict, [at('upload')])
+  t.regex(await rulesOf(clinic, { origin: { jobs: [strict] } }), RULE)
+})
