@@ -11,6 +11,7 @@ import type { JobSubmission, JobView, PortTarget } from '../../jobs/job.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { ReplicaNode } from './replicas/replica.ts'
+import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
 
 /** Answers like an engine, and tells in `x-replica` which replica it is. */
 export type Program = (job: string, submission: JobSubmission) => RequestListener
@@ -36,6 +37,7 @@ export class FakeNode implements ReplicaNode {
     sign: this.identity.sign,
     verify: createVerify()
   })
+  datasetRules = NO_DATASET_RULES
   readonly noted: SwarmEvent[] = []
   /** Its hub has one commit of each model. */
   readonly pinImage = async (asked: string): Promise<string> => `${asked}@sha256:${'c0'.repeat(32)}`

@@ -1,7 +1,7 @@
 /** How the lines of a batch get to replicas: through the service that has their model, and within the limits of their key. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Changes } from '../../core/changes.ts'
-import type { Refusal } from '../base/api-errors.ts'
+import { errorBody, type Refusal } from '../base/api-errors.ts'
 import { isFull } from '../base/replicas/connections.ts'
 import type { Figures } from '../serving/metrics.ts'
 import type { Guest, Tokens } from '../serving/guest.ts'
@@ -39,6 +39,8 @@ export interface AccessOptions {
   find: () => Served | undefined
   /** Shows the batch while there is no service. */
   orphans: Pick<ShownBatches, 'join'>
+  /** Rejects if the batch's file belongs to a dataset that this replica may not get. */
+  checkRules: (job: string) => Promise<void>
   figures: Figures
   view: () => BatchView
   /** Aborts when the batch ends. */
@@ -49,6 +51,8 @@ export class Access implements Way {
   readonly signal: AbortSignal
   readonly #options: AccessOptions
   readonly #ended = new Changes()
+  /** The answer to all lines for each replica that may not get them. */
+  readonly #forbidden = new Map<string, Promise<LineAnswer | undefined>>()
   #shownBy: Pick<ShownBatches, 'join'> | undefined
   #leave = (): void => {}
   #waits: string | undefined
@@ -113,7 +117,7 @@ export class Access implements Way {
       let tokens: number | undefined
       try {
         const signal = AbortSignal.any([this.signal, running.signal])
-        const answer = await this.#ask(served, place, body, signal)
+        const answer = (await this.#forbiddenAt(place.backend.id)) ?? (await this.#ask(served, place, body, signal))
         guest?.count(answer.tokens)
         const { prompt, completion } = answer.tokens
         if (answer.status < 400) tokens = completion || prompt
@@ -125,6 +129,19 @@ export class Access implements Way {
       }
     }
     return { ask, isLost: () => place.lost.aborted }
+  }
+
+  async #forbiddenAt(job: string): Promise<LineAnswer | undefined> {
+    const refuse = ({ message }: Error): LineAnswer => {
+      const body = Buffer.from(errorBody({ status: 403, code: 'dataset_rule', message }))
+      return { status: 403, body, tokens: { prompt: 0, completion: 0 } }
+    }
+    if (!this.#forbidden.has(job))
+      this.#forbidden.set(
+        job,
+        this.#options.checkRules(job).then(() => undefined, refuse)
+      )
+    return await this.#forbidden.get(job)
   }
 
   /** Asks a replica a question for which nobody waits, and reads the whole answer. @throws if that did not come, or not whole */

@@ -18,6 +18,7 @@ import { type Ask, asksOf, checkInput } from './input.ts'
 import { type Admission, LineRun } from './line-run.ts'
 import type { ResultFile } from './result-file.ts'
 import { Results } from './results.ts'
+import type { DatasetRules } from '../../jobs/dataset-rules.ts'
 
 /** The questions under way have so much memory. Each takes this much at least, with its answer. */
 const [MAX_HELD_BYTES, LEAST_HELD_BYTES] = [128 * 1024 * 1024, 64 * 1024]
@@ -28,6 +29,7 @@ const RETRY_MS = 1000
 
 export interface BatchParts {
   files: ClientFiles
+  admit: DatasetRules['admit']
   /** The service that has a model, among those that the owner of a batch may use. */
   find: (model: string, guest: Guest | undefined) => Served | Refusal
   /** Shows batches whose service was stopped. */
@@ -159,6 +161,8 @@ export class BatchRun implements Workload {
     const model = asked ?? ''
     const access = new Access({
       ...{ path: endpoint, model, guest, signal, orphans, figures: await figures() },
+      // A guest must not learn which files this node's datasets have.
+      checkRules: async (job) => (guest === undefined ? await this.#parts.admit(job, [files.path(file)]) : undefined),
       find: () => {
         const found = find(model, guest)
         return 'status' in found ? undefined : found

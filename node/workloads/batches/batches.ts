@@ -10,11 +10,13 @@ import type { Services } from '../serving/services.ts'
 import { type Batch, type BatchRecord, BatchStatus, hasEnded, NO_USAGE } from './batch.ts'
 import { type BatchParts, BatchRun } from './batch-run.ts'
 import type { CreateRequest } from './create-request.ts'
+import type { RulesNode } from '../base/privacy.ts'
 
 /** Of one key at one time. Each has its file open. */
 const MAX_UNDER_WAY = 100
 
 export interface BatchesOptions {
+  node: RulesNode
   services: Pick<Services, 'address' | 'served' | 'orphans'>
   files: ClientFiles
   dataDir: string
@@ -24,10 +26,11 @@ export interface BatchesOptions {
 export class Batches extends Workloads<BatchRun, BatchRecord> {
   readonly #parts: BatchParts
 
-  constructor({ services, files, dataDir }: BatchesOptions) {
+  constructor({ node, services, files, dataDir }: BatchesOptions) {
     super('batch', join(dataDir, 'batches'))
     this.#parts = {
       files,
+      admit: async (job, paths) => await node.datasetRules.admit(job, paths),
       orphans: services.orphans,
       find: (model, guest) => {
         const found = findTarget('/v1/', { model }, servicesFor(guest, services.served()))

@@ -13,6 +13,7 @@ import { type ServiceSetup, TuningEngine } from '../serving/setup.ts'
 import type { FineTuning, FineTuningOptions } from './fine-tuning.ts'
 import { type Loading, loadAdapter } from './engines.ts'
 import { sendFolder } from './send-folder.ts'
+import { PeopleError } from '../../jobs/people/errors.ts'
 
 const RETRY_MS = 5_000
 /** How long a fine-tuning job waits for an engine to take its adapter. */
@@ -142,6 +143,7 @@ export class Adapters {
     // Each process of an engine reads it at its own provider.
     const ranks: Array<number | undefined> = perNode ? Array.from({ length: nodes }, (_, rank) => rank) : [undefined]
     try {
+      await this.#node.datasetRules.admit(job, [folder])
       const send = async (rank: number | undefined): Promise<string> =>
         await sendFolder(this.#node, { job, rank }, folder, this.#left.signal)
       const [path = ''] = await Promise.all(ranks.map(send))
@@ -156,6 +158,11 @@ export class Adapters {
       else this.#refuse(setup.name, model, loading.refused)
       return loading
     } catch (error) {
+      if (error instanceof PeopleError) {
+        known.add(model)
+        this.#refuse(setup.name, model, error.message)
+        return { refused: error.message }
+      }
       // The replica ends, or its provider is busy.
       this.#trouble.set(setup.name, (error as Error).message)
       return 'lost'
@@ -203,7 +210,7 @@ export class Adapters {
     }
     const folders = [...adapters].map(([model, folder]) => [model, basename(folder)])
     await writeFile(join(wanted, 'adapters.json'), JSON.stringify(Object.fromEntries(folders)))
-    await this.#services.get(name)?.setData({ name: 'adapters', path: wanted })
+    await this.#services.get(name)?.setData({ name: 'adapters', path: wanted }, [...adapters.values()])
     return true
   }
 }

@@ -12,6 +12,7 @@ import type { Program } from '../base/_fake-node.ts'
 import { Services, type ServiceSubmission } from '../serving/services.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import { type Trainer, TuningNode, trainer } from './_tuning-node.ts'
+import { PeopleError, PeopleErrorCode } from '../../jobs/people/errors.ts'
 
 /** Between questions that have the same answer until something happens. */
 const PAUSE_MS = 20
@@ -355,4 +356,23 @@ test("what cannot be done is refused with OpenAI's errors, which name the field"
   await refused(upload(client, `${LINES}{oops`), 400, 'file', /line 4 is not valid JSON: {oops/)
   const stranger = new OpenAI({ baseURL: client.baseURL, apiKey: 'wrong', maxRetries: 0 })
   await t.throwsAsync(stranger.files.list(), { instanceOf: OpenAI.AuthenticationError })
+})
+
+test('training is as private as its service, and a replica that a rule excludes gets no adapter', async (t) => {
+  const { node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
+  const checked: string[] = []
+  const admit = async (_: string, paths: readonly string[]): Promise<void> => {
+    checked.push(...paths)
+    throw new PeopleError(PeopleErrorCode.badRule, 'the dataset patients forbids it')
+  }
+  node.datasetRules = { ...node.datasetRules, admit }
+  await begin({ job: { ...job, only: 'friends', needs: { ...job.needs, forget: true } } })
+  const client = await connect()
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  await ended(client, id)
+  const training = node.submitted.find(({ name }) => name === 'tune-chat')
+  t.like(training, { only: 'friends', needs: { forget: true } })
+  t.is(checked[0], join(training?.origin?.results?.[0] ?? '', id))
+  t.regex(JSON.stringify((await client.fineTuning.jobs.listEvents(id)).data), /the dataset patients forbids it/)
+  t.false((await client.models.list()).data.some((model) => model.id.startsWith('ft:')))
 })

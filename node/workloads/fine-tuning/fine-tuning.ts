@@ -15,7 +15,7 @@ import { hasEnded, type TuningJob, type TuningRecord, TuningStatus } from './tun
 import { TuningRun } from './tuning-run.ts'
 
 export interface FineTuningOptions {
-  node: TrainingNode & Pick<SwarmNode, 'attach' | 'openPort'>
+  node: TrainingNode & Pick<SwarmNode, 'attach' | 'openPort' | 'datasetRules'>
   services: TunedServices
   files: ClientFiles
   dataDir: string

@@ -44,6 +44,10 @@ export async function submitTraining(
   const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
   const submitted = await node.submit({
     ...plan.job,
+    // It gets the service's model and variables, so it is as private as the service.
+    only: plan.job.only ?? service.setup.job.only,
+    needs: { ...plan.job.needs, ...(service.setup.job.needs.forget === true ? { forget: true } : {}) },
+    origin: { results: [folder.adapter('')] },
     requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
     name: `tune-${name}`.slice(0, 32),
     env: {

@@ -1,4 +1,5 @@
 /** Runs one map: decides with `protocol/map` who does what, and ends when all pieces are over. */
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { HOUR_MS } from '../../core/text/duration.ts'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
@@ -14,6 +15,7 @@ import { type MapSetup, MapState, type MapView } from './setup.ts'
 import type { Arrived } from './workers/worker-link.ts'
 import { type MapNode, Workers } from './workers/workers.ts'
 import { given } from '../../core/given.ts'
+import { ALL_RESULTS } from './results/result-folder.ts'
 
 /** How often slow pieces are looked for, and people see how far it is. */
 const TICK_MS = 1_000
@@ -90,6 +92,7 @@ export class MapRun implements Run<MapView> {
       isWrong: (provider) => this.#checker.isWrong(provider),
       ...{ node, folder, logs, setup, now, list },
       dispatcher: this.#dispatcher,
+      resultPaths: ALL_RESULTS.map((entry) => join(setup.output, entry)),
       arriving: collector.arriving,
       wanted: () => this.#wanted(),
       isWanted: (piece) => this.#phaseOf(piece) === PiecePhase.open,

@@ -1,5 +1,5 @@
 /** All maps of this node: starts, continues, shows, stops and removes them. */
-import { copyFile, rm } from 'node:fs/promises'
+import { copyFile, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
@@ -8,7 +8,7 @@ import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
-import { filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
+import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
@@ -17,7 +17,9 @@ import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
 import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
-import { type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
+import { INPUT_LIST, type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
+import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
 
 /** What does the pieces at providers, and `swarm.pieces`. They travel with the program, so that any version of Swarm will do. */
 const OWN_FILES = {
@@ -48,7 +50,7 @@ export interface MapSubmission extends MapPlan {
 }
 
 export interface MapsOptions {
-  node: MapNode & IdentityNode
+  node: MapNode & IdentityNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
 }
@@ -79,7 +81,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.take(submission.name, async () => {
       const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
       const { node } = this.#options
-      const plan = { ...given, earlier: step?.earlier, job: await pinJob(node, given.job) }
+      const plan = { ...given, earlier: step?.earlier, job: packedFrom(await pinJob(node, given.job), dir) }
       const { name, job, output } = plan
       const folder = this.folder(name)
       const known = await folder.read()
@@ -99,7 +101,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, env)]
       }
       const notes = await outputNote(dir, output)
+      let rules: string[] = []
       const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+        const origin = { ...job.origin, paths: filesOf(sources) }
+        rules = (await node.datasetRules.check({ ...job, origin }, archive)).restrictedBy
         const texts = [...Object.values(env), ...plan.inputs]
         const program = { dir, command: job.command, given: texts, inputs: inputFiles(sources) }
         const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
@@ -128,7 +133,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })
-      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes] }
+      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
   }
 
@@ -182,6 +187,10 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   async #start(setup: MapSetup, isResumed: boolean): Promise<void> {
     const node = withUnchangedContents(this.#options.node, setup)
     const folder = this.folder(setup.name)
+    const inputList = join(folder.dir, INPUT_LIST)
+    const inputs = JSON.stringify(filesOf(setup.sources))
+    // After a restart it is there already, and the disk may be full.
+    if ((await readFile(inputList, 'utf8').catch(() => '[]')) !== inputs) await replaceFile(inputList, inputs)
     const { MapRun } = await import('./map-run.ts')
     const run = await MapRun.start({
       ...{ node, folder, setup, isResumed },

@@ -3,6 +3,9 @@ import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
 import type { Contents } from '../base/reruns/identity.ts'
 
+/** The file in a map's folder that lists the paths of its inputs, for `JobOrigin.inputList`. */
+export const INPUT_LIST = 'inputs.json'
+
 /** How results are compared. Default: by their bytes */
 export interface Comparison {
   /** Numbers may differ by this share of the larger one. */
@@ -120,6 +123,8 @@ export interface MapView extends PieceCounts {
   warnings?: string[] | undefined
   /** What was not packed of the program's folder, and why. Only in the answer to a submission. */
   leftOut?: string[]
+  /** The rules that restrict its providers. Only in the answer to a submission. */
+  restrictedBy?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */
   version: number
 }

@@ -21,7 +21,7 @@ export function openAiRoutes(
   const { address } = services
   const files = new ClientFiles(dataDir)
   const tuning = new FineTuning({ ...options, files })
-  const batches = new Batches({ services, files, dataDir })
+  const batches = new Batches({ node: options.node, services, files, dataDir })
   const shared = later(async () => (await import('./api.ts')).sharedRoutes(files, batches))
   const own = later(async () => (await import('./api.ts')).ownRoutes(tuning))
   for (const path of ['files', 'batches']) address.addRoute(path, { answer: shared, isForGuests: true })

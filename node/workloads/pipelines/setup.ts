@@ -117,6 +117,8 @@ export interface StepsView {
   warnings?: string[]
   /** What was not packed of the programs' folders, and why. Only in the answer to a submission. */
   leftOut?: string[]
+  /** The rules that restrict its providers. Only in the answer to a submission. */
+  restrictedBy?: string[]
   /** Grows with each change, so that `wait` can wait for the next one. */
   version: number
 }

@@ -201,7 +201,9 @@ export class StepRun implements Run<StepsView> {
         from: await this.#folderOfInputs(step),
         results: resultPaths(this.setup.output, this.setup.steps)
       }
-      const view = await maps.begin(step, { ...place, earlier: folders.earlierOf(name) })
+      const source = this.setup.steps.find((other) => other.name === stepOfInputs(step))?.jobId
+      const job = source === undefined ? step.job : { ...step.job, origin: { ...step.job.origin, jobs: [source] } }
+      const view = await maps.begin({ ...step, job }, { ...place, earlier: folders.earlierOf(name) })
       await this.#checkContents(step)
       // It was given up in the meantime.
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)

@@ -7,7 +7,7 @@ import { packageWarnings } from '../../jobs/package-changes.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
-import { filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
+import { filesOf, filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import { changesBetween, digestOfCode, reuseWarnings } from '../base/reruns/code.ts'
@@ -20,9 +20,11 @@ import { StepMaps } from './step-maps.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { viewOf } from './view.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
+import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
+import { jobInAddress } from '../../files/data/address.ts'
 
 export interface StepsOptions {
-  node: StepRunOptions['node']
+  node: StepRunOptions['node'] & RulesNode
   maps: Maps
   dataDir: string
   maxArchiveBytes: () => number
@@ -59,7 +61,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const before = await this.folder(name).read()
       this.checkOutput(name, output, before?.output)
       await makeResultFolder(output)
-      const { packed, leftOut } = await this.#pack(submission)
+      const { packed, leftOut, rules } = await this.#pack(submission)
       const current = this.get(name)
       await current?.leave()
       this.drop(name)
@@ -76,7 +78,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       await this.#prune(setup)
       warnings.push(...(await this.#removeResults(setup, left)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
-      return { ...(await this.view(name)), leftOut }
+      return { ...(await this.view(name)), leftOut, ...restrictions(rules) }
     })
   }
 
@@ -182,16 +184,17 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     output,
     steps,
     file: pipelineFile
-  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[] }> {
+  }: StepsSubmission): Promise<{ packed: Packed[]; leftOut: string[]; rules: string[] }> {
     const { node } = this.#options
     const names = steps.map((step) => step.name)
     const { packDirectory } = await import('../../files/archive/pack.ts')
     const into = join(this.root, name, '.packed')
     const leftOut = new Set<string>()
     const packed: Packed[] = []
+    const rules: string[] = []
     try {
       for (const { dir, without = [], ...step } of steps) {
-        const job = await pinJob(node, step.job, names)
+        const job = packedFrom(await pinJob(node, step.job, names), dir)
         const sources = await sourcesOf(step, resultPaths(output, steps))
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {
@@ -200,6 +203,10 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
           without: [...without, ...(await filesBeside(job)), output, ...filesOfPieces(sources, job.command, step.env)]
         }
         const { file, sha256: archive, leftOut: left } = await packDirectory(dir, { ...limits, into })
+        // The results of other steps do not exist yet. Their rules are added when this one starts.
+        const data = (job.data ?? []).filter(({ path = '' }) => !names.includes(jobInAddress(path) ?? ''))
+        const origin = { ...job.origin, paths: filesOf(sources) }
+        rules.push(...(await node.datasetRules.check({ ...job, data, origin }, file)).restrictedBy)
         await makeFolder(join(this.root, name, 'programs'), 0o700)
         await moveIntoPlace(file, this.#archive(name, archive))
         for (const one of [...left, ...(await outputNote(dir, output))]) leftOut.add(one)
@@ -218,7 +225,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const keys = new Map<string, string>()
     for (const { step, after } of ordered(packed))
       keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
-    return { packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })), leftOut: [...leftOut] }
+    return { packed: packed.map((step) => ({ ...step, key: keys.get(step.name)! })), leftOut: [...leftOut], rules }
   }
 
   async #prune({ name, steps }: StepsSetup): Promise<void> {

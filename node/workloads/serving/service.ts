@@ -24,6 +24,7 @@ import {
   type ServiceView
 } from './setup.ts'
 import { changed, givenUp, knownModels, observed, replaced, restingAfterEnd, withData } from './setup-changes.ts'
+import { mayBeStricter } from '../base/privacy.ts'
 
 /** How long replicas take to start, as long as none has. */
 const UNKNOWN_START_MS = 120_000
@@ -157,8 +158,8 @@ export class Service implements Backends, Workload {
   }
 
   /** Gives the program another data set, in the place of one with the same name. */
-  async setData(set: { name: string; path: string }): Promise<void> {
-    await this.replace((setup) => withData(setup, set))
+  async setData(set: { name: string; path: string }, madeFrom?: string[]): Promise<void> {
+    await this.replace((setup) => withData(setup, set, madeFrom))
   }
 
   /** The variables of its program. */
@@ -237,7 +238,9 @@ export class Service implements Backends, Workload {
   async #giveUp(failure: string): Promise<void> {
     const { generation, hasAnswered } = this.setup
     const before = hasAnswered === true ? undefined : await this.#earlier.read().catch(() => undefined)
-    const program = before && (await this.#earlier.program().catch(() => undefined))
+    // A rollback must not undo a stricter `--only` or `--forget`.
+    const mayReturn = before !== undefined && !mayBeStricter(this.setup.job, before.job)
+    const program = mayReturn ? await this.#earlier.program().catch(() => undefined) : undefined
     await this.#settle((setup) => givenUp(setup, generation, failure, program && before), program)
     if (this.setup.failure === undefined) this.replicas.forgive()
     else this.#held.release(this.whyNone())

@@ -17,6 +17,7 @@ import { Sharing } from './sharing.ts'
 import { ShownBatches } from './shown-batches.ts'
 import type { BatchView, ServiceChange, ServicePlan, ServiceSetup, ServiceView } from './setup.ts'
 import type { Served } from './gateway/target.ts'
+import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -31,7 +32,7 @@ export interface ServiceSubmission extends ServicePlan {
 }
 
 export interface ServicesOptions {
-  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & { data: Pick<DataNode, 'pin'> }
+  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & RulesNode & { data: Pick<DataNode, 'pin'> }
   dataDir: string
   maxArchiveBytes: () => number
   /** Web pages that may ask services, besides those of this machine. Default: none */
@@ -120,19 +121,21 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    const asked = { ...plan, job: await this.#withCommits(plan.job) }
+    const asked = { ...plan, job: packedFrom(await this.#withCommits(plan.job), dir) }
     const folder = this.folder(name)
     const limits = {
       maxBytes: this.#options.maxArchiveBytes(),
       without: [...without, ...(await filesBeside(asked.job))]
     }
+    let rules: string[] = []
     const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+      rules = (await this.#options.node.datasetRules.check(asked.job, archive)).restrictedBy
       if (known !== undefined) return await known.replace(() => asked, { archive, env })
       const setup = { ...asked, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
       this.#start(folder, setup, true)
     })
-    return { ...(await this.view(name)), leftOut }
+    return { ...(await this.view(name)), leftOut, ...restrictions(rules) }
   }
 
   /** Names the commit of each model, the image and the packages as they are now, so that later replicas get the same. @throws SwarmError */

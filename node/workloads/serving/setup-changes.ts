@@ -23,13 +23,14 @@ export function replaced(setup: ServiceSetup, plan: ServicePlan, running: Readon
   return { ...plan, name, openedAt, generation: next, earlier: [...kept, last], models }
 }
 
-/** The plan with another data set, in the place of one with the same name. */
+/** The plan with another data set, in the place of one with the same name. @param madeFrom the paths that it copies */
 export function withData(
   { failure: _, takenBack: _before, hasAnswered: _old, ...plan }: ServiceSetup,
-  set: { name: string; path: string }
+  set: { name: string; path: string },
+  madeFrom: string[] = []
 ): ServicePlan {
   const data = [...(plan.job.data ?? []).filter(({ name }) => name !== set.name), set]
-  return { ...plan, job: { ...plan.job, data } }
+  return { ...plan, job: { ...plan.job, data, origin: { ...plan.job.origin, paths: madeFrom } } }
 }
 
 /** What the replicas that are ready show: the names of models, and that the current program runs. */

@@ -91,6 +91,8 @@ export interface ServiceView {
   version: number
   /** What was not packed of the working directory. Only after a submission. */
   leftOut?: string[]
+  /** The rules that restrict its providers. Only in the answer to a submission. */
+  restrictedBy?: string[]
 }
 
 /** How an engine gets an adapter. */

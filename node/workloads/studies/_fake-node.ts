@@ -3,6 +3,7 @@ import { systemClock } from '../../core/clock.ts'
 import { EventLog, type LogEvent } from '../../core/events/events.ts'
 import type { JobSubmission, JobView } from '../../jobs/job.ts'
 import type { StudyNode } from './trial-jobs.ts'
+import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
 
 /** Returns the loss that a program reports at a step, or undefined for no report. An exception fails the program. */
 export type FakeProgram = (params: Record<string, number>, step: number) => number | undefined
@@ -17,6 +18,7 @@ export interface FakeOptions {
 
 /** A `StudyNode`, with what a test needs to observe it and to cause failures. */
 export class FakeNode implements StudyNode {
+  readonly datasetRules = NO_DATASET_RULES
   readonly log = new EventLog({ file: undefined, node: 'me', clock: systemClock, ring: 100_000 })
   readonly views = new Map<string, JobView>()
   readonly submitted: JobSubmission[] = []

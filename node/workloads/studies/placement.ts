@@ -2,7 +2,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { type JobId, PLAIN_PROGRAM, type Requirements } from '../../../protocol/messages/messages.ts'
+import {
+  type JobId,
+  NO_REQUIREMENTS,
+  type PeerId,
+  PLAIN_PROGRAM,
+  type Requirements
+} from '../../../protocol/messages/messages.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 
 /** How many providers a search returns at most, which is more than a study has trials at a time. */
@@ -76,14 +82,17 @@ export class Placement {
 
   /** Searches for providers at intervals and updates `slots`, until the signal aborts. Calls `onSearch` after each search. */
   async watch(
-    node: Pick<SwarmNode, 'providers'>,
+    node: Pick<SwarmNode, 'providers' | 'datasetRules'>,
     job: ProgramJob,
+    archive: string,
     signal: AbortSignal,
     onSearch: (hasChanged: boolean) => void
   ): Promise<void> {
+    // The submission of the first trial reports the error.
+    const { audience } = await node.datasetRules.check(job, archive).catch(() => ({ audience: [] }))
     while (!signal.aborted) {
       const before = this.slots
-      const leases = await availableLeases(node, job).catch(() => new Map<string, number>())
+      const leases = await availableLeases(node, job, audience).catch(() => new Map<string, number>())
       if (leases.size > 0) this.leases = leases
       onSearch(this.slots !== before)
       const waitMs = leases.size > 0 ? SEARCH_INTERVAL_MS : FIRST_SEARCH_INTERVAL_MS
@@ -106,12 +115,15 @@ export function noProviderText(name: string, reason: string): string {
 /** How many leases each matching provider could give if nobody else used it. Throws if the search fails. */
 async function availableLeases(
   node: Pick<SwarmNode, 'providers'>,
-  { needs }: ProgramJob
+  { needs }: ProgramJob,
+  audience: readonly PeerId[] | undefined
 ): Promise<Map<string, number>> {
-  const asked: Requirements = { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 }
+  // A search shows its requirements to DHT servers, which must learn nothing of a restricted study.
+  const asked: Requirements = audience === undefined ? { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 } : NO_REQUIREMENTS
   const { providers } = await node.providers(asked, { limit: SEARCH_LIMIT })
   const leases = new Map<string, number>()
-  for (const { advert } of providers) {
+  for (const { peer, advert } of providers) {
+    if (audience?.includes(peer) === false) continue
     const { name, units } = advert
     // A machine without GPUs has one unit.
     const count = Math.floor(units.length / (needs.gpus?.count ?? 1))

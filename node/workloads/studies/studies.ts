@@ -8,6 +8,7 @@ import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
+import { mayBeStricter, packedFrom, restrictions } from '../base/privacy.ts'
 
 /** A study as a user submits it. */
 export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
@@ -55,7 +56,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   async begin(submission: StudySubmission): Promise<StudyView> {
     return await this.take(submission.name, async () => {
       const { dir, without = [], env, ...given } = submission
-      const asked = { ...given, job: await withPinnedSystem(this.#options.node, given.job) }
+      const asked = { ...given, job: packedFrom(await withPinnedSystem(this.#options.node, given.job), dir) }
       const { name, plan, job, output, reportTimeoutMs } = asked
       const folder = this.folder(name)
       const known = await folder.read()
@@ -64,12 +65,18 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
         throw this.error('DIFFERS', `a study ${name} already exists with a different ${different}: ${next}`)
       }
+      if (known !== undefined && mayBeStricter(job, known.job) && this.get(name)?.view.state === 'running') {
+        const next = `stop it with \`swarm tune stop ${name}\`, then run this command again`
+        throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${next}`)
+      }
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await filesBeside(job)), output, known?.output ?? output]
       }
       const notes = await outputNote(dir, output)
+      let rules: string[] = []
       const leftOut = await folder.pack(dir, limits, async ({ file: archive }) => {
+        rules = (await this.#options.node.datasetRules.check(job, archive)).restrictedBy
         const program = { archive, env }
         if (known === undefined) {
           await makeResultFolder(output)
@@ -83,7 +90,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
           await this.#continue({ ...known, plan, job, reportTimeoutMs }, program, changed)
         }
       })
-      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes] }
+      return { ...(await this.view(name)), leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
   }
 

@@ -118,10 +118,16 @@ export class StudyRun implements Run<StudyView> {
     const fail = (error: unknown): void => this.#fail(error)
     void this.#jobs.follow(() => this.#study).catch(fail)
     const { node } = this.#options
-    void this.#placement.watch(node, this.setup.job, this.#leaving.signal, (hasChanged) => {
-      if (hasChanged) this.#notify()
-      this.#runTasks()
-    })
+    void this.#placement.watch(
+      node,
+      this.setup.job,
+      this.#options.folder.archive,
+      this.#leaving.signal,
+      (hasChanged) => {
+        if (hasChanged) this.#notify()
+        this.#runTasks()
+      }
+    )
     void this.#jobs.rejoin(this.#activeJobs).then(() => {
       for (const job of this.#activeJobs) this.#timeouts.restart(job)
       this.#runTasks()

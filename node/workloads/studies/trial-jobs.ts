@@ -17,7 +17,7 @@ import type { StudySetup } from './view.ts'
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
   SwarmNode,
-  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers'
+  'submit' | 'jobs' | 'job' | 'findJob' | 'stop' | 'events' | 'history' | 'providers' | 'datasetRules'
 >
 
 export interface TrialJobsListener {

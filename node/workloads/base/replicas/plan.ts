@@ -36,6 +36,8 @@ export interface ReplicaSetSetup extends ReplicaSetPlan {
   earlier?: ReplicaPlan[]
   /** Why the service was given up. Absent while it is kept up. */
   failure?: string
+  /** Whether a replica of this program has ever answered. */
+  hasAnswered?: boolean
 }
 
 /** What it takes to follow the replicas of one generation. */

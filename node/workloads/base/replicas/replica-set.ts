@@ -6,10 +6,12 @@ import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { unitsPerNode } from '../../../../protocol/market/bid.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
 import { isStopping } from '../errors.ts'
-import { endDetail, jobEnd } from '../../../jobs/job-end.ts'
+import { jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, priceLimit, spent } from './budget.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
 import { ReplicaState, type ReplicaSetSetup } from './plan.ts'
+import { mayBeStricter } from '../privacy.ts'
+import { detailOf, isRuledOut } from './replica-end.ts'
 
 /** How long a job searches by itself while all providers are busy. */
 const WAIT_MS = 5 * 60_000
@@ -47,6 +49,8 @@ export class ReplicaSet {
   /** Replicas in a row that ended early: of all causes, and by their program's fault before they answered. */
   #ends = 0
   #failures = 0
+  /** Whether providers have taken replicas before. Then they are worth waiting for, even if rules allow only a few. */
+  #wasPlaced = false
   /** Why the last replica ended that was not asked to. */
   #trouble = ''
   #failedJob: JobId | undefined
@@ -71,7 +75,12 @@ export class ReplicaSet {
 
   /** Those that take requests. Replicas of an earlier program do too, until new ones are ready. */
   get ready(): Replica[] {
-    return this.all.filter(isReady)
+    return this.all.filter((replica) => isReady(replica) && !this.#isTooOpen(replica))
+  }
+
+  /** Whether it was started under a wider `--only`, or without `--forget`. It must not see another request. */
+  #isTooOpen(replica: Replica): boolean {
+    return mayBeStricter(this.#options.setup().job, replica.job)
   }
 
   get trouble(): string {
@@ -99,6 +108,7 @@ export class ReplicaSet {
 
   /** Finds the replicas that an earlier life of this node has left. */
   resume(): void {
+    this.#wasPlaced = true
     const { node, results, setup } = this.#options
     for (const { job, output, phase } of node.jobs()) {
       if (dirname(output) !== results || phase === 'ended') continue
@@ -115,6 +125,7 @@ export class ReplicaSet {
     this.#trouble = ''
     this.#ends = 0
     this.#failures = 0
+    this.#wasPlaced = false
   }
 
   /** No longer looks after the replicas. Their jobs go on. */
@@ -135,6 +146,7 @@ export class ReplicaSet {
     const { setup, wanted: count } = this.#options
     const { generation, failure, replicas, job, budgetMicroPerHour } = setup()
     if (this.#left.signal.aborted || this.#isGivingUp || failure !== undefined) return
+    for (const replica of this.all) if (this.#isTooOpen(replica)) void replica.leave()
     const wanted = count()
     const staying = busyFirst(this.all.filter(({ state }) => state !== ReplicaState.leaving))
     const isOld = (replica: Replica): boolean => replica.generation !== generation || replica.isExpiring
@@ -192,7 +204,8 @@ export class ReplicaSet {
     try {
       if (this.#ends > 0) await delay(Math.min(MAX_PAUSE_MS, PAUSE_MS * 2 ** (this.#ends - 1)), undefined, { signal })
       const { node, folder, results, setup } = this.#options
-      const { name, job, generation, port, openedAt } = setup()
+      const plan = setup()
+      const { name, job, generation, port, openedAt } = plan
       const env = { ...(await folder.env()) }
       // A map's worker takes PORT for itself, and hands the user's value on to the pieces.
       if (env['PORT'] !== undefined) env['SWARM_GIVEN_PORT'] = env['PORT']
@@ -202,6 +215,7 @@ export class ReplicaSet {
       const submitted = await node.submit({
         ...job,
         needs: { ...job.needs, maxPriceMicroPerGpuHour },
+        origin: { ...job.origin, isReplica: true },
         name,
         env,
         source: { archive: folder.archive },
@@ -209,7 +223,7 @@ export class ReplicaSet {
         waitMs: WAIT_MS
       })
       const mostMicro = maxPriceMicroPerGpuHour * job.needs.nodes * unitsPerNode(job.needs)
-      this.#follow(submitted.job, generation, { isResumed: false, mostMicro })
+      this.#follow(submitted.job, generation, { isResumed: false, mostMicro, plan })
       await this.#removeOldResults()
     } catch (error) {
       if (isStopping(error)) this.#left.abort()
@@ -228,7 +242,11 @@ export class ReplicaSet {
     for (const folder of old) await rm(join(results, folder), { recursive: true, force: true }).catch(() => {})
   }
 
-  #follow(job: string, generation: number, known: { isResumed: boolean; mostMicro: number }): void {
+  #follow(
+    job: string,
+    generation: number,
+    known: Pick<ReplicaOptions, 'isResumed' | 'mostMicro'> & { plan?: ReplicaSetSetup }
+  ): void {
     const { node, now, setup, onChange, beforeStop } = this.#options
     const plans = [setup(), ...(setup().earlier ?? [])]
     const plan = plans.find((one) => one.generation === generation) ?? setup()
@@ -252,6 +270,13 @@ export class ReplicaSet {
   async #onEnded(replica: Replica, end: ReplicaEnd): Promise<void> {
     const { outcome, reason } = end
     if (replica.state === ReplicaState.leaving && reason === '') return
+    // A new rule of a dataset stops many replicas at once, which says nothing about their program.
+    if (outcome?.cause === EndCause.stopped && reason === '') {
+      this.#trouble = detailOf(end)
+      this.#ends ||= 1
+      return
+    }
+    this.#wasPlaced ||= replica.hasAnswered || this.#options.setup().hasAnswered === true
     const hasLog = reason !== '' || (outcome !== undefined && HAS_LOG.includes(outcome.cause))
     const detail = `${detailOf(end)}${hasLog ? ` (\`swarm job logs ${replica.id}\` shows its full output)` : ''}`
     this.#trouble = detail
@@ -262,7 +287,14 @@ export class ReplicaSet {
       // One that answers and soon ends, again and again, gets longer and longer pauses.
       this.#ends = isProgramsFault && !replica.isProven ? this.#ends + 1 : 0
     } else if (isProgramsFault) await this.#onFailure(detail)
-    else this.#ends += 1
+    else {
+      this.#ends += 1
+      const isTaken = this.all.some((other) => other.isPlaced && other.generation === replica.generation)
+      if (isRuledOut(end) && !this.#wasPlaced && !isTaken && this.#ends >= MAX_FAILURES)
+        await this.#giveUp(
+          `no allowed provider accepts it: ${detail}. Check that one is online and fits, then run the command again`
+        )
+    }
   }
 
   async #onFailure(detail: string): Promise<void> {
@@ -287,20 +319,6 @@ export class ReplicaSet {
 /** Ready ones first, and of these the ones with the most requests: the last ones are missed least. */
 function busyFirst(replicas: readonly Replica[]): Replica[] {
   return replicas.toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)) || b.load.underWay - a.load.underWay)
-}
-
-/** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
-function detailOf({ outcome, reason, funnel }: ReplicaEnd): string {
-  if (reason !== '' || outcome === undefined) return reason
-  if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
-  if (outcome.cause !== EndCause.noProvider) return endDetail(outcome)
-  const { matched, answered, refusals = [] } = funnel ?? {}
-  if (refusals.length === 0)
-    return matched === 0 && answered === 0
-      ? 'no provider meets its requirements (`swarm providers` lists the providers)'
-      : endDetail(outcome)
-  const kinds = refusals.map(({ code, count, example }) => `${count} × ${code}${example === '' ? '' : ` (${example})`}`)
-  return `no provider accepts it: ${kinds.join(', ')}`
 }
 
 function isReady({ state }: Replica): boolean {

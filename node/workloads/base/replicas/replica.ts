@@ -55,6 +55,7 @@ export interface ReplicaEnd {
   reason: string
   /** How many providers it found, and why they did not take it. Absent if it could not be followed to its end. */
   funnel?: JobFunnel
+  restrictedBy?: string[] | undefined
 }
 
 export class Replica {
@@ -100,6 +101,10 @@ export class Replica {
 
   get id(): JobId {
     return this.#options.job
+  }
+
+  get job(): ReplicaPlan['job'] {
+    return this.#options.plan.job
   }
 
   get state(): ReplicaState {
@@ -174,8 +179,8 @@ export class Replica {
     try {
       const running = await node.wait(this.id, { until: 'running', signal })
       if (running.phase === JobPhase.running) this.#onRunning(running)
-      const { outcome, funnel } = await node.wait(this.id, { signal })
-      return { outcome, reason: this.#reason, funnel }
+      const { outcome, funnel, restrictedBy } = await node.wait(this.id, { signal })
+      return { outcome, reason: this.#reason, funnel, restrictedBy }
     } finally {
       this.#over.abort()
       this.#connections.close()

@@ -22,8 +22,8 @@ export interface Contents {
 
 /** They say when a job runs and who is notified, and change no result. */
 const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'times']
-/** They count by their `Contents`. */
-const PATH_FIELDS = ['requirements', 'data']
+/** They count by their `Contents`, or by the digests of code and inputs. */
+const PATH_FIELDS = ['requirements', 'data', 'origin']
 
 /**
  * Resolves the names of images, Debian packages, models and earlier jobs, which may mean something else later.

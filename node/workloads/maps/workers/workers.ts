@@ -1,4 +1,5 @@
 /** The jobs that do the pieces of a map. They are kept in number like the replicas of a service, and by the same code. */
+import { join } from 'node:path'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { WorkloadFolder } from '../../base/workload-folder.ts'
@@ -11,7 +12,7 @@ import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
 import { ReplicaSet } from '../../base/replicas/replica-set.ts'
 import { ReplicaState, type ReplicaSetSetup } from '../../base/replicas/plan.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
-import type { MapSetup, WorkerView } from '../setup.ts'
+import { INPUT_LIST, type MapSetup, type WorkerView } from '../setup.ts'
 import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
 
 /** Inside of the sandbox. Other programs seldom use it. */
@@ -45,6 +46,8 @@ export interface WorkersOptions
   /** Folder with a folder for the log of each job. */
   logs: string
   setup: MapSetup
+  /** The paths to which the map writes its results. */
+  resultPaths: string[]
   dispatcher: Dispatcher
   /** How many there should be. */
   wanted: () => number
@@ -86,7 +89,7 @@ export class Workers {
   constructor(options: WorkersOptions) {
     const { node, folder, logs, wanted, now, onChange, giveUp } = options
     this.#options = options
-    const setup = asReplicaSet(options.setup)
+    const setup = asReplicaSet(options)
     this.#replicas = new ReplicaSet({
       ...{ node, folder, results: logs, wanted, now, onChange, giveUp },
       setup: () => setup,
@@ -293,11 +296,12 @@ function placeOf(addrs: readonly string[]): string {
 }
 
 /** The workers of a map are the replicas of one program. */
-function asReplicaSet({ name, openedAt, job }: MapSetup): ReplicaSetSetup {
+function asReplicaSet({ setup: { name, openedAt, job }, folder, resultPaths }: WorkersOptions): ReplicaSetSetup {
+  const origin = { ...job.origin, inputList: join(folder.dir, INPUT_LIST), results: resultPaths }
   return {
     ...{ name, openedAt, generation: 1 },
     // A map has many jobs, whose ends are no news.
-    job: { ...job, command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND), notify: [] },
+    job: { ...job, origin, command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND), notify: [] },
     port: PORT,
     health: '/health',
     loadMs: LOAD_MS,

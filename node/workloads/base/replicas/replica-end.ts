@@ -1,0 +1,25 @@
+/** Explains why a replica ended. */
+import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
+import { endDetail } from '../../../jobs/job-end.ts'
+import type { ReplicaEnd } from './replica.ts'
+
+/** Whether none of the providers that its rules allow would take it. Busy ones will, later. */
+export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boolean {
+  const isBusy = funnel?.refusals.some(({ code }) => code === RefusalCode.busy) === true
+  return restrictedBy !== undefined && outcome?.cause === EndCause.noProvider && !isBusy
+}
+
+/** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
+export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd): string {
+  if (reason !== '' || outcome === undefined) return reason
+  if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
+  // The outcome of a restricted job names its rules.
+  if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return endDetail(outcome)
+  const { matched, answered, refusals = [] } = funnel ?? {}
+  if (refusals.length === 0)
+    return matched === 0 && answered === 0
+      ? 'no provider meets its requirements (`swarm providers` lists the providers)'
+      : endDetail(outcome)
+  const kinds = refusals.map(({ code, count, example }) => `${count} × ${code}${example === '' ? '' : ` (${example})`}`)
+  return `no provider accepts it: ${kinds.join(', ')}`
+}
