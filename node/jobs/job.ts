@@ -15,7 +15,7 @@ import type {
 } from '../../protocol/messages/messages.ts'
 import type { JobTimes, Relation } from '../../protocol/machine.ts'
 import type { RunTime } from '../../protocol/market/run-time.ts'
-import type { DatasetUse } from '../files/data/dataset-use.ts'
+import type { DatasetUse, JobOrigin } from '../files/data/dataset-use.ts'
 import type { JobDataView } from '../files/data/progress.ts'
 import type { LogPart } from '../files/transfer/job-files.ts'
 import type { LogEvent } from '../core/events/events.ts'
@@ -64,6 +64,8 @@ export interface JobSubmission extends PartOf<'job'> {
   data?: Array<{ name: string; path?: string | undefined; hub?: string | undefined; isResult?: boolean }>
   /** The named datasets whose content it carries or derives from. Their rules restrict it. */
   datasets?: DatasetUse[] | undefined
+  /** Set by workloads, so that the node finds those datasets. */
+  origin?: JobOrigin | undefined
   /** Names or ids of jobs that have to end well before. The submission waits for them. Default: none */
   after?: string[] | undefined
   times?: JobTimes
@@ -133,6 +135,8 @@ export interface SubmittedJob {
   archive: PackedSource
   image?: SubmittedImage
   apt?: SubmittedPackages
+  /** The rules that restrict its providers. */
+  restrictedBy?: string[]
 }
 
 /** The packages of Debian that all members of a job get. */

@@ -45,6 +45,7 @@ import type { JoiningView, PeerView, Reachability } from '../network/p2p/p2p.ts'
 import type { ReachView } from '../network/reach.ts'
 import type { RelayUsage } from '../network/relay/server.ts'
 import type { UsageMeter } from '../core/usage/view.ts'
+import type { DatasetRules } from './dataset-rules.ts'
 
 /** A lease on this node's units. */
 export interface LeaseView {
@@ -309,6 +310,7 @@ export interface SwarmNode {
 
   /** Data sets of this machine that jobs read by name. */
   readonly data: DataNode
+  readonly datasetRules: DatasetRules
 
   /** Invitations to services, and the connections that they allow. */
   readonly invited: Pick<Invited, 'invite' | 'read' | 'connect' | 'onConnection'>

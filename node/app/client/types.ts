@@ -544,6 +544,7 @@ export interface MapState {
     reason: string
   }>
   warnings?: Array<string> | undefined
+  restrictedBy?: Array<string> | undefined
   leftOut?: Array<string> | undefined
 }
 
@@ -576,6 +577,7 @@ export interface StepsState {
   endedAt?: number | undefined
   note?: string | undefined
   warnings?: Array<string> | undefined
+  restrictedBy?: Array<string> | undefined
   leftOut?: Array<string> | undefined
   version: number
 }
@@ -603,6 +605,7 @@ export interface StudyState {
         eta: number
       }
     | undefined
+  restrictedBy?: Array<string> | undefined
   leftOut?: Array<string> | undefined
   endedAt?: number | undefined
   trials: Array<{
@@ -694,6 +697,7 @@ export interface ServiceState {
         durationMs?: number | undefined
       }>
     | undefined
+  restrictedBy?: Array<string> | undefined
   leftOut?: Array<string> | undefined
 }
 
@@ -1276,6 +1280,7 @@ export interface Operations {
         files: number
         leftOut: Array<string>
       }
+      restrictedBy?: Array<string> | undefined
       image?:
         | {
             name: string
@@ -1541,6 +1546,7 @@ export interface Operations {
         files: number
         leftOut: Array<string>
       }
+      restrictedBy?: Array<string> | undefined
       image?:
         | {
             name: string
@@ -1960,6 +1966,7 @@ export interface Operations {
         files: number
         leftOut: Array<string>
       }
+      restrictedBy?: Array<string> | undefined
       image?:
         | {
             name: string
@@ -2056,6 +2063,7 @@ export interface Operations {
         sizeBytes: number
         files: number
         state: 'ready' | 'changed' | 'missing'
+        only?: string | undefined
       }>
       cache: {
         usedBytes: number
@@ -2063,11 +2071,12 @@ export interface Operations {
       }
     }
   }
-  /** Register a named dataset and hash it */
+  /** Register a named dataset and hash it; `only` gives it a rule */
   'POST /v1/data': {
     body: {
       name: string
       path: string
+      only?: string | undefined
     }
     answer: {
       name: string
@@ -2077,6 +2086,24 @@ export interface Operations {
       sizeBytes: number
       files: number
       state: 'ready' | 'changed' | 'missing'
+      only?: string | undefined
+      widerJobs?:
+        | Array<{
+            job: string
+            name: string
+            isStopped: boolean
+          }>
+        | undefined
+    }
+  }
+  /** Check files against the rules of datasets before they are copied into a job */
+  'POST /v1/data/admit': {
+    body: {
+      job: string
+      path: string
+    }
+    answer: {
+      admitted: boolean
     }
   }
   /** Set the token for a hub's gated and private models, for this node's own jobs */
@@ -2099,7 +2126,7 @@ export interface Operations {
       kept: boolean
     }
   }
-  /** Remove the name of a dataset */
+  /** Remove the name and the rule of a dataset */
   'DELETE /v1/data/:name': {
     params: { name: string }
     answer: {
@@ -2619,6 +2646,7 @@ export interface Operations {
         files: number
         leftOut: Array<string>
       }
+      restrictedBy?: Array<string> | undefined
       image?:
         | {
             name: string
@@ -2648,6 +2676,7 @@ export interface Operations {
         files: number
         leftOut: Array<string>
       }
+      restrictedBy?: Array<string> | undefined
       image?:
         | {
             name: string

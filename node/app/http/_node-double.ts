@@ -26,6 +26,7 @@ import { Invited } from '../../jobs/invitations/invited.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import type { PeerView } from '../../network/p2p/p2p.ts'
 import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
+import { NO_DATASET_RULES } from '../../jobs/_no-dataset-rules.ts'
 
 /** The double, with what a test needs to play a job on it. */
 export interface NodeDouble extends SwarmNode {
@@ -277,6 +278,7 @@ export function createNodeDouble(): NodeDouble {
         untold: []
       })
     },
+    datasetRules: NO_DATASET_RULES,
     data: {
       list: async () => ({ sets: node.state.sets, cache: { usedBytes: 0, maxBytes: 1 } }),
       async add(name, path) {

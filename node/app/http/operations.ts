@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import { jobSchema } from '../../jobs/fields/schema.ts'
 import { all, EndCauseSchema, OutcomeSchema, Unit } from './schema/common.ts'
-import { DataListSchema, DataSchema } from './schema/data.ts'
+import { DataListSchema, DataAddedSchema } from './schema/data.ts'
 import * as jobs from './schema/jobs.ts'
 import { MapSchema, MapsSchema } from './schema/maps.ts'
 import * as people from './schema/people.ts'
@@ -148,13 +148,17 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /v1/receipts/sum': ['Usage that this node provided and consumed, in total and by day', GivenTakenSchema],
   'POST /v1/receipts/verify': ['Verify a receipt', VerdictSchema],
   'GET /v1/data': ['Named datasets, and the size of the cache', DataListSchema],
-  'POST /v1/data': ['Register a named dataset and hash it', DataSchema, 201],
+  'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
+  'POST /v1/data/admit': [
+    'Check files against the rules of datasets before they are copied into a job',
+    done('admitted')
+  ],
   'PUT /v1/data/hub-token': [
     "Set the token for a hub's gated and private models, for this node's own jobs",
     done('kept')
   ],
   'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
-  'DELETE /v1/data/:name': ['Remove the name of a dataset', done('removed')],
+  'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
   'GET /v1/studies': ['All studies of this node', StudiesSchema],
   'POST /v1/studies': ['Start a study, or resume one with the same settings', StudySchema, 201],
   'GET /v1/studies/:study': ['State of a study', StudySchema],

@@ -5,7 +5,7 @@
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import type { DatasetUse } from '../data/dataset-use.ts'
+import type { DatasetUse, JobOrigin } from '../data/dataset-use.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { JobData } from '../data/own-sets.ts'
 import type { JobImage } from '../images/own-images.ts'
@@ -61,6 +61,7 @@ export interface JobRecord {
   data?: JobData[]
   /** The named datasets whose content it carries or derives from. */
   datasets?: DatasetUse[]
+  origin?: JobOrigin
   /** The image in which its program runs. Absent if it needs none. */
   image?: JobImage
   /** For how long its provider keeps the result for later jobs, and whether it comes here too. Absent if it only comes here. */

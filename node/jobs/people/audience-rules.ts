@@ -66,7 +66,9 @@ export function rulesOfJob(
   if (only !== undefined) checkRule(only, contacts)
   const rules = [
     only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
-    ...datasets.map(({ name, only: text = ANYONE }) => parseRule(text, `the dataset ${name} (only ${text})`))
+    ...datasets.map(({ name, via, only: text = ANYONE }) =>
+      parseRule(text, `the dataset ${name} (only ${text})${via === undefined ? '' : ` via ${via}`}`)
+    )
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
   const advice =

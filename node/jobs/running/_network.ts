@@ -167,7 +167,11 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
               () => {}
             )
           case 'startProgram':
-            return void (work && run(effect, work))
+            if (work === undefined) return undefined
+            return void run(effect, work).catch((error: unknown) => {
+              // A job can be stopped while its variables are fetched.
+              if (!work.stopped.signal.aborted) throw error
+            })
           case 'joinMesh':
           case 'closeTunnel':
             return undefined

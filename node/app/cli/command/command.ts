@@ -6,6 +6,7 @@ import { ExitCode } from './exit-codes.ts'
 import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
 import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
+import { UsageError } from './errors.ts'
 
 /** Flags that every command has. */
 export interface CommonFlags {
@@ -51,12 +52,20 @@ class LazyCommand extends Command {
   /** @param load imports the module with the action @param name of the action in it */
   runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
     return this.helpCommand(false).action(async () => {
+      this.#refuseIgnoredPrivacy()
       const { [name]: action } = await load()
       const flags = cleanFlags(this, this.optsWithGlobals<CommonFlags>())
       const output = processOutput(flags.json === true)
       const common = { args: cleanArguments(this), output, env: process.env, command: this }
       process.exitCode = (await action({ ...common, flags: flags as never })) ?? ExitCode.ok
     })
+  }
+
+  /** `swarm map --only mine resume NAME` parses, but would go on with the stored rule. */
+  #refuseIgnoredPrivacy(): void {
+    const flag = ['only', 'forget'].find((key) => this.parent?.getOptionValueSource(key) === 'cli')
+    if (flag === undefined) return
+    throw new UsageError(`${this.name()} cannot change --${flag}`, `run the original command again with --${flag}`)
   }
 }
 

@@ -1,4 +1,5 @@
 /** `swarm job copy JOB:PATH HERE` and `swarm job copy HERE JOB:PATH`: copies files from or to a running job. */
+import { resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,6 +20,7 @@ import { isLost, type StartSending } from '../copy/incoming.ts'
 import { copyName, type CopyPlaces, parsePlaces, uploadName } from '../copy/places.ts'
 import { type RemoteProgram, runRemotely } from '../copy/remote-program.ts'
 import { COMPLETE, openUpload } from '../copy/upload.ts'
+import { answer } from '../../http/client.ts'
 
 /** Where the program for copies is in every sandbox. */
 const PROGRAM = `${Inside.swarm}/_swarm_attach/files.py`
@@ -32,7 +34,8 @@ type ShowProgress = (done: number, total: number) => void
 export async function copyFiles(invocation: Invocation<{ rank?: string }>): Promise<number | void> {
   const { flags, args, output } = invocation
   const places = parsePlaces(args[0] ?? '', args[1] ?? '')
-  const { socket: api, job } = await connectToJob(invocation, places.job)
+  const { socket: api, client, job } = await connectToJob(invocation, places.job)
+  if (!places.isDownload) await answer(client.data.admit.$post({ json: { job, path: resolve(places.local) } }))
   using interrupt = listenForInterrupt()
   const { signal } = interrupt
   const steps = createSteps(output.err, Date.now())

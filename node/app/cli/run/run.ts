@@ -108,6 +108,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   given.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
     printLeftOut(err, leftOut)
+    printRestrictions(err, submitted.restrictedBy)
     if (output.json) printJson(output, { job, output: submission.output })
     else out.line(job)
     printJobGoesOn(err, job)
@@ -120,6 +121,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
   steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
   printLeftOut(err, archive.leftOut)
+  printRestrictions(err, submitted.restrictedBy)
   const npm = dir === '' ? undefined : await npmNote(dir)
   if (npm !== undefined) printDetail(err, npm)
   printImage(err, image, needs.ray)
@@ -185,4 +187,9 @@ async function submit(client: ApiClient, submission: Submission, left: AbortSign
 /** Prints what was not packed of the working directory. @param leftOut absent if the node is older than this program */
 export function printLeftOut(err: Sink, leftOut: readonly string[] = []): void {
   for (const reason of leftOut) printDetail(err, `left out ${plain(reason)}`)
+}
+
+/** A dataset's rule also restricts jobs that do not name the dataset. */
+export function printRestrictions(err: Sink, restrictedBy: readonly string[] = []): void {
+  for (const rule of restrictedBy) printDetail(err, `restricted by ${plain(rule)}`)
 }

@@ -36,6 +36,7 @@ export const MapSchema: z.ZodType<MapView> = z.object({
   wrongProviders: z.array(z.string()),
   failures: z.array(z.object({ piece: Count, input: z.string(), reason: z.string() })),
   warnings: z.array(z.string()).optional(),
+  restrictedBy: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional()
 }) as unknown as z.ZodType<MapView>
 

@@ -77,6 +77,7 @@ export const ServiceSchema: z.ZodType<ServiceView> = z.object({
   replicas: z.array(ReplicaSchema),
   batches: z.array(BatchSchema).optional(),
   figures: z.array(FigureSchema).optional(),
+  restrictedBy: z.array(z.string()).optional(),
   leftOut: z.array(z.string()).optional()
 }) as unknown as z.ZodType<ServiceView>
 

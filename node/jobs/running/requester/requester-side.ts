@@ -25,6 +25,9 @@ import { jobResult } from './results.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
 import { packJob } from './submit.ts'
 import { jobView, jobViews } from '../views.ts'
+import type { DatasetRules } from '../../dataset-rules.ts'
+import { DatasetGuard } from './dataset-guard.ts'
+import { Lineage } from './lineage.ts'
 
 /** How far a job is. `JobPhase` has the phases in their order, except for that of jobs without a provider. */
 function placeOf(phase: Job.JobPhase): number {
@@ -36,13 +39,17 @@ const JOBS_COMPARED = 500
 
 /** Carries out what `SwarmNode` promises about jobs. `RunningNode` adds the rest. */
 export class RequesterSide {
+  readonly datasetRules: DatasetRules
   protected readonly parts: NodeParts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
   readonly #earlier: EarlierJobs
+  readonly #lineage: Lineage
 
   constructor(parts: NodeParts) {
     this.parts = parts
+    this.#lineage = new Lineage(parts)
+    this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
     this.#pastRuns = new PastRuns(parts.history)
     this.#ports = new JobPorts({
       untilRunning: async (job, signal) => await this.wait(job, { until: 'running', signal }),
@@ -75,7 +82,7 @@ export class RequesterSide {
     const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
     const lacking = await leftOutOfResults(submission.data)
     const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
-    const { job, trace, spec, ...packed } = await packJob(submission, packing, signal)
+    const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
     // The search for providers to measure shows the job's requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await this.#reportFailures()
@@ -85,6 +92,11 @@ export class RequesterSide {
     if (signal?.aborted === true) {
       await files.remove(job)
       signal.throwIfAborted()
+    }
+    // A rule that was added in the meantime has not seen this job, and the job has not seen the rule.
+    if (files.get(job)?.origin?.checkedWith !== this.parts.library.version) {
+      await files.remove(job)
+      return await this.submit(asked, signal)
     }
     this.reportNetworkSize()
     interpreter.input({ type: 'command', command: { type: 'submitJob', job, trace, spec } })
@@ -266,6 +278,8 @@ export class RequesterSide {
       )
     }
     const result = await jobResult(view, view.outcome, record, this.parts, options.output)
+    if (record !== undefined && options.output !== undefined)
+      await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }

@@ -32,6 +32,7 @@ import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { type Lineage, originOf } from './lineage.ts'
 
 const MIB = 1024 * 1024
 
@@ -42,7 +43,8 @@ export interface PackedJob extends SubmittedJob {
 }
 
 /** The parts of the node that keep a packed job. `self` is the requester. */
-export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets'> {
+export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets' | 'library'> {
+  lineage: Lineage
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   /** Throws if no provider meets them. */
@@ -73,7 +75,7 @@ export async function packJob(
 
 async function packAndKeep(
   asked: JobSubmission,
-  { self, blobs, files, clock, config, ownSets, ownImages, rulesOf }: SubmitOptions,
+  { self, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage }: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   await checkResultFolder(asked.output)
@@ -87,7 +89,10 @@ async function packAndKeep(
   try {
     const data = await ownSets.resolve(submission.data ?? [], submission.command)
     const { file, blob, count, leftOut } = await packSource(submission, data, into, config.maxArchiveMib * MIB)
-    const { datasets } = submission
+    const system = systemOf(image, packages)
+    const origin = { ...originOf(submission), checkedWith: library.version }
+    const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, file)
+    const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets })
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
@@ -95,16 +100,25 @@ async function packAndKeep(
     const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
-    const system = systemOf(image, packages)
     const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, datasets, image: system }) }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
-    await files.create(
-      { job, output, archive: blob, files: count, data, ...more, ...marks, logAttempt: 0, unpacked: [] },
-      variablesOf(submission),
-      notify
-    )
+    const record = {
+      job,
+      output,
+      archive: blob,
+      files: count,
+      data,
+      origin,
+      ...more,
+      ...marks,
+      logAttempt: 0,
+      unpacked: []
+    }
+    await lineage.track(record)
+    await files.create(record, variablesOf(submission), notify)
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
+      ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: {
         ...specOf(submission, { archive: blob, data, image, packages, wishes }, self),
         ...(only.length === 0 ? {} : { only })
