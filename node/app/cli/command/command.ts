@@ -6,7 +6,6 @@ import { ExitCode } from './exit-codes.ts'
 import { GLOBAL_GROUP, HELP_LAYOUT } from './help.ts'
 import { cleanArguments, cleanFlags } from './pasted-arguments.ts'
 import { type Output, processOutput } from '../terminal/output.ts'
-import { UsageError } from './errors.ts'
 
 /** Flags that every command has. */
 export interface CommonFlags {
