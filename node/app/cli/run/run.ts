@@ -166,7 +166,7 @@ function firstStep({ image, apt }: Submission, folder: string): string {
 }
 
 /** Older nodes say less. */
-type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt'> & {
+type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & {
   archive: Omit<PackedSource, 'leftOut'> & { leftOut?: string[] }
 }
 
