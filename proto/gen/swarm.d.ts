@@ -698,6 +698,9 @@ export namespace swarm {
         /** Requirements forget. */
         forget?: (boolean|null);
 
+        /** Requirements relayCommit. */
+        relayCommit?: (boolean|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -804,6 +807,9 @@ export namespace swarm {
 
             /** Requirements forget */
             forget?: (boolean|null);
+
+            /** Requirements relayCommit */
+            relayCommit?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1040,6 +1046,9 @@ export namespace swarm {
         /** Versions forgets. */
         forgets?: (boolean|null);
 
+        /** Versions relayCommit. */
+        relayCommit?: (boolean|null);
+
         /**
          * Encodes the specified Versions message. Does not implicitly {@link swarm.Versions.verify|verify} messages.
          * @param message Versions message or plain object to encode
@@ -1119,6 +1128,9 @@ export namespace swarm {
 
             /** Versions forgets */
             forgets?: (boolean|null);
+
+            /** Versions relayCommit */
+            relayCommit?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2533,6 +2545,9 @@ export namespace swarm {
         /** Commit image. */
         image?: (swarm.Dataset.$Properties|null);
 
+        /** Commit relayCommit. */
+        relayCommit?: (Uint8Array|null);
+
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
          * @param message Commit message or plain object to encode
@@ -2624,6 +2639,9 @@ export namespace swarm {
 
             /** Commit image */
             image?: (swarm.Dataset.$Properties|null);
+
+            /** Commit relayCommit */
+            relayCommit?: (Uint8Array|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1191,12 +1191,19 @@ Requirements.prototype.hub = false;
 Requirements.prototype.family = "";
 Requirements.prototype.image = null;
 Requirements.prototype.forget = null;
+Requirements.prototype.relayCommit = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_forget", {
 get: $util.oneOfGetter($oneOfFields = ["forget"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_relayCommit", {
+get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1254,6 +1261,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.ImageNeed.encode(message.image, writer.uint32(178).fork(), _depth + 1).ldelim();
 if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 writer.uint32(184).bool(message.forget);
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+writer.uint32(192).bool(message.relayCommit);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1485,6 +1494,13 @@ message.forget = reader.bool();
 message._forget = "forget";
 continue;
 }
+case 24: {
+if (wireType !== 0)
+break;
+message.relayCommit = reader.bool();
+message._relayCommit = "relayCommit";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1638,6 +1654,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.ImageNeed.toObject(message.image, options, _depth + 1);
 if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 object.forget = message.forget;
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+object.relayCommit = message.relayCommit;
 return object;
 };
 
@@ -1951,12 +1969,19 @@ Versions.prototype.images = false;
 Versions.prototype.libc = "";
 Versions.prototype.pythons = $util.emptyArray;
 Versions.prototype.forgets = null;
+Versions.prototype.relayCommit = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Versions.prototype, "_forgets", {
 get: $util.oneOfGetter($oneOfFields = ["forgets"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Versions.prototype, "_relayCommit", {
+get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1996,6 +2021,8 @@ for (let i = 0; i < message.pythons.length; ++i)
 writer.uint32(106).string(message.pythons[i]);
 if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
 writer.uint32(112).bool(message.forgets);
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+writer.uint32(120).bool(message.relayCommit);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2152,6 +2179,13 @@ message.forgets = reader.bool();
 message._forgets = "forgets";
 continue;
 }
+case 15: {
+if (wireType !== 0)
+break;
+message.relayCommit = reader.bool();
+message._relayCommit = "relayCommit";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2224,6 +2258,8 @@ object.pythons[j] = message.pythons[j];
 }
 if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
 object.forgets = message.forgets;
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+object.relayCommit = message.relayCommit;
 return object;
 };
 
@@ -5010,6 +5046,15 @@ Commit.prototype.minNodes = 0;
 Commit.prototype.data = $util.emptyArray;
 Commit.prototype.storage = $util.emptyArray;
 Commit.prototype.image = null;
+Commit.prototype.relayCommit = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_relayCommit", {
+get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Commit.encode = function (message, writer, _depth) {
 if (!writer)
@@ -5059,6 +5104,8 @@ for (let i = 0; i < message.storage.length; ++i)
 writer.uint32(138).string(message.storage[i]);
 if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.Dataset.encode(message.image, writer.uint32(146).fork(), _depth + 1).ldelim();
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+writer.uint32(154).bytes(message.relayCommit);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5237,6 +5284,13 @@ break;
 message.image = $root.swarm.Dataset.decode(reader, reader.size(), $undefined, _depth + 1, message.image);
 continue;
 }
+case 19: {
+if (wireType !== 2)
+break;
+message.relayCommit = reader.bytes();
+message._relayCommit = "relayCommit";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5335,6 +5389,8 @@ object.storage[j] = message.storage[j];
 }
 if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.Dataset.toObject(message.image, options, _depth + 1);
+if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
+object.relayCommit = options.bytes === $String ? $util.base64.encode(message.relayCommit, 0, message.relayCommit.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.relayCommit) : message.relayCommit;
 return object;
 };
 

@@ -6,6 +6,7 @@ import { forgetMismatch } from '../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../fit/image.ts'
 import { unreadIndex } from '../fit/indexes.ts'
 import { driverMismatch } from '../fit/nvidia.ts'
+import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
 
 /** A bid with its sender and this peer's monotonic time when it arrived. It is valid for `bid.validMs` from then. */
@@ -46,6 +47,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     unreadIndex(needs, versions) ??
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
+    relayCommitMismatch(needs, versions) ??
     imageMismatch(needs, versions)
   if (hardware !== undefined) return hardware
   const { maxPriceMicroPerGpuHour: most } = needs

@@ -67,7 +67,10 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
     id: 7,
     maxKib: 512,
     required: [...ATTEMPT_FIELDS, 'members', 'head', 'driver', 'terms', 'terms.termMs', 'terms.leaseTtlMs', 'archive'],
-    signed: [['members.grant', 'leaseGrant']]
+    signed: [
+      ['members.grant', 'leaseGrant'],
+      ['relayCommit', 'commit']
+    ]
   },
   lease: { id: 8, maxKib: 4, required: [...LEASE_FIELDS, 'requester', 'units', 'ttlMs', 'termMs', 'commit'] },
   tunnelOffer: { id: 9, maxKib: 4, required: [...LEASE_FIELDS, 'publicKey', 'presharedKey'] },

@@ -148,6 +148,8 @@ export interface Requirements {
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */
   forget?: boolean
+  /** Members have to show relays `Commit.relayCommit` in place of the Commit. */
+  relayCommit?: boolean
   /** What is run, so that speeds of runs can be compared. Absent or empty: it cannot be compared with anything. */
   family?: string
   /** Absent: the program runs in the provider's own system. */
@@ -217,6 +219,8 @@ export interface Versions {
   hub?: boolean
   /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
   forgets?: boolean
+  /** Whether it knows `Commit.relayCommit`. Providers of older versions do not. */
+  relayCommit?: boolean
   /** Whether it runs programs in container images. Providers of older versions do not. */
   images?: boolean
   /**

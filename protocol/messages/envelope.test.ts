@@ -372,3 +372,12 @@ for (const [field, { type, ...change }] of hostile) {
     t.like(open(bytes), { ok: false, field })
   })
 }
+
+test('a Commit may contain one for relays, but not an endless chain of them', (t) => {
+  const nested = (depth: number): Signed<typeof samples.commit> => ({
+    ...signedSample('commit'),
+    body: { ...samples.commit, relayCommit: depth === 0 ? undefined : nested(depth - 1) }
+  })
+  t.true(open(seal(nested(1))).ok)
+  t.like(open(seal(nested(10))), { ok: false, reason: 'is nested more than 4 times' })
+})

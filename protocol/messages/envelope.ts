@@ -12,6 +12,9 @@ import type { Message, MessageType, PeerId, Signed } from './messages.ts'
 /** Version of the envelope's format. */
 export const ENVELOPE_VERSION = 1
 
+/** A Commit can contain a Commit, so the types alone do not limit the nesting. Receipts need three levels. */
+const MAX_DEPTH = 4
+
 /** SHA-256. It is passed in because protocol code has no cryptography of its own. */
 export type Hash = (data: Uint8Array) => Uint8Array
 /** Signs with this node's Ed25519 key. The signature has 64 bytes. */
@@ -59,7 +62,7 @@ export function sealEnvelope(signed: Signed<Message>, options: { network: string
 /** Verifies and decodes an envelope and all envelopes inside it. Invalid input gives a value and never throws. */
 export function openEnvelope(bytes: Uint8Array, options: OpenOptions): Opened {
   try {
-    return { ok: true, message: open(bytes, options, true) }
+    return { ok: true, message: open(bytes, options, 0) }
   } catch (error) {
     if (error instanceof MalformedError) return { ok: false, field: error.field, reason: error.reason }
     throw error
@@ -92,7 +95,8 @@ export function bodyDigest(
   return hash(signed.bytes === undefined ? encodeBody(signed.body, seal) : decodeEnvelope(signed.bytes).payload.body)
 }
 
-function open(bytes: Uint8Array, options: OpenOptions, outermost: boolean): Signed<Message> {
+function open(bytes: Uint8Array, options: OpenOptions, depth: number): Signed<Message> {
+  if (depth > MAX_DEPTH) throw new MalformedError('envelope', `is nested more than ${MAX_DEPTH} times`)
   const { payload, payloadBytes, signature } = decodeEnvelope(bytes)
   if (payload.version !== ENVELOPE_VERSION)
     throw new MalformedError('version', `${payload.version} is not ${ENVELOPE_VERSION}`)
@@ -102,12 +106,12 @@ function open(bytes: Uint8Array, options: OpenOptions, outermost: boolean): Sign
   if (type === undefined) throw new MalformedError('type', `${payload.type} is not known`)
   const mostBytes = maxBytesOf(type)
   if (bytes.length > mostBytes) throw new MalformedError(type, `${bytes.length} bytes, at most ${mostBytes}`)
-  if (outermost) checkTimes(payload.issuedAt, payload.expiresAt, options.wallMs)
+  if (depth === 0) checkTimes(payload.issuedAt, payload.expiresAt, options.wallMs)
   if (!options.verify(payload.from, signedBytes(payload.network, payload.type, payloadBytes), signature)) {
     throw new MalformedError('signature', `is not that of ${payload.from}`)
   }
   const body = decodeBody(type, payload.body, (nested, expected, field) => {
-    const inner = open(nested, options, false)
+    const inner = open(nested, options, depth + 1)
     if (inner.body.type !== expected) throw new MalformedError(field, `is a ${inner.body.type}, not a ${expected}`)
     return inner
   })

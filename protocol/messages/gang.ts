@@ -72,6 +72,8 @@ export interface Commit extends OfAttempt {
   storage: PeerId[]
   /** The image in which the program runs, with its name for people. Absent: none. */
   image?: Dataset | undefined
+  /** A copy without the job's content, which members show to tunnel relays. Absent: they show this Commit. */
+  relayCommit?: Signed<Commit> | undefined
 }
 
 export interface Lease extends OfLease {

@@ -745,6 +745,7 @@ export interface ProviderState {
       hub?: boolean | undefined
       images?: boolean | undefined
       forgets?: boolean | undefined
+      relayCommit?: boolean | undefined
     }
     installedPythons?: Record<string, Array<string>> | undefined
     addrs: Array<string>
@@ -1110,6 +1111,7 @@ export interface Operations {
             hub?: boolean | undefined
             images?: boolean | undefined
             forgets?: boolean | undefined
+            relayCommit?: boolean | undefined
           }
           addrs: Array<string>
           notes: Record<string, string>

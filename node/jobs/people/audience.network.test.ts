@@ -1,9 +1,11 @@
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { confirmRecoveries, noteRecovery } from '../../core/disk/recoveries.ts'
+import { createVerify } from '../../network/p2p/identity.ts'
+import { Gangs } from '../../network/relay/gangs.ts'
 import type { JobSubmission } from '../job.ts'
 import type { SwarmNode } from '../node.ts'
-import { needs, TestNetwork } from '../running/_network.ts'
+import { doubleWork, needs, TestNetwork, unit } from '../running/_network.ts'
 
 /** A requester with her own machine, a friend's, and a stranger's that is cheapest and calls itself like the friend. */
 async function lab(t: ExecutionContext) {
@@ -82,4 +84,38 @@ test("a queued job keeps its rule across its requester's crash", async (t) => {
   await network.start('desk', 'provider')
   t.deepEqual(await placed(me, job), ['succeeded', `mine ${desk.peer}`])
   t.deepEqual(await stranger.history(job), [])
+})
+
+test('what members show to a relay admits them without the name or command, and older providers are left out', async (t) => {
+  const stage = { program: async () => 0 }
+  const shown: Buffer[] = []
+  const network = await TestNetwork.create(t, stage, {
+    work(context) {
+      const work = doubleWork(stage)(context)
+      const handle: typeof work.handle = (effect) => {
+        if (effect.type === 'joinMesh') shown.push(Buffer.from(effect.commit ?? []))
+        work.handle(effect)
+      }
+      return { ...work, handle }
+    }
+  })
+  const [a, b] = [(await network.start('a', 'provider')).peer, (await network.start('b', 'provider')).peer]
+  const me = await network.start('me', 'requester')
+  const run = async (only: string, waitMs = 60_000) => {
+    const more = { only, waitMs, name: 'canary', command: ['python', 'canary.py'] }
+    return await me.wait((await me.submit(await network.submission(undefined, more))).job)
+  }
+  await run('anyone')
+  t.true(shown.splice(0).some((bytes) => bytes.includes('canary')))
+  t.is((await run(`${a},${b}`)).outcome?.cause, 'succeeded')
+  t.false(shown.some((bytes) => bytes.includes('canary')))
+  const [first, second] = shown.slice(-2).map((bytes) => new Gangs(network.name, createVerify()).of(bytes, a))
+  t.deepEqual([...(first?.members ?? [])].sort(), [a, b].sort())
+  t.is(first?.digest, second?.digest)
+
+  const versions = { swarm: '0.3.0', ray: '2.60.0', python: '3.11', arch: 'x64' }
+  const old = await network.start('old', 'provider', { settings: { units: [unit], diskMib: 10_000, versions } })
+  const { outcome, funnel } = await run(`${a},${old.peer}`, 0)
+  t.is(outcome?.cause, 'no-provider')
+  t.true(funnel.refusals.some(({ code }) => code === 'only'))
 })

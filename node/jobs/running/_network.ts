@@ -279,7 +279,7 @@ export class TestNetwork {
         settings: {
           units: role === 'provider' ? [unit] : [],
           diskMib: 10_000,
-          versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64', forgets: true }
+          versions: { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch: 'x64', relayCommit: true, forgets: true }
         },
         failure: crash.signal,
         ...this.#overrides,

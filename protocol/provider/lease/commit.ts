@@ -51,8 +51,9 @@ function commit(turn: Turn, row: LeaseRow, message: Signed<Commit>): void {
   turn.record({ type: 'provider/leaseGranted', lease, epoch, commit: message.body, digest, driver: isDriver, mono })
   tellUse(turn, row)
   turn.send(row.requester, leaseOf(turn.row(lease) ?? row))
+  const { bytes } = message.body.relayCommit ?? message
   turn.updateMember(lease, {
-    ...(message.bytes === undefined ? {} : { commitBytes: message.bytes }),
+    ...(bytes === undefined ? {} : { commitBytes: bytes }),
     beatMono: mono,
     heard: Object.fromEntries(message.body.members.map(({ peer }) => [peer, mono]))
   })

@@ -1,5 +1,5 @@
 /** The Commit: from the holds of a gang to its leases. */
-import { longestStartMs, PREPARING_FRESH_MS } from '../../limits.ts'
+import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS } from '../../limits.ts'
 import type {
   Commit,
   JobId,
@@ -29,6 +29,7 @@ import type { Turn } from '../turn.ts'
 export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
   const before = turn.job(id)
   const commit = commitOf(turn, before, grants)
+  if (before.spec.needs.relayCommit === true) commit.relayCommit = forRelays(turn, commit)
   turn.record({
     type: 'requester/committed',
     job: id,
@@ -149,6 +150,17 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     storage: storageOf(job, turn.context.self),
     ...(job.spec.image === undefined ? {} : { image: job.spec.image })
   }
+}
+
+/** Relays of all versions admit the members of any valid Commit. They need its grants and terms, and nothing else. */
+function forRelays({ context, at }: Turn, { job, attempt, members, head, driver, terms }: Commit): Signed<Commit> {
+  const body: Commit = {
+    ...{ type: 'commit', job, attempt, head, driver, terms },
+    members: members.map((member) => ({ ...member, name: '', addrs: [] })),
+    ...{ name: '', command: ['-'], archive: { sha256: '0'.repeat(64), sizeBytes: 0 }, requirements: undefined },
+    ...{ trace: '', delegates: [], perNode: false, egress: '', minNodes: 0, data: [], storage: [] }
+  }
+  return { from: context.self, issuedAt: at.wallMs, expiresAt: at.wallMs + MESSAGE_TTL_MS, body }
 }
 
 /** For a job on one provider the requester itself holds a copy of the storage, because there is no second member. */

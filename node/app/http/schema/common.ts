@@ -50,7 +50,7 @@ export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles'),
   pythons: z.array(z.string()).optional(),
-  ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets')
+  ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')
 })
 
 /** What a job needs. The node adds the size of the archive itself. Requests of 0.1.0 may lack what has a default here. */

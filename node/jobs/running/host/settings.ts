@@ -49,6 +49,7 @@ export function hostSettings(config: Pick<Config, 'egress' | 'modelHub'>, host: 
       ...driverVersions(resources),
       indexes: true,
       forgets: true,
+      relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),
       ...(host.imagesMissing === undefined ? { images: true } : {}),

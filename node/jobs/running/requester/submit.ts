@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import type { AudienceRule, JobSpec } from '../../../../protocol/machine.ts'
+import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/machine.ts'
 import type { Blob, Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
@@ -119,10 +119,7 @@ async function packAndKeep(
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
-      spec: {
-        ...specOf(submission, { archive: blob, data, image, packages, wishes }, self),
-        ...(only.length === 0 ? {} : { only })
-      },
+      spec: restricted(specOf(submission, { archive: blob, data, image, packages, wishes }, self), only),
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {
@@ -213,6 +210,14 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     ...(otherwise.length === 0 ? {} : { otherwise }),
     ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
   }
+}
+
+/** The tunnels of a multi-node job may pass through a relay that the rules exclude. */
+function restricted(spec: JobSpec, only: AudienceRule[]): JobSpec {
+  if (only.length === 0) return spec
+  if (spec.needs.nodes === 1) return { ...spec, only }
+  const hidden = <D extends Demands>(demands: D): D => ({ ...demands, needs: { ...demands.needs, relayCommit: true } })
+  return { ...hidden(spec), only, ...given({ otherwise: spec.otherwise?.map(hidden) }) }
 }
 
 function submittedPackages({ list }: PinnedPackages): SubmittedPackages {

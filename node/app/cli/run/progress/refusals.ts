@@ -41,6 +41,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   },
   [RefusalCode.packages]: () =>
     'does not install Debian 12 packages: its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
+  [RefusalCode.only]: () =>
+    'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
     'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',

@@ -1,0 +1,8 @@
+/** The members of a restricted job must not show its Commit to a tunnel relay (README, section 5.3). */
+import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { type Mismatch, mismatch } from './mismatch.ts'
+
+export function relayCommitMismatch(needs: Requirements, versions: Versions): Mismatch | undefined {
+  if (needs.relayCommit !== true || versions.relayCommit === true) return undefined
+  return mismatch(RefusalCode.only, 'only', 'a restricted multi-node job', 'an older version of Swarm')
+}
