@@ -2639,6 +2639,8 @@ export interface Operations {
             >
           >
         | undefined
+      only?: string | undefined
+      forget?: boolean | undefined
     }
     answer: {
       job: string
@@ -2669,6 +2671,8 @@ export interface Operations {
   'POST /v1/notebooks': {
     body: {
       gpus?: string | undefined
+      only?: string | undefined
+      forget?: boolean | undefined
     }
     answer: {
       job: string
@@ -2886,6 +2890,25 @@ export interface Operations {
     }
     answer: {
       only: string
+    }
+  }
+  /** What strangers may receive of jobs without `only`; sends nothing */
+  'POST /v1/privacy/check': {
+    body: {
+      jobs: Array<{
+        variables?: Array<string> | undefined
+        data?:
+          | Array<{
+              name: string
+              path?: string | undefined
+            }>
+          | undefined
+        inputs?: Array<string> | undefined
+        from?: string | undefined
+      }>
+    }
+    answer: {
+      warning?: string | undefined
     }
   }
   /** Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs */

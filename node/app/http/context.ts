@@ -47,8 +47,11 @@ export interface JobMaker {
   service: (asked: z.output<typeof RunServiceSchema>) => Promise<Made<z.input<typeof ServiceSubmitSchema>>>
   /** Why a job has not succeeded and what helps, line by line, as `swarm run` says it to this requester. */
   explain: (view: JobView, self: string) => Promise<string[]>
-  /** JupyterLab, in an empty folder that is gone afterwards. `gpus` as the flag has it, or empty. */
-  notebook: (dir: string, gpus: string) => Promise<Made<z.input<typeof SubmitSchema>>>
+  /** JupyterLab, in an empty folder that is gone afterwards. */
+  notebook: (
+    dir: string,
+    flags: Readonly<Record<string, string | boolean>>
+  ) => Promise<Made<z.input<typeof SubmitSchema>>>
   /** A program in a folder that is gone afterwards. */
   run: (
     dir: string,

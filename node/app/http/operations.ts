@@ -262,6 +262,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
   'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],
   'GET /v1/privacy': ['The providers that may see jobs without an `only` field', people.PrivacySchema],
+  'POST /v1/privacy/check': ['What strangers may receive of jobs without `only`; sends nothing', people.ExposureSchema],
   'PUT /v1/privacy': ['Change and save the setting `only`; it applies to new jobs', people.PrivacySchema],
   'POST /v1/people/bans': [
     'Ban a person or a peer ID, overriding any allow rule; `endJobs` also stops their running jobs',

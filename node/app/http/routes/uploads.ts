@@ -1,6 +1,7 @@
 /** Routes for folders from a browser, the jobs that run in them, and notebooks. */
 import { Hono } from 'hono'
 import * as z from 'zod'
+import { given } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext, Made } from '../context.ts'
 import { submitJob } from '../left-out.ts'
@@ -9,9 +10,15 @@ import { accept, acceptBytes, check } from '../validate.ts'
 
 const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
+/** Not among the flags of a repeated job, which has files and variables that the dashboard must not send elsewhere. */
+const PRIVACY = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
 /** `gpus` as the flag of `swarm run` has it. */
-const NotebookSchema = z.object({ gpus: z.string().max(256).default('') })
-const UploadRunSchema = z.object({ command: z.array(z.string()).min(1).max(1024), flags: AgainSchema.shape.flags })
+const NotebookSchema = z.object({ gpus: z.string().max(256).default(''), ...PRIVACY })
+const UploadRunSchema = z.object({
+  command: z.array(z.string()).min(1).max(1024),
+  flags: AgainSchema.shape.flags,
+  ...PRIVACY
+})
 
 /** Files are written as they come, so they may be larger than other requests. */
 export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
@@ -37,8 +44,8 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
       return c.json({ added: true }, 201)
     })
     .post('/uploads/:upload/run', upload, accept('json', UploadRunSchema), async (c) => {
-      const { command, flags } = c.req.valid('json')
-      const make = async (dir: string) => await maker.run(dir, command, flags)
+      const { command, flags, ...privacy } = c.req.valid('json')
+      const make = async (dir: string) => await maker.run(dir, command, { ...flags, ...given(privacy) })
       return c.json(await submit(c.req.valid('param').upload, make, c.req.raw.signal), 201)
     })
     .delete('/uploads/:upload', upload, async (c) => {
@@ -46,7 +53,8 @@ export function uploadRoutes({ node, maker, uploads }: ApiContext) {
       return c.json({ removed: true })
     })
     .post('/notebooks', accept('json', NotebookSchema), async (c) => {
-      const make = async (dir: string) => await maker.notebook(dir, c.req.valid('json').gpus)
+      const { gpus, ...privacy } = c.req.valid('json')
+      const make = async (dir: string) => await maker.notebook(dir, given({ gpus: gpus || undefined, ...privacy }))
       return c.json(await submit(await uploads.begin(), make, c.req.raw.signal), 201)
     })
 }

@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { only } from '../../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../../jobs/fields/schema.ts'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
-import { all, Count } from './common.ts'
+import { AbsolutePath, all, Count } from './common.ts'
 
 const Name = z.string().regex(FRIEND_NAME, { error: '1 to 32 letters, digits, dots, dashes or underscores' })
 /** A friend's name, or a peer id. */
@@ -40,6 +40,19 @@ export const OwnMachinesSchema = z.object({
 export const PrivacyChangeSchema = z.strictObject({ only: apiSchema(only) })
 /** `only` is empty until the owner has chosen, which allows anyone. */
 export const PrivacySchema = z.object({ only: z.string() })
+
+/** Jobs without `only`. `variables` are names, and `inputs` those of a map, relative to `from`. */
+export const PrivacyCheckSchema = z.object({
+  jobs: z.array(
+    z.object({
+      variables: z.array(z.string()).default([]),
+      data: z.array(z.object({ name: z.string(), path: z.string().optional() })).default([]),
+      inputs: z.array(z.string()).default([]),
+      from: AbsolutePath.default('/')
+    })
+  )
+})
+export const ExposureSchema = z.object({ warning: z.string().optional() })
 
 /** `unitMs`: how long its jobs may have GPUs on each machine. */
 export const ProjectAddSchema = z.object({ name: Name, unitMs: Count.positive(), endsAt: Count })
