@@ -61,6 +61,7 @@ export async function callNode(t: ExecutionContext, pythons = ['python3', 'pytho
   const server = createServer((request, response) => {
     const [, , first, id, what] = (request.url ?? '').replace(/\?.*/, '').split('/')
     const answer = async (): Promise<unknown> => {
+      if (first === 'privacy') return {}
       if (first === 'run') return { job: String(jobs.push(await run((await json(request)) as Asked)) - 1) }
       const { view, log, output } = jobs[Number(id)] as Ran
       if (what === 'logs') return log

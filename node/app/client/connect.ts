@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path'
 import picocolors from 'picocolors'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
+import { isPlace } from '../../files/data/address.ts'
 import { ensureNode, waitForProviders } from '../cli/connection/background.ts'
 import { connectTo, findNode, rootsNodeBeside } from '../cli/connection/connect.ts'
 import { rootsNodeNote } from '../cli/connection/roots-node.ts'
@@ -9,6 +10,7 @@ import type { Output, Sink } from '../cli/terminal/output.ts'
 import { withHubNotices } from '../cli/run/submission/hub-notices.ts'
 import { readNeeds } from '../cli/run/submission/needs.ts'
 import { npmNote } from '../cli/run/submission/npm-packages.ts'
+import { findExposure, type Outgoing } from '../cli/run/submission/strangers.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import { jobOf } from './job.ts'
@@ -24,7 +26,7 @@ export interface ConnectOptions {
   socket?: string
   /** Whether to start a node in the background if none is running. It does not offer this machine. Default: true */
   start?: boolean
-  /** Receives progress messages and warnings. Default: only files excluded from the upload are reported, on stderr */
+  /** Receives progress messages and warnings. Default: only excluded files and warnings about strangers are printed, on stderr */
   onNote?: (note: string) => void
 }
 
@@ -47,16 +49,24 @@ export async function connect({
   if (roots !== undefined && !(await isAlive(place.socket))) (given ?? console.warn)(rootsNodeNote(roots))
   await (start ? ensureNode(place, invocation, { program: PROGRAM }) : connectTo(invocation))
   const client = apiClient(place.socket)
+  // Warnings are printed even if nobody listens to notes.
+  const say = given ?? ((note: string): void => console.warn(`swarm: ${note}`))
+  const warned = new Set<string>()
+  const warnOfStrangers = async (job: Sending, inputs: readonly string[]): Promise<void> => {
+    const exposure = await findExposure(client, [outgoingOf(job, inputs)])
+    if (exposure === undefined || warned.has(exposure)) return
+    warned.add(exposure)
+    say(`${exposure}; choose with only: 'mine', 'friends' or 'anyone', or for all jobs with \`swarm only\``)
+  }
   /** Sends what needs providers. A node that has just started knows none, and the first job would find nobody. */
-  const send = async <Made>(job: Fetching, submit: () => Promise<Made>): Promise<Made> => {
+  const send = async <Made>(job: Sending, submit: () => Promise<Made>, inputs: string[] = []): Promise<Made> => {
     await waitForProviders(client, place, readNeeds({}), err)
+    await warnOfStrangers(job, inputs)
     const { image, apt, data = {} } = job
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
     return await withHubNotices(client, { image, apt, data: sets }, onNote, submit)
   }
   const noteLeftOut = (reasons: readonly string[] = []): void => {
-    // A program may miss these files, so this is said even if nobody listens to notes.
-    const say = given ?? ((note: string): void => console.warn(`swarm: ${note}`))
     for (const reason of reasons) say(`left out ${reason}`)
   }
   return {
@@ -72,7 +82,7 @@ export async function connect({
     job: (id) => jobOf(client, id),
     async map({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name, leftOut } = await send(job, async () => await answer(client.run.map.$post({ json })))
+      const { name, leftOut } = await send(job, async () => await answer(client.run.map.$post({ json })), fields.inputs)
       noteLeftOut(leftOut)
       return mapOf(client, name)
     },
@@ -84,7 +94,7 @@ export async function connect({
     },
     async serve({ job = {}, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const fetching = { ...job, data: { ...job.data, model: fields.model ?? null } }
+      const fetching = { ...job, data: { ...job.data, ...(fields.model === undefined ? {} : { model: fields.model }) } }
       const { name, leftOut } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
       noteLeftOut(leftOut)
       return serviceOf(client, name)
@@ -95,6 +105,15 @@ export async function connect({
 
 /** What a job takes from hubs and registries, for which the node gets the token or login of this program's user. */
 type Fetching = Pick<JobFields, 'image' | 'apt' | 'data'>
+type Sending = Fetching & Pick<JobFields, 'only' | 'env' | 'envFile'>
+
+function outgoingOf({ only, env = {}, envFile = [], data = {} }: Sending, inputs: readonly string[]): Outgoing {
+  const sets = Object.entries(data).map(([name, path]) =>
+    path === null ? { name } : { name, path: isPlace(path) ? resolve(path) : path }
+  )
+  const variables = [Object.keys(env), envFile].flat()
+  return { job: { only, data: sets }, variables, map: { inputs, from: process.cwd() } }
+}
 
 /** Variables without a value have that of this program, and not that of the node. */
 function withVariables<Fields extends Pick<JobFields, 'env'>>(job: Fields): Fields {

@@ -15,8 +15,8 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
     <Card title="Providers">
       <Table
         label="Providers"
-        heads={['Provider', 'Role', 'Resources', 'Utilization', 'Connection', '']}
-        rows={view.members.map(({ peer, name, roles, units: leased, region, lost }) => {
+        heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Connection', '']}
+        rows={view.members.map(({ peer, name, roles, units: leased, region, relation, lost }) => {
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const shown = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
           const busy = shown?.now.utilisationPct ?? shown?.mean.utilisationPct
@@ -24,6 +24,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
             <>
               <Theirs>{name}</Theirs> <span class="muted">{region}</span>
             </>,
+            relation ?? '–',
             lost === undefined ? roleNames({ roles }).join(', ') : <span class="state bad">lost</span>,
             units(leased),
             busy === undefined ? (

@@ -9,6 +9,7 @@ import { Card, Empty, Failed } from '../parts/layout.tsx'
 import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
 import { Gpus, Machines, useKinds } from './machines.tsx'
 import { droppedFiles, upload } from './upload.ts'
+import { PrivacyFields, privacyIn } from './privacy.tsx'
 
 export function Run(): JSX.Element {
   const [chosen, setChosen] = useState<Chosen>()
@@ -26,7 +27,7 @@ export function Run(): JSX.Element {
     run(async () => {
       const command = commandWords(textIn(form, 'command'), 'command')
       const id = await upload(chosen?.files ?? [], setSent)
-      await submitAndShow(`uploads/${id}/run`, { command, flags })
+      await submitAndShow(`uploads/${id}/run`, { command, flags, ...privacyIn(form) })
     })
   }
   const usual = commandFor(chosen?.files ?? [])
@@ -62,6 +63,7 @@ export function Run(): JSX.Element {
           <form class="run" onSubmit={onSubmit}>
             <Field name="command" label="Command" value={usual} onInput={setCommand} required />
             <Machines command={command ?? usual} bytes={chosen.files.reduce((sum, { file }) => sum + file.size, 0)} />
+            <PrivacyFields />
             <button type="submit" class="main" disabled={busy}>
               {busy ? `Uploading ${sent} of ${chosen.files.length} …` : 'Run'}
             </button>
@@ -78,14 +80,15 @@ function Notebook(): JSX.Element {
   const { busy, failure, run } = useWork()
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
-    const gpus = textIn(new FormData(event.currentTarget as HTMLFormElement), 'gpus')
-    run(async () => await submitAndShow('notebooks', { gpus }))
+    const form = new FormData(event.currentTarget as HTMLFormElement)
+    run(async () => await submitAndShow('notebooks', { gpus: textIn(form, 'gpus'), ...privacyIn(form) }))
   }
   return (
     <Card title="Notebook" about="JupyterLab on a provider's machine. It stops after 30 minutes of inactivity.">
       <Failed failure={failure} />
       <form class="run" onSubmit={onSubmit}>
         <Gpus id="notebook-gpus" kinds={useKinds()} />
+        <PrivacyFields />
         <button type="submit" class="main" disabled={busy}>
           Open a notebook
         </button>

@@ -24,6 +24,7 @@ import { connectToJob } from './resolve.ts'
 import { dataTable } from './show-data.ts'
 import { printNetwork } from './show-network.ts'
 import { timingTable, uncoveredTime } from './timing.ts'
+import { ownerColumn } from '../run/progress/plan.ts'
 
 /** How many shells and connections into a job are listed. */
 const SHOWN_ATTACHMENTS = 5
@@ -147,6 +148,7 @@ function attachments(view: JobView, events: readonly LogEvent[]): string {
 function members(sink: Sink, { members }: JobView): string {
   return tableOf(sink, members, [
     { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
+    ...ownerColumn(sink, members),
     { head: 'PEER', leaveOut: 3, cell: ({ peer }) => shortPeer(peer) },
     {
       head: 'ROLE',

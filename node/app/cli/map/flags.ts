@@ -4,7 +4,7 @@ import { reworded } from '../../../jobs/fields/parts.ts'
 import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
-import { addFlags } from '../run/submission/flags.ts'
+import { addFlags, withPrivacyQuestion } from '../run/submission/flags.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 
 export interface MapFlags extends RunFlags, CommonFlags {
@@ -26,7 +26,7 @@ export function addMapFlags<C extends Command>(map: C): C {
     output: 'directory for the results (default: swarm-results/NAME)',
     by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it'
   })
-  return addFlags(map, { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
+  return addFlags(withPrivacyQuestion(map), { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
     .option('--max-cost <CREDITS>', 'maximum total cost of all pieces (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')
     .optionsGroup('Result verification:')

@@ -23,6 +23,7 @@ import { createSteps } from '../format/steps.ts'
 import { plain } from '../format/text.ts'
 import { type MapFlags, readTyped } from './flags.ts'
 import { progressText, summary } from './text.ts'
+import { chooseAudience } from '../run/submission/strangers.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
@@ -53,8 +54,11 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, job.needs, output.err)
+  const from = resolve('.')
+  const outgoing = { job, variables: Object.keys(made.env), map: { inputs, from } }
+  Object.assign(job, await chooseAudience(client, invocation, [outgoing]))
   await keepOutOfArchives(folder, dir)
-  const body = { name, job, inputs, ...limits, dir, from: resolve('.'), without, env: made.env, output: folder }
+  const body = { name, job, inputs, ...limits, dir, from, without, env: made.env, output: folder }
   const view = await answer(client.maps.$post({ json: body }))
   printLeftOut(output.err, view.leftOut)
   printRestrictions(output.err, view.restrictedBy)

@@ -11,6 +11,7 @@ import { funnelAdvice, funnelLine, refusalLines } from '../run/progress/refusals
 import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
+import { withRelation } from '../run/progress/plan.ts'
 
 /** What is kept of each line of a log. */
 const MAX_LINE_CHARS = 4000
@@ -98,7 +99,9 @@ function stateText(view: JobView): string {
 export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
+  const providers = view.members.map((member) => withRelation(nameText(member.name), member))
   const log = [
+    ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
     ...(view.pythonChange === undefined ? [] : [`warning: differs from the project: ${plain(view.pythonChange)}`]),
     ...quoted(`last lines of the program's output`, lines)
   ]

@@ -21,6 +21,8 @@ import { agentFolder } from './folder.ts'
 import { jobText } from './job-text.ts'
 import { lookUntil, type Session } from './session.ts'
 import { labelOf } from './tool-words.ts'
+import { findExposure } from '../run/submission/strangers.ts'
+import { agentOnly, PrivacyShape } from './privacy.ts'
 
 /** Refusals and mistyped programs show within seconds, and the agent should hear of them at once. */
 const START_MS = 10_000
@@ -69,6 +71,7 @@ export const RunShape = z.object({
   internet: z.boolean().optional().describe('whether the program may reach the internet (default: false)'),
   minutes: z.number().positive().max(1440).default(60).describe('the job is stopped after this time'),
   ...CostShape,
+  ...PrivacyShape,
   name: z.string().optional().describe("name of the job (default: the program's)")
 })
 
@@ -76,13 +79,15 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const { invocation, place, spending } = session
   const folder = agentFolder(asked.folder, invocation.env)
   const forMs = asked.minutes * 60_000
-  const made = readSubmission(flagsOf(asked, folder), commandWords(asked.command, 'command'), invocation.env, false, {
+  const flags = flagsOf({ ...asked, only: await agentOnly(session, asked.only) }, folder)
+  const made = readSubmission(flags, commandWords(asked.command, 'command'), invocation.env, false, {
     label: labelOf
   })
   const output = join(folder, 'swarm-results', basename(made.output))
   const { job: read, notes } = await withProject({ ...made, output }, folder)
   const client = await session.client()
   await waitForProviders(client, place, read.needs, invocation.output.err)
+  const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
   await keepOutOfArchives(output, folder)
   const units = read.needs.nodes * unitsPerNode(read.needs)
   const plan = { kind: 'job', units, forMs, wishMicro: microOf(asked.max_cost) } as const
@@ -98,18 +103,20 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
   const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${credits(most)} credits per GPU hour, for at most ${count(asked.minutes, 'minute')}`
   const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
-  return [await jobText(client, job, 10), sent, ...leftOut].join('\n')
+  const warnings =
+    exposure === undefined ? [] : [`warning: ${exposure}; tell the user, and restrict jobs with only: mine or friends`]
+  return [await jobText(client, job, 10), sent, ...warnings, ...leftOut].join('\n')
 }
 
 function flagsOf(asked: z.output<typeof RunShape>, folder: string): RunFlags {
-  const { gpus, cpus, memory, nodes, data = {}, env = {}, internet, minutes, name } = asked
+  const { gpus, cpus, memory, nodes, data = {}, env = {}, internet, minutes, name, only, forget } = asked
   const place = (path: string): string => (isPlace(path) ? resolve(folder, path) : path)
   return {
     workingDir: folder,
     maxTime: `${minutes}m`,
     data: Object.entries(data).map(([set, path]) => `${set}=${place(path)}`),
     env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
-    ...given({ gpus, cpus, memory, nodes, name }),
+    ...given({ gpus, cpus, memory, nodes, name, only, forget }),
     ...(internet === true ? { egress: 'internet' } : {})
   }
 }

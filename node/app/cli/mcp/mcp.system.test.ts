@@ -1,11 +1,15 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import test, { type ExecutionContext } from 'ava'
 import { JOB, jobOf, OTHER } from '../../http/_samples.ts'
 import { MAIN, makePlace, serveDouble } from '../_harness.ts'
+import { MEMBERS } from '../_play.ts'
+import { until } from '../../../machine/privileged/host/wait.ts'
 
 async function startAgent(t: ExecutionContext, workDir: string, env: NodeJS.ProcessEnv) {
   const child = spawn(process.execPath, ['--', MAIN, 'mcp', '--max-cost', '2'], { cwd: workDir, env })
@@ -96,3 +100,37 @@ test('no answer is too long for a client, and its pages add up to the whole log,
   node.state.result.providers.push({ ...provider, name: 'attic' })
   t.regex(await call('files', { id: JOB, file: 'all.json' }), /is from lab; .* same name: attic/)
 })
+
+test("an agent is warned of strangers, and can narrow the owner's setting but not widen it", async (t) => {
+  const { dataDir, workDir, env } = makePlace(t)
+  const node = await serveDouble(t, dataDir)
+  node.state.status.network = 'open'
+  node.state.found.seen = 1
+  const members = MEMBERS.map((member) => ({ ...member, relation: 'stranger' as const }))
+  node.onSubmit = () => node.change({ members, phase: 'running', startedAt: Date.now() })
+  const { call } = await startAgent(t, workDir, { ...env, SWARM_MODEL_HUB: await emptyHub(t) })
+  const run = (only: string): Promise<string> =>
+    call('run', { command: 'python train.py', env: { TOKEN: 'x' }, max_cost: 0.1, only, forget: true })
+  const sent = (): unknown[] => node.calls.flatMap(([name, job]) => (name === 'submit' ? [job] : []))
+  t.regex(await run('anyone'), /^providers: stranger .*^warning: strangers may .*\(TOKEN\)/ms)
+  const wider = { mine: ['anyone', 'ANYONE', 'friends', 'mine,anna'], friends: [OTHER], anna: ['mine', 'anna,ben'] }
+  for (const [setting, rules] of Object.entries(wider)) {
+    node.people.only = setting
+    for (const only of rules) t.regex(await run(only), /the user restricts jobs/, `${only} under ${setting}`)
+  }
+  t.regex(await call('serve', { model: 'a/b', only: 'anyone' }), /the user restricts jobs/)
+  t.is(sent().length, 1)
+  node.people.only = 'friends'
+  t.notRegex(await run('anna'), /warning/)
+  t.like(sent()[1], { only: 'anna', needs: { forget: true } })
+  const served = await call('serve', { model: 'a/b', gpus: '1', only: 'mine', forget: true })
+  await until(async () => sent().length > 2, 20_000)
+  t.like(sent()[2], { only: 'mine', needs: { forget: true } }, served)
+})
+
+async function emptyHub(t: ExecutionContext): Promise<string> {
+  const hub = createServer((_, response) => response.writeHead(404).end())
+  await once(hub.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => hub.close())
+  return `http://127.0.0.1:${(hub.address() as AddressInfo).port}`
+}

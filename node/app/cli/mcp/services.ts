@@ -13,6 +13,8 @@ import { nowText } from '../serve/text.ts'
 import { CostShape, MachineShape, microOf } from './jobs.ts'
 import { nameText } from './program-output.ts'
 import type { Session } from './session.ts'
+import { findExposure } from '../run/submission/strangers.ts'
+import { agentOnly, PrivacyShape } from './privacy.ts'
 
 export const ServeShape = z.object({
   model: z.string().describe('a Hugging Face model, like Qwen/Qwen3-0.6B'),
@@ -20,14 +22,16 @@ export const ServeShape = z.object({
   memory: MachineShape.memory,
   minutes: z.number().positive().max(1440).default(60).describe('the service stops after this time'),
   ...CostShape,
+  ...PrivacyShape,
   name: z.string().optional().describe("name of the service (default: the model's name)")
 })
 
 export async function serve(session: Session, asked: z.output<typeof ServeShape>): Promise<string> {
   const { invocation, place, spending } = session
-  const { minutes, max_cost: maxCost, gpus, memory, name } = asked
+  const { minutes, max_cost: maxCost, gpus, memory, name, forget } = asked
+  const only = await agentOnly(session, asked.only)
   const model = asked.model.startsWith('hf:') ? asked.model : `hf:${asked.model}`
-  const flags: ServeFlags = { maxTime: '24h', gpus, memory, name }
+  const flags: ServeFlags = { maxTime: '24h', gpus, memory, name, only, forget }
   const { env, output } = invocation
   const read = readService(flags, [model], env, await knownModel([model], place.config, env))
   const client = await session.client()
@@ -35,6 +39,8 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
     return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
   await waitForProviders(client, place, read.job.needs, output.err)
+  // A model has nothing to warn of, but an old node must not ignore `forget`.
+  await findExposure(client, [{ job: read.job, variables: [] }])
   const units = read.job.needs.nodes * unitsPerNode(read.job.needs)
   const forMs = minutes * 60_000
   const plan = { kind: 'service', units, forMs, wishMicro: microOf(maxCost) } as const

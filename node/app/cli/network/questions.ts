@@ -11,10 +11,13 @@ import { answer, type ApiClient } from '../../http/client.ts'
 import { waitForMembers } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
 import type { NodePlace } from '../connection/connect.ts'
-import type { Sink } from '../terminal/output.ts'
-import { askConsent, YES_NO } from '../terminal/question.ts'
+import type { Output, Sink } from '../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
 import { enterNetwork } from './enter.ts'
 import { howToMeet, OPEN_MEANS } from './open.ts'
+import { askAudience } from '../terminal/audience-question.ts'
+import { ANYONE } from '../../../core/text/only.ts'
+import { parseRule } from '../../../jobs/people/audience-rules.ts'
 
 /** A node that a script starts in a terminal of its own, where nobody answers, starts after this time as it always did. */
 const PATIENCE_MS = 60_000
@@ -60,9 +63,27 @@ export async function askIfAlone(invocation: Invocation<object>, place: NodePlac
   if (wanted === USUAL_NETWORK) chooseNetwork(place.dataDir, wanted)
   if (wanted !== OPEN_NETWORK) return
   await enterNetwork(invocation, { name: OPEN_NETWORK })
+  await askAudienceOfOpen(client, output)
   await waitForMembers(client, output.err)
   const status = await answer(client.status.$get())
   if (status.connectedPeers === 0) output.err.line(howToMeet(status))
+}
+
+/** Asks who may run the user's jobs, unless that is chosen already. Without an answer, says what applies. */
+export async function askAudienceOfOpen(client: ApiClient, output: Output): Promise<void> {
+  const { err } = output
+  const setting = await client.privacy.$get()
+  // Nodes up to 0.3.0 have no such setting.
+  if (!setting.ok) return err.line('your jobs may go to strangers; `swarm update` lets you restrict them with --only')
+  let { only } = await setting.json()
+  const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
+  const chosen = only === '' && canAsk(output) ? await askAudience(err, title, PATIENCE_MS) : undefined
+  if (chosen !== undefined) ({ only } = await answer(client.privacy.$put({ json: { only: chosen } })))
+  err.line(
+    parseRule(only || ANYONE) === undefined
+      ? 'your jobs may go to strangers, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job'
+      : `jobs without --only are restricted to: ${only}; to change that: swarm only mine, friends or anyone`
+  )
 }
 
 function wasNeverTold({ config, sources }: Pick<LoadedConfig, 'config' | 'sources'>): boolean {

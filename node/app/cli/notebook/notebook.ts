@@ -9,7 +9,7 @@ import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { connectToJob } from '../job/resolve.ts'
-import { jobIn } from '../job/without-shell.ts'
+import { type FlagChange, jobIn } from '../job/without-shell.ts'
 import { readExtras } from '../run/submission/extras.ts'
 import { refuseBesideImage } from '../run/submission/image.ts'
 import { flagLabel } from '../run/submission/needs.ts'
@@ -40,10 +40,10 @@ function variablesFor(idleMs: number): Record<string, string> {
 }
 
 /** A notebook that somebody begins on the page, in a folder that is empty and gone afterwards. */
-export async function notebookIn(dir: string, gpus: string): Promise<Made<Submission>> {
+export async function notebookIn(dir: string, change: FlagChange): Promise<Made<Submission>> {
   const requirements = join(dir, 'requirements.txt')
   writeFileSync(requirements, `${JUPYTERLAB}\n`)
-  const flags = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...(gpus === '' ? {} : { gpus }) }
+  const flags = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...change }
   return await jobIn(dir, PROGRAM, flags, { variables: variablesFor(IDLE_MS) })
 }
 
@@ -53,6 +53,8 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
   if (args.length > 1)
     throw new UsageError(`only one notebook can be opened at a time, not '${args.join(' ')}'`, 'swarm notebook JOB')
   if (args.length === 1) {
+    if (flags.only !== undefined || flags.forget !== undefined)
+      throw new UsageError('a running notebook cannot change --only or --forget', 'stop it and start a new one')
     const { client, job } = await connectToJob(invocation)
     await showPage(client, output, job, flags.browser)
     return ExitCode.ok
@@ -80,6 +82,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
       {
         isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined),
         variables: variablesFor(idleMs),
+        hasOwnVariables: true,
         follow: async (options) => await watchNotebook(options, { browser, leaves: detach === true || output.json })
       }
     )

@@ -9,7 +9,7 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { printDetail, printJson, processOutput, type Sink, warn } from '../terminal/output.ts'
+import { type Output, printDetail, printJson, processOutput, type Sink, warn } from '../terminal/output.ts'
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
@@ -26,6 +26,7 @@ import { createSteps } from '../format/steps.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission/submission.ts'
 import { printJobGoesOn } from './progress/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
+import { chooseAudience } from './submission/strangers.ts'
 
 /** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
 const ID_TIMEOUT_MS = 500
@@ -43,6 +44,10 @@ export async function run(given: Invocation<RunFlags>): Promise<number> {
 export interface Given {
   label?: LabelOf
   variables?: Record<string, string>
+  /** Whether `variables` are Swarm's own, and so no reason to warn of strangers. */
+  hasOwnVariables?: boolean
+  /** Where questions and warnings go while `--quiet` holds back the rest. */
+  terminal?: Output
   /** Files that hold variables. They are not packed. */
   secretFiles?: string[]
   jobFile?: string | undefined
@@ -72,7 +77,10 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return await quietly(
       invocation.output,
       async (output) =>
-        await submitAndFollow({ ...invocation, flags: loud, output }, { ...given, isRawLog: true, stderr, onPacked })
+        await submitAndFollow(
+          { ...invocation, flags: loud, output },
+          { ...given, isRawLog: true, stderr, onPacked, terminal: invocation.output }
+        )
     )
   }
   const { flags, args, output, env } = invocation
@@ -81,15 +89,18 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const dir = 'dir' in read.source ? read.source.dir : ''
   const { job: asked, project, notes } = await withProject(read, dir, given.isOpen)
   const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
-  const submission = { ...asked, ...marks, recipe: recipeOf(flags, read, given.jobFile) }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  const { needs } = submission
+  const { needs } = asked
   await waitForProviders(client, place, needs, output.err)
   if (asks) {
     const { askIfAlone } = await import('../network/questions.ts')
     await askIfAlone(invocation, place, client)
   }
+  const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
+  const outgoing = { job: asked, variables: Object.keys(read.env).filter((name) => !own.includes(name)) }
+  const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
+  const submission = { ...asked, ...marks, ...chosen, recipe: recipeOf({ ...flags, ...chosen }, read, given.jobFile) }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)

@@ -9,7 +9,7 @@ import {
   SERVICE_FIELDS
 } from '../../../jobs/fields/table.ts'
 import type { ServicePlan } from '../../../workloads/serving/setup.ts'
-import { addFlags } from '../run/submission/flags.ts'
+import { addFlags, withPrivacyQuestion } from '../run/submission/flags.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 
 /** The flags as commander returns them. They replace fields of the file. */
@@ -30,7 +30,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
     nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
   })
-  return addFlags(serve, { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })
+  return addFlags(withPrivacyQuestion(serve), { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })
     .option(
       '--replace',
       'when updating, stop the old replica first if no provider has room for both (default: ask, or wait)'

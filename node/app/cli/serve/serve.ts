@@ -20,7 +20,9 @@ import { knownModel } from './model.ts'
 import { isSettled, nowText, printAddress, replicaText } from './text.ts'
 import { addServeFlags, type ServeFlags } from './flags.ts'
 import { PauseQuestion } from './pause-question.ts'
-import { readService, refuseMistyped } from './submission.ts'
+import { readService, refuseMistyped, type ServiceBody } from './submission.ts'
+import { chooseAudience, type Outgoing } from '../run/submission/strangers.ts'
+import { withLeave } from './tuning.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function serve(given: Invocation<ServeFlags>): Promise<number> {
@@ -35,6 +37,9 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, body.job.needs, output.err)
+  const chosen = await chooseAudience(client, invocation, outgoingOf(body, invocation))
+  body.job = { ...chosen, ...job }
+  if (body.tuning !== undefined) body.tuning.job = { ...chosen, ...body.tuning.job }
   const send = async (): Promise<ServiceView> => await answer(client.services.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
   printLeftOut(output.err, view.leftOut)
@@ -42,6 +47,19 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   printHubs(output.err, body.job.data, place.config)
   printPackages(output.err, project)
   return await untilReady(client, output, view, flags.detach === true)
+}
+
+/** The jobs of a service, without the variables that Swarm sets for its engine. */
+function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocation<ServeFlags>): Outgoing[] {
+  const typed = [...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')), ...(flags.envFile ?? [])]
+  const added = withLeave({}, tuning)
+  const variables = isHubAddress(args[0] ?? '') ? typed : Object.keys(env).filter((name) => !Object.hasOwn(added, name))
+  if (tuning === undefined) return [{ job, variables }]
+  const data = [...(tuning.job.data ?? []), { name: 'fine-tuning files' }]
+  return [
+    { job, variables },
+    { job: { ...tuning.job, data }, variables }
+  ]
 }
 
 function withFlagsAfterFile(given: Invocation<ServeFlags>): Invocation<ServeFlags> {

@@ -117,6 +117,6 @@ function readFile(file: string, typed: ServeFlags, command: string[], env: NodeJ
     secretFiles: parts.secretFiles,
     ...(section === undefined
       ? {}
-      : { tuning: (made) => readTuning({ section, job, file: resolve(file), at, env }, made) })
+      : { tuning: (made) => readTuning({ section, job, typed, file: resolve(file), at, env }, made) })
   }
 }

@@ -12,7 +12,7 @@ import { jobParts } from '../run/job-file.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import { JobFileSchema } from '../run/job-schema.ts'
-import { readSubmission, type Submission } from '../run/submission/submission.ts'
+import { readSubmission, type RunFlags, type Submission } from '../run/submission/submission.ts'
 import { ifGiven } from '../run/submission/values.ts'
 import { given } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
@@ -21,7 +21,9 @@ const MODEL = "the name of one of the job's datasets, or a model on the Hugging 
 const PROGRAM = "a path, relative to this file's directory"
 
 /** What training needs is what a replica needs, unless the section says otherwise. */
-const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'timeouts'] as Array<keyof JobFile>
+const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'timeouts', 'only', 'forget'] as Array<
+  keyof JobFile
+>
 const OWN = ['requirements', 'maxTime', 'duration', 'restarts', 'grace']
 const TrainingJobSchema = JobFileSchema.pick(
   Object.fromEntries([...SHARED, ...OWN].map((name) => [name, true])) as never
@@ -46,13 +48,15 @@ interface TuningFile {
   section: z.infer<typeof FineTuningSchema>
   /** The service's own job. */
   job: JobFile
+  /** Flags of the command line, which replace the fields of both jobs. */
+  typed: Pick<RunFlags, 'only' | 'forget'>
   file: string
   at: (path: FieldPath) => string
   env: NodeJS.ProcessEnv
 }
 
 /** @param made what the service's job became @throws UsageError */
-export function readTuning({ section, job, file, at, env }: TuningFile, made: Submission): TuningBody {
+export function readTuning({ section, job, typed, file, at, env }: TuningFile, made: Submission): TuningBody {
   const command = made.command.join(' ')
   const label = (...path: string[]): string => at(['fineTuning', ...path])
   const engine = section.engine ?? engineOf(command)
@@ -84,11 +88,16 @@ export function readTuning({ section, job, file, at, env }: TuningFile, made: Su
       'use one of its datasets, or add egress: internet for a model from the Hugging Face Hub'
     )
   const parts = jobParts(whole, file, (path) => at(['fineTuning', 'job', ...path]), env)
-  const flags = { ...parts.flags, ray: NO_RAY, workingDir: PROGRAM_FOLDER }
+  const flags = {
+    ...parts.flags,
+    ...given({ only: typed.only, forget: typed.forget }),
+    ray: NO_RAY,
+    workingDir: PROGRAM_FOLDER
+  }
   const read = readSubmission(flags, parts.command, env, false, { label: parts.label })
-  const { needs, requirements, times, maxRestarts } = read
+  const { needs, requirements, times, maxRestarts, only } = read
   const program = ifGiven(section.program, (path) => programOf(path, file, label('program')))
-  const trains = { needs, command: parts.command, data, ...given({ times, requirements, maxRestarts }) }
+  const trains = { needs, command: parts.command, data, ...given({ times, requirements, maxRestarts, only }) }
   return { model, engine, program, job: trains }
 }
 

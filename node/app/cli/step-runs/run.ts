@@ -19,6 +19,8 @@ import { printLeftOut, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 import { readStepsFile } from './steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
+import { chooseAudience } from '../run/submission/strangers.ts'
+import { jobAddress } from '../../../files/data/address.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
@@ -39,9 +41,17 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
   const client = await ensureNode(place, invocation)
   const [first] = body.steps
   if (first !== undefined) await waitForProviders(client, place, first.job.needs, output.err)
+  // Results of its own steps do not exist yet. The node would mistake them for earlier jobs with these names.
+  const results = body.steps.map(({ name }) => jobAddress(name))
+  const outgoing = body.steps.map((step) => ({
+    job: { ...step.job, data: step.job.data?.filter(({ path = '' }) => !results.includes(path)) },
+    map: step.map,
+    variables: Object.keys(step.env)
+  }))
+  const chosen = await chooseAudience(client, invocation, outgoing)
   for (const step of body.steps) {
     const { job, project } = await withProject(step.job, step.dir)
-    step.job = job
+    step.job = { ...chosen, ...job }
     if (step.dir !== '') await keepOutOfArchives(body.output, step.dir)
     printPackages(output.err, project)
   }

@@ -1,8 +1,8 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
+import { JOB_FIELDS, MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import { below } from '../command/command.ts'
-import { addFlags } from '../run/submission/flags.ts'
+import { addFlags, withPrivacyQuestion } from '../run/submission/flags.ts'
 
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')
@@ -20,8 +20,13 @@ export function addTuneCommands(program: Command): void {
     )
     .addOption(DETACH)
     .option('--max-trials <N>', 'number of trials (overrides the file); a higher number extends an earlier study')
-  addFlags(tune, {
-    maxPrice: { kind: MACHINE_FIELDS.maxPrice.kind, meaning: 'maximum price per GPU hour (overrides the file)' }
+  addFlags(withPrivacyQuestion(tune), {
+    maxPrice: { kind: MACHINE_FIELDS.maxPrice.kind, meaning: 'maximum price per GPU hour (overrides the file)' },
+    only: {
+      kind: JOB_FIELDS.only.kind,
+      meaning: "providers that may see the trials: mine, friends, friends' names, or anyone (overrides the file)"
+    },
+    forget: { kind: JOB_FIELDS.forget.kind, meaning: JOB_FIELDS.forget.meaning }
   })
     .option('--parallel <N>', 'maximum concurrent trials (default: as many as the providers can run)')
     .option('-o, --output <DIR>', 'directory for the trial table, plot and results (default: swarm-results/NAME-TIME)')

@@ -13,6 +13,7 @@ import { readSubmission } from '../run/submission/submission.ts'
 import { time, whole } from '../run/submission/values.ts'
 import { readYamlFile, type YamlFile } from '../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
+import { given } from '../../../core/given.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
 export interface TuneFlags {
@@ -20,6 +21,9 @@ export interface TuneFlags {
   maxPrice?: string
   parallel?: string
   output?: string
+  only?: string
+  forget?: true
+  yes?: true
   detach?: true
 }
 
@@ -52,9 +56,9 @@ export function studyBody(
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
-  const { maxPrice } = flags
-  const jobFlags = maxPrice === undefined ? parts.flags : { ...parts.flags, maxPrice }
-  const label: LabelOf = (key) => (key === 'maxPrice' && maxPrice !== undefined ? flagLabel(key) : parts.label(key))
+  const typed = given({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
+  const jobFlags = { ...parts.flags, ...typed }
+  const label: LabelOf = (key) => (Object.hasOwn(typed, key) ? flagLabel(key) : parts.label(key))
   const output = flags.output ?? (value.output === undefined ? undefined : resolve(folder, value.output))
   const from = { label, variables: parts.env, secretFiles: parts.secretFiles }
   const made = readSubmission({ ...jobFlags, name: value.name }, parts.command, own, false, from)

@@ -16,6 +16,7 @@ import { printLeftOut, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from './study-file.ts'
+import { chooseAudience } from '../run/submission/strangers.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
@@ -33,10 +34,11 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
     )
   const read = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
   const { job, project } = await withProject(read.job, read.dir)
-  const body = { ...read, job }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, body.job.needs, output.err)
+  await waitForProviders(client, place, job.needs, output.err)
+  const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
+  const body = { ...read, job: { ...job, ...chosen } }
   await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import difflib
 import os
 import sys
@@ -37,6 +38,7 @@ def working_folder(fields: Mapping[str, Any]) -> str:
 def submit(command: list[str], fields: Mapping[str, Any]) -> str:
     """Starts a program, and returns the id of its job."""
     _ensure_node(fields)
+    _warn_of_strangers(fields)
     answer = node.ask("POST", "run/job", _asked(command, fields))
     _report_left_out(answer)
     return str(answer["job"])
@@ -47,6 +49,7 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
     from swarm._client.calls import imports
 
     _ensure_node(fields)
+    _warn_of_strangers(fields)
     notices.say(packed.notices(fields.get("env") or {}))
     notices.say(notices.of_outside(packed.outside, bool(fields.get("data"))))
     with tempfile.TemporaryDirectory(prefix="swarm-call-") as folder:
@@ -68,6 +71,27 @@ def check_names(fields: Mapping[str, Any]) -> None:
             near = difflib.get_close_matches(name, known, 1)
             advice = f"did you mean `{near[0]}`?" if near else f"valid arguments are {', '.join(known)}"
             raise TypeError(f"unknown argument `{name}`: {advice}")
+
+
+def _warn_of_strangers(fields: Mapping[str, Any]) -> None:
+    files = fields.get("env_file") or []
+    variables = [*(fields.get("env") or {}), *([files] if isinstance(files, (str, os.PathLike)) else files)]
+    sets = fields.get("data") or {}
+    # The submission reports fields of the wrong type.
+    if fields.get("only") is not None or not isinstance(sets, Mapping) or not (variables or sets):
+        return
+    data = [{"name": name} if path is None else {"name": name, "path": _address(path)} for name, path in sets.items()]
+    job = {"variables": variables, "data": data}
+    # Nodes up to 0.3.0 have no such route. They reject `only` and `forget`.
+    with contextlib.suppress(LookupError):
+        warning = node.ask("POST", "privacy/check", {"jobs": [job]}).get("warning")
+        if warning:
+            notices.say([f'{warning}; choose with only="mine", "friends" or "anyone", or for all jobs with `swarm only`'])
+
+
+def _address(path: str | os.PathLike[str]) -> str:
+    text = os.fspath(path)
+    return text if text.startswith(("hf:", "job:")) else os.path.abspath(os.path.expanduser(text))
 
 
 def _report_left_out(answer: Mapping[str, Any]) -> None:

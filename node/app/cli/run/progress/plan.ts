@@ -85,6 +85,7 @@ export function planTable(
   const isTimeKnown = rows.some(({ expected }) => expected !== undefined)
   return tableOf(sink, rows, [
     { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
+    ...ownerColumn(sink, rows),
     { head: 'PEER', leaveOut: 1, cell: ({ peer }) => shortPeer(peer) },
     { head: 'UNITS', cell: unitsOf },
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
@@ -94,6 +95,24 @@ export function planTable(
     { head: 'READY IN', leaveOut: 3, right: true, cell: readyIn },
     { head: 'CHOSEN', cell: (row) => mark(sink, row, members) }
   ])
+}
+
+type Owned = Pick<JobMember, 'relation'>
+
+/** Marks providers as mine, friend or stranger. Older nodes and jobs do not record that. */
+export function ownerColumn(
+  { colors }: Pick<Sink, 'colors'>,
+  rows: readonly Owned[]
+): Array<{ head: string; cell: (row: Owned) => string }> {
+  if (rows.every(({ relation }) => relation === undefined)) return []
+  return [
+    { head: 'OWNER', cell: ({ relation = '' }) => (relation === 'stranger' ? colors.yellow(relation) : relation) }
+  ]
+}
+
+/** `stranger amber-newt`. The relation comes first, so that a provider cannot imitate it with its name. */
+export function withRelation(name: string, { relation }: Owned): string {
+  return relation === undefined ? name : `${relation === 'mine' ? 'your machine' : relation} ${name}`
 }
 
 /** How long the program will probably run: `1 h (40 min to 90 min)`. */

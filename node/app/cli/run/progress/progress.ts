@@ -13,7 +13,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { heldLines } from './held.ts'
 import { outcomeText } from './outcome.ts'
 import { relaxedText } from '../submission/packages.ts'
-import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine } from './plan.ts'
+import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine, withRelation } from './plan.ts'
 import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles } from './text.ts'
 import { funnelLine } from './refusals.ts'
 import type { Steps } from '../../format/steps.ts'
@@ -208,7 +208,7 @@ function showPlan(
   event: LogEvent,
   view: JobView
 ): void {
-  const chosen = rows.filter(({ role }) => role === 'member').map(({ name }) => plain(name))
+  const chosen = rows.filter(({ role }) => role === 'member').map((row) => withRelation(plain(row.name), row))
   steps.now('')
   steps.done(
     'plan',

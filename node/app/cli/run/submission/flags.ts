@@ -24,6 +24,11 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
   return command
 }
 
+/** Adds `--yes` to the command of a workload. */
+export function withPrivacyQuestion<C extends Command>(command: C): C {
+  return command.option('-y, --yes', 'warn instead of asking if strangers may receive variables or data')
+}
+
 /** Adds all flags of `swarm run` to a command. */
 export function addRunFlags<C extends Command>(run: C): C {
   const { command: _, ...fields } = JOB_FIELDS
@@ -34,5 +39,5 @@ export function addRunFlags<C extends Command>(run: C): C {
     .option('--dry-run', 'show the plan without running anything')
     .option('-d, --detach', 'print the job ID and return without waiting')
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
-    .option('-y, --yes', 'run without asking to confirm the plan')
+    .option('-y, --yes', 'run without asking to confirm the plan, or who may see the job')
 }

@@ -1,0 +1,47 @@
+/** The fields of a run form that say who may see the job, and whether they must delete it. */
+import type { JSX } from 'preact'
+import { useId } from 'preact/hooks'
+import { ANYONE, ONLY_KEYWORDS } from '../../../core/text/only.ts'
+import type { PeopleView } from '../../../jobs/people/people.ts'
+import { useLive } from '../api.tsx'
+import { flagsIn } from '../parts/controls.tsx'
+
+const REFRESH_MS = 30_000
+
+export function PrivacyFields(): JSX.Element {
+  const id = useId()
+  const { data: setting } = useLive<{ only: string }>('privacy', REFRESH_MS)
+  const { data: people } = useLive<PeopleView>('people', REFRESH_MS)
+  const friends = (people?.friends ?? []).map(({ name }) => name)
+  const usual = setting && ((setting.only || ANYONE) === ANYONE ? 'anyone, including strangers' : setting.only)
+  return (
+    <>
+      <p class="field">
+        <label for={id}>Allowed providers</label>
+        <input
+          id={id}
+          name="only"
+          list={`${id}-list`}
+          autocomplete="off"
+          spellcheck={false}
+          aria-describedby={`${id}-hint`}
+        />
+        <datalist id={`${id}-list`}>
+          {[...ONLY_KEYWORDS, ...friends].map((value) => (
+            <option value={value} />
+          ))}
+        </datalist>
+        <span class="muted" id={`${id}-hint`}>
+          mine, friends, anyone, or friends' names. {usual !== undefined && `Default: ${usual}.`}
+        </span>
+      </p>
+      <label class="choice">
+        <input type="checkbox" name="forget" /> Ask providers to delete its files and log afterwards
+      </label>
+    </>
+  )
+}
+
+export function privacyIn(form: FormData): { only?: string; forget?: true } {
+  return { ...flagsIn(form, ['only']), ...(form.has('forget') ? { forget: true } : {}) }
+}
