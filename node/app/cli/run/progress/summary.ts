@@ -99,13 +99,15 @@ export function endLines(
   sink: Sink,
   view: JobView,
   result: JobResult | undefined,
-  receipts: readonly ReceiptJson[]
+  receipts: readonly ReceiptJson[],
+  deletion = ''
 ): string {
   const isLost = view.outcome?.cause === EndCause.driverLost
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
     receipts: receiptLines(receipts, view),
+    deletion,
     later: isLost ? `if the provider comes back, download its files with: swarm job result ${view.job}` : '',
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
   })

@@ -1,0 +1,76 @@
+/** The audit trail: which providers have had a dataset. */
+import type { JSX } from 'preact'
+import { coverageText, deletionText, NOT_PROOF, untilText } from '../../cli/format/deletion.ts'
+import { dateTime, shortPeer } from '../../cli/format/units.ts'
+import type { DatasetTrailJson } from '../../http/schema/audit.ts'
+import { useLive } from '../api.tsx'
+import { Confirm } from '../parts/controls.tsx'
+import { Card, Empty, Failed, OnlyHere, Table, Theirs } from '../parts/layout.tsx'
+
+const REFRESH_MS = 5000
+
+export function Data({ rest }: { rest: string }): JSX.Element {
+  const { data, failure } = useLive<{ datasets: Array<{ name: string }> }>('audit/data', REFRESH_MS)
+  const chosen = rest || data?.datasets[0]?.name
+  return (
+    <>
+      <h1>Data</h1>
+      <Failed failure={failure} />
+      {data?.datasets.length === 0 && (
+        <Empty>
+          No datasets yet. Add one with <code>swarm data add corpus ./corpus</code>
+        </Empty>
+      )}
+      <p class="actions">
+        {data?.datasets.map(({ name }) => (
+          <a href={`#/data/${name}`} aria-current={name === chosen}>
+            {name}
+          </a>
+        ))}
+      </p>
+      {chosen !== undefined && <Holders key={chosen} name={chosen} />}
+    </>
+  )
+}
+
+function Holders({ name }: { name: string }): JSX.Element {
+  const path = `audit/data/${encodeURIComponent(name)}`
+  const { data, failure } = useLive<DatasetTrailJson>(path, REFRESH_MS)
+  if (data === undefined) return <Failed failure={failure} />
+  const action = data.holders.some(({ deletion }) => deletion === 'not-requested') && (
+    <OnlyHere>
+      <Confirm button="Forget" of={name} title="Ask providers to delete it?" request={['POST', `${path}/forget`]}>
+        They are asked to delete the dataset and the jobs that used it. Your own files stay.
+      </Confirm>
+    </OnlyHere>
+  )
+  return (
+    <Card title={name} about={NOT_PROOF} action={action}>
+      <Failed failure={failure} />
+      {data.holders.length === 0 && <Empty>No recorded job has sent it to a provider.</Empty>}
+      <Table
+        label={`Providers that had ${name}`}
+        heads={['Provider', 'Relation', 'Claimed region', 'Job', 'From', 'Until', 'Receipts', 'Deletion']}
+        rows={data.holders.map((holder) => [
+          <>
+            <Theirs>{holder.name}</Theirs>
+            {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
+          </>,
+          holder.relation,
+          <Theirs>{holder.region}</Theirs>,
+          <a href={`#/jobs/${holder.job}`}>{holder.jobName || holder.job}</a>,
+          dateTime(holder.fromAt),
+          untilText(holder),
+          holder.receipts.length,
+          <Theirs>{deletionText(holder)}</Theirs>
+        ])}
+      />
+      <p>
+        <a href={`v1/${path}`} download={`${name}-audit.json`}>
+          Download with signed receipts and statements
+        </a>
+      </p>
+      <p class="muted">{coverageText(data.sinceAt)}</p>
+    </Card>
+  )
+}

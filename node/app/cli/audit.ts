@@ -1,0 +1,89 @@
+/** `swarm data where` and `swarm data forget`. */
+import { csvLine } from '../../core/text/csv.ts'
+import { isFinal } from '../../jobs/audit/holder.ts'
+import { answer } from '../http/client.ts'
+import type { DatasetTrailJson } from '../http/schema/audit.ts'
+import type { Invocation } from './command/command.ts'
+import { ExitCode } from './command/exit-codes.ts'
+import { ensureNode } from './connection/background.ts'
+import { findNode } from './connection/connect.ts'
+import { coverageText, deletionText, NOT_PROOF, untilText } from './format/deletion.ts'
+import { printTable } from './format/table.ts'
+import { plain } from './format/text.ts'
+import { dateTime, shortPeer } from './format/units.ts'
+import { waitForAnswers } from './run/progress/deletion.ts'
+import { type Output, printJson } from './terminal/output.ts'
+
+const CSV_COLUMNS: Record<string, (holder: DatasetTrailJson['holders'][number]) => string | undefined> = {
+  digest: ({ digest }) => digest,
+  provider: ({ name }) => name,
+  peer: ({ peer }) => peer,
+  relation: ({ relation }) => relation,
+  claimed_region: ({ region }) => region,
+  job: ({ job }) => job,
+  job_name: ({ jobName }) => jobName,
+  role: ({ role }) => role,
+  attempts: ({ attempts }) => attempts.join(' '),
+  from: ({ fromAt }) => isoTime(fromAt),
+  job_ended: ({ jobEndedAt }) => isoTime(jobEndedAt),
+  confirmed: ({ confirmedAt }) => isoTime(confirmedAt),
+  deletion: ({ deletion }) => deletion,
+  detail: deletionText,
+  from_history: ({ isFromHistory }) => String(isFromHistory),
+  // As JSON, because a signature that begins with + would be escaped as a formula.
+  statement: ({ statement }) => statement && JSON.stringify(statement),
+  receipts: ({ receipts }) => receipts.map(({ envelope }) => envelope).join(' ')
+}
+
+export async function whereData(invocation: Invocation<{ csv?: true }>): Promise<void> {
+  const { args, flags, env, output } = invocation
+  const [name = ''] = args
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const trail = await answer(client.audit.data[':name'].$get({ param: { name } }))
+  if (output.json || flags.csv !== true) return printTrail(output, trail)
+  output.out.line(csvLine(['dataset', ...Object.keys(CSV_COLUMNS)]))
+  for (const holder of trail.holders)
+    output.out.line(csvLine([name, ...Object.values(CSV_COLUMNS).map((cell) => cell(holder))]))
+  output.err.line(coverageText(trail.sinceAt))
+}
+
+/** Exits with 0 only if every provider has confirmed. */
+export async function forgetData(invocation: Invocation<object>): Promise<number> {
+  const { args, flags, env, output } = invocation
+  const [name = ''] = args
+  const client = await ensureNode(await findNode(flags, env), invocation)
+  const route = client.audit.data[':name']
+  await answer(route.forget.$post({ param: { name } }))
+  const trail = await waitForAnswers(async () => await answer(route.$get({ param: { name } })))
+  printTrail(output, trail)
+  const open = trail.holders.filter((holder) => !isFinal(holder)).length
+  if (open === 0) return ExitCode.ok
+  output.err.line(
+    `${open} of ${trail.holders.length} deletions are not confirmed. This node keeps asking whenever it runs; check with: swarm data where ${name}`
+  )
+  return ExitCode.badResult
+}
+
+function printTrail(output: Output, trail: DatasetTrailJson): void {
+  if (output.json) return printJson(output, trail)
+  const { out, err } = output
+  if (trail.holders.length === 0) err.line(`no recorded job has sent ${trail.name} to a provider`)
+  else
+    printTable(out, trail.holders, [
+      { head: 'PROVIDER', least: 10, cell: ({ name, role }) => `${plain(name)}${role === 'spare' ? ' (spare)' : ''}` },
+      { head: 'PEER', leaveOut: 2, cell: ({ peer }) => shortPeer(peer) },
+      { head: 'RELATION', cell: ({ relation }) => relation },
+      { head: 'CLAIMED REGION', leaveOut: 3, cell: ({ region }) => plain(region) },
+      { head: 'JOB', cell: ({ job }) => job },
+      { head: 'FROM', leaveOut: 5, cell: ({ fromAt }) => dateTime(fromAt) },
+      { head: 'UNTIL', leaveOut: 4, cell: untilText },
+      { head: 'RECEIPTS', leaveOut: 1, right: true, cell: ({ receipts }) => receipts.length },
+      { head: 'DELETION', wraps: true, cell: (holder) => plain(deletionText(holder)) }
+    ])
+  if (trail.holders.some(isFinal)) err.line(NOT_PROOF)
+  err.line(err.colors.dim(coverageText(trail.sinceAt)))
+}
+
+function isoTime(at: number | undefined): string {
+  return at === undefined ? '' : new Date(at).toISOString()
+}

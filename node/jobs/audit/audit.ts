@@ -1,0 +1,109 @@
+/** Answers where a dataset has been, and takes requests to delete it there. */
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import { DataError, DataErrorCode } from '../../files/data/errors.ts'
+import type { DataLibrary } from '../../files/data/library.ts'
+import { DeletionRequests, type DeletionRequestsOptions } from './deletion-requests.ts'
+import { fromHistory, type TrailEntry } from './entry.ts'
+import type { Holder, HolderView } from './holder.ts'
+
+export interface DatasetTrail {
+  name: string
+  /** The trail is complete for jobs since this time. */
+  sinceAt: number
+  holders: HolderView[]
+}
+
+export type AuditNode = Pick<Audit, 'names' | 'where' | 'forget' | 'ofJob' | 'releaseResult'>
+
+export interface AuditOptions extends DeletionRequestsOptions {
+  library: Pick<DataLibrary, 'names'>
+}
+
+export class Audit {
+  readonly #options: AuditOptions
+  readonly #requests: DeletionRequests
+  #hasImported = false
+
+  constructor(options: AuditOptions) {
+    this.#options = options
+    this.#requests = new DeletionRequests(options)
+  }
+
+  async stop(): Promise<void> {
+    await this.#requests.stop()
+  }
+
+  /** The named datasets, and all names under which a job has had data. */
+  async names(): Promise<string[]> {
+    const { trail, library } = this.#options
+    await this.#importHistory()
+    await trail.settled()
+    return [...new Set([...library.names().map(({ name }) => name), ...(await trail.names())])].sort()
+  }
+
+  /** @throws DataError unknown */
+  async where(name: string): Promise<DatasetTrail> {
+    const holders: HolderView[] = []
+    for (const entry of await this.#entriesOf(name)) holders.push(...(await this.#views(entry, name)))
+    return { name, sinceAt: this.#options.trail.sinceAt, holders: holders.sort((a, b) => a.fromAt - b.fromAt) }
+  }
+
+  /** Resolves once the request is on disk; answers come later. @throws DataError unknown */
+  async forget(name: string): Promise<void> {
+    for (const { job } of await this.#entriesOf(name))
+      await this.#options.trail.update(job, (entry) => entry && { ...entry, isDeletionRequested: true })
+    this.#requests.askNow()
+  }
+
+  async ofJob(job: JobId): Promise<HolderView[]> {
+    const { trail, history } = this.#options
+    await trail.settled()
+    const entry = (await trail.get(job)) ?? (await history.get(job).then((past) => past && fromHistory(past)))
+    return entry === undefined ? [] : await this.#views(entry)
+  }
+
+  /** Nothing needs the result that the job's provider stores, so it no longer defers a deletion. */
+  async releaseResult(job: JobId): Promise<void> {
+    await this.#options.trail.releaseResult(job)
+  }
+
+  async #entriesOf(name: string): Promise<TrailEntry[]> {
+    if ((await this.names()).includes(name)) return await this.#options.trail.ofDataset(name)
+    throw new DataError(
+      DataErrorCode.unknown,
+      `no dataset is named ${name}, and no recorded job has sent data under that name; see \`swarm data list\``
+    )
+  }
+
+  /** Once per process, because an older version may have used the store in between. */
+  async #importHistory(): Promise<void> {
+    if (this.#hasImported) return
+    const { history, trail } = this.#options
+    for await (const slice of history.newestFirst()) {
+      const entries = slice.map(fromHistory).filter(({ datasets }) => datasets.length > 0)
+      await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (known) => known ?? entry)))
+    }
+    this.#hasImported = true
+  }
+
+  async #views(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {
+    const { job, name: jobName, endedAt: jobEndedAt, isFromHistory } = entry
+    const digest = entry.datasets.find(({ name }) => name === dataset)?.digest
+    return await Promise.all(
+      entry.holders.map(async (holder) => {
+        const { isUnable: _, ...shown } = holder
+        return { ...shown, job, jobName, jobEndedAt, digest, isFromHistory, ...(await this.#deletionOf(entry, holder)) }
+      })
+    )
+  }
+
+  async #deletionOf(entry: TrailEntry, holder: Holder): Promise<Pick<HolderView, 'deletion' | 'reason'>> {
+    const { peer, confirmedAt, remaining = [], isUnable } = holder
+    if (confirmedAt !== undefined) return { deletion: remaining.length === 0 ? 'confirmed' : 'shared', reason: '' }
+    if (!entry.isDeletionRequested) return { deletion: 'not-requested', reason: '' }
+    if (isUnable === true) return { deletion: 'unable', reason: '' }
+    const reason = await this.#requests.whyDeferred(entry, peer)
+    if (reason !== undefined) return { deletion: 'deferred', reason }
+    return { deletion: 'open', reason: this.#requests.whyOpen(entry.job, peer) }
+  }
+}

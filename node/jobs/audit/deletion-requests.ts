@@ -1,0 +1,172 @@
+/** Asks holders to delete jobs until they confirm it, but never while a job or its result is still needed. */
+import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
+import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { isSettled, settledAt } from '../../../protocol/requester/forget.ts'
+import { gangOf, type Job, memberOf } from '../../../protocol/requester/job.ts'
+import { JobState } from '../../../protocol/requester/job-states.ts'
+import type { Clock } from '../../core/clock.ts'
+import { shuffled } from '../../core/shuffled.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import type { JobFiles, UnpackedOutput } from '../../files/transfer/job-files.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
+import type { History } from '../history/history.ts'
+import type { TrailEntry } from './entry.ts'
+import type { Holder } from './holder.ts'
+import type { Trail } from './trail.ts'
+
+const TICK_MS = 1000
+const MAX_BACKOFF_MS = 300_000
+const REQUEST_MS = 30_000
+/** A lost lead that returns sends its receipt first, and its Result a little later. */
+const LATE_RESULT_MS = 60_000
+const MAX_PEERS_AT_ONCE = 16
+
+export interface DeletionRequestsOptions {
+  trail: Trail
+  history: History
+  files: Pick<JobFiles, 'get'>
+  client: Pick<TransferClient, 'forget'>
+  p2p: Pick<P2p, 'peers' | 'self'>
+  clock: Clock
+  stateOf: () => PeerState
+}
+
+interface Retry {
+  backoffMs: number
+  dueMonoMs: number
+  reason: string
+}
+
+export class DeletionRequests {
+  readonly #options: DeletionRequestsOptions
+  readonly #stopping = new AbortController()
+  readonly #timer = setInterval(() => this.#tick(), TICK_MS).unref()
+  /** By `JOB/PEER`. */
+  readonly #retries = new Map<string, Retry>()
+  /** One request at a time for each provider, so an absent one does not hold up the others. */
+  readonly #asking = new Map<PeerId, Promise<void>>()
+  #connected = new Set<PeerId>()
+
+  constructor(options: DeletionRequestsOptions) {
+    this.#options = options
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer)
+    this.#stopping.abort()
+    await Promise.all(this.#asking.values())
+  }
+
+  /** Skips the backoff of all open requests. */
+  askNow(): void {
+    this.#retries.clear()
+    this.#tick()
+  }
+
+  whyOpen(job: JobId, peer: PeerId): string {
+    return this.#retries.get(`${job}/${peer}`)?.reason ?? 'no answer yet'
+  }
+
+  /** Why this holder must not be asked yet, or undefined. */
+  async whyDeferred(entry: TrailEntry, peer: PeerId): Promise<string | undefined> {
+    const { stateOf, clock } = this.#options
+    const job = stateOf().requester.jobs[entry.job]
+    if (job !== undefined && job.state !== JobState.ended) return 'the job is still running'
+    // Any member can hold a copy of the missing files.
+    if (
+      job !== undefined &&
+      mayStillGetFiles(job, clock.wallMs()) &&
+      memberOf(gangOf(job), peer) !== undefined &&
+      clock.wallMs() < (job.endedAt ?? 0) + MAX_RETENTION_MS
+    )
+      return 'the result has not been downloaded yet'
+    const { kept, folder, reason } = (await this.#outputOf(entry.job, peer)) ?? {}
+    if (kept === undefined || kept.untilAt <= clock.wallMs()) return undefined
+    const reader = Object.values(stateOf().requester.jobs).find(
+      ({ state, spec }) =>
+        state !== JobState.ended && spec.data?.some(({ manifest }) => manifest.sha256 === kept.manifest.sha256)
+    )
+    if (reader !== undefined) return `${reader.job} reads its result`
+    if (entry.isResultReleased === true || (folder !== '' && reason === '')) return undefined
+    return `it has the only copy of the result; download it with: swarm job result ${entry.job} --output DIR`
+  }
+
+  async #outputOf(job: JobId, peer: PeerId): Promise<UnpackedOutput | undefined> {
+    const { files, history } = this.#options
+    const record = files.get(job) ?? (await history.get(job))?.record
+    return record?.unpacked.find((output) => output.peer === peer)
+  }
+
+  #tick(): void {
+    const { trail, p2p, clock } = this.#options
+    if (trail.pending.size === 0 || this.#stopping.signal.aborted) return
+    const before = this.#connected
+    this.#connected = new Set(p2p.peers().flatMap(({ peer, connected }) => (connected ? peer : [])))
+    const due = new Map<PeerId, TrailEntry[]>()
+    for (const entry of trail.pending.values())
+      for (const { peer, confirmedAt } of entry.holders) {
+        const key = `${entry.job}/${peer}`
+        if (this.#connected.has(peer) && !before.has(peer)) this.#retries.delete(key)
+        if (confirmedAt !== undefined || (this.#retries.get(key)?.dueMonoMs ?? 0) > clock.monoMs()) continue
+        if (!due.has(peer)) due.set(peer, [])
+        due.get(peer)?.push(entry)
+      }
+    // Shuffled, so that the same providers do not take all slots each time.
+    for (const [peer, entries] of shuffled([...due])) {
+      if (this.#asking.has(peer) || this.#asking.size >= MAX_PEERS_AT_ONCE) continue
+      this.#asking.set(
+        peer,
+        this.#askAll(peer, entries).finally(() => this.#asking.delete(peer))
+      )
+    }
+  }
+
+  async #askAll(peer: PeerId, entries: readonly TrailEntry[]): Promise<void> {
+    let absence: string | undefined
+    for (const entry of entries) {
+      if (this.#stopping.signal.aborted) return
+      let reason: string | undefined
+      try {
+        if ((await this.whyDeferred(entry, peer)) !== undefined) continue
+        reason = absence ?? (await this.#ask(entry, peer))
+      } catch (error) {
+        if (!this.#connected.has(peer) && peer !== this.#options.p2p.self)
+          absence = 'not reachable; it will be asked when it returns'
+        reason = absence ?? (error as Error).message
+      }
+      const key = `${entry.job}/${peer}`
+      const backoffMs = Math.min(2 * (this.#retries.get(key)?.backoffMs ?? TICK_MS / 4), MAX_BACKOFF_MS)
+      if (reason === undefined) this.#retries.delete(key)
+      else this.#retries.set(key, { backoffMs, dueMonoMs: this.#options.clock.monoMs() + backoffMs, reason })
+    }
+  }
+
+  /** @returns why it has to be asked again, if so */
+  async #ask({ job, digests }: TrailEntry, peer: PeerId): Promise<string | undefined> {
+    const { client, clock } = this.#options
+    const kept = (await this.#outputOf(job, peer))?.kept?.manifest.sha256
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_MS)])
+    const answer = await client.forget(peer, { job, digests: [...new Set(digests.concat(kept ?? []))] }, signal)
+    if (answer.status !== 'deleted') {
+      await this.#save(job, peer, { isUnable: answer.status === 'unsupported' })
+      return answer.status === 'not-yet' ? answer.reason : 'it has not been upgraded'
+    }
+    const { remaining } = answer.statement
+    const isInUse = remaining.some(({ reason }) => reason === 'in-use')
+    const confirmedAt = isInUse ? undefined : clock.wallMs()
+    await this.#save(job, peer, { isUnable: false, statement: answer.signed, remaining, confirmedAt })
+    return isInUse ? 'it says that another job still uses some of the content' : undefined
+  }
+
+  async #save(job: JobId, peer: PeerId, change: Partial<Holder>): Promise<void> {
+    const changed = (holder: Holder): Holder => (holder.peer === peer ? { ...holder, ...change } : holder)
+    await this.#options.trail.update(job, (entry) => entry && { ...entry, holders: entry.holders.map(changed) })
+  }
+}
+
+function mayStillGetFiles(job: Job, nowAt: number): boolean {
+  if (job.awaitsFiles === true) return true
+  const isLeadLost = job.outcome?.cause === EndCause.driverLost && job.result === undefined
+  return isLeadLost && (!isSettled(job) || nowAt < settledAt(job) + LATE_RESULT_MS)
+}

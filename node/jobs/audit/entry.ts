@@ -1,0 +1,81 @@
+/** What the audit trail stores of one job. */
+import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
+import { type Job, memberOf } from '../../../protocol/requester/job.ts'
+import type { JobRecord } from '../../files/transfer/job-files.ts'
+import type { HistoryEntry } from '../history/history.ts'
+import type { Holder } from './holder.ts'
+
+export interface TrailEntry {
+  job: JobId
+  name: string
+  endedAt: number | undefined
+  datasets: Array<{ name: string; digest?: Digest }>
+  /** Manifests of its datasets and image. */
+  digests: Digest[]
+  holders: Holder[]
+  isFromHistory: boolean
+  isDeletionRequested: boolean
+  /** The result that its provider stores has been downloaded, or no step needs it. */
+  isResultReleased?: boolean
+}
+
+/** Adds what the protocol's state knows of a job. Idempotent. @param at the time for new holders */
+export function withJob(
+  before: TrailEntry | undefined,
+  job: Job,
+  record: JobRecord | undefined,
+  at: number
+): TrailEntry {
+  const holders = new Map(before?.holders.map((holder) => [holder.peer, holder]))
+  const gangs = Object.values(job.gangs)
+  const awards = [
+    ...gangs.flatMap(({ attempt, members }) => members.map(({ peer, name }) => ({ peer, name, attempt }))),
+    ...job.awards.map((peer) => ({ peer, name: '', attempt: job.attempt }))
+  ]
+  for (const { peer, name, attempt } of awards) {
+    const row = job.plan.find((each) => each.peer === peer)
+    const known = holders.get(peer)
+    holders.set(peer, {
+      ...{ peer, name: row?.name ?? name, region: row?.region ?? '', fromAt: at },
+      relation: row?.relation ?? 'unknown',
+      ...known,
+      role: gangs.some((gang) => memberOf(gang, peer) !== undefined) ? 'member' : 'spare',
+      attempts: [...new Set([...(known?.attempts ?? []), attempt])]
+    })
+  }
+  return {
+    ...{ job: job.job, name: job.spec.name, ...contentOf(record) },
+    isFromHistory: job.plan.some(({ relation }) => relation === undefined),
+    isDeletionRequested: job.spec.needs.forget === true,
+    ...before,
+    endedAt: job.endedAt,
+    holders: [...holders.values()]
+  }
+}
+
+/** The history knows only the members of a job's last attempt. */
+export function fromHistory({ view, record }: HistoryEntry): TrailEntry {
+  // Members without an epoch were only planned, as in a dry run.
+  const members = view.members.filter(({ epoch }) => epoch > 0 || view.startedAt !== undefined)
+  return {
+    ...{ job: view.job, name: view.name, endedAt: view.endedAt, ...contentOf(record) },
+    ...{ isFromHistory: true, isDeletionRequested: false },
+    holders: members.map(({ peer, name, region, relation }) => ({
+      ...{ peer, name, region, attempts: [view.attempt], fromAt: view.submittedAt },
+      relation: relation ?? 'unknown',
+      role: 'member'
+    }))
+  }
+}
+
+function contentOf(record: JobRecord | undefined): Pick<TrailEntry, 'datasets' | 'digests'> {
+  const { data = [], datasets = [], image } = record ?? {}
+  const indirect = datasets.filter(({ name }) => !data.some((set) => set.name === name))
+  return {
+    datasets: [
+      ...data.map(({ name, manifest }) => ({ name, digest: manifest.sha256 })),
+      ...indirect.map(({ name }) => ({ name }))
+    ],
+    digests: [...data, ...(image === undefined ? [] : [image])].map(({ manifest }) => manifest.sha256)
+  }
+}

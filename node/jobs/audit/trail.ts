@@ -1,0 +1,133 @@
+/**
+ * The audit trail: every provider that got an Award from this node. Nothing is ever removed from it.
+ *
+ * Keys: `job/JOB` → entry; `data/NAME/JOB`, `name/NAME` and `open/JOB` are indexes; `since` → when the trail began.
+ */
+import type { JobId } from '../../../protocol/messages/messages.ts'
+import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
+import type { Job } from '../../../protocol/requester/job.ts'
+import type { Clock } from '../../core/clock.ts'
+import { type Section, SYNCED } from '../../core/store/database.ts'
+import { Turns } from '../../core/turns.ts'
+import type { JobFiles } from '../../files/transfer/job-files.ts'
+import type { JournalPort } from '../../network/interpreter/interpreter.ts'
+import { type TrailEntry, withJob } from './entry.ts'
+
+const MARK = Buffer.from('1')
+
+export class Trail {
+  /** The jobs with a requested deletion that is not confirmed yet. */
+  readonly pending = new Map<JobId, TrailEntry>()
+  sinceAt = 0
+  readonly #section: Section
+  readonly #files: Pick<JobFiles, 'get'>
+  readonly #clock: Clock
+  readonly #turns = new Turns()
+  readonly #writes = new Set<Promise<void>>()
+
+  constructor(section: Section, files: Pick<JobFiles, 'get'>, clock: Clock) {
+    this.#section = section
+    this.#files = files
+    this.#clock = clock
+  }
+
+  /** Catches up with the journal, which a crash can leave ahead of the trail. */
+  async open({ requester }: PeerState): Promise<void> {
+    const since = await this.#section.get('since')
+    this.sinceAt = since === undefined ? this.#clock.wallMs() : Number(Buffer.from(since).toString())
+    if (since === undefined) await this.#section.put('since', Buffer.from(String(this.sinceAt)))
+    for (const entry of await this.#entries('open/')) this.pending.set(entry.job, entry)
+    await Promise.all(Object.values(requester.jobs).map(async (job) => await this.#observe(job, job.submittedAt)))
+  }
+
+  /** A journal whose entries count as written only once the trail has them, so no Award is sent unrecorded. */
+  guard(journal: JournalPort, stateOf: () => PeerState): JournalPort {
+    let previous: Promise<void> = Promise.resolve()
+    return {
+      get seq() {
+        return journal.seq
+      },
+      append: (records) => {
+        // The driver relies on entries completing in order.
+        const writes = [previous, journal.append(records)]
+        for (const record of records as readonly PeerRecord[]) {
+          const { type } = record
+          if (type !== 'requester/awarded' && type !== 'requester/committed' && type !== 'requester/ended') continue
+          const job = stateOf().requester.jobs[record.job]
+          if (job !== undefined) writes.push(this.#observe(job, this.#clock.wallMs()))
+        }
+        previous = Promise.all(writes).then(() => {})
+        return previous
+      }
+    }
+  }
+
+  /** Waits for the writes that have begun. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#writes)
+  }
+
+  async get(job: JobId): Promise<TrailEntry | undefined> {
+    const bytes = await this.#section.get(`job/${job}`)
+    return bytes && (JSON.parse(Buffer.from(bytes).toString()) as TrailEntry)
+  }
+
+  async names(): Promise<string[]> {
+    return await this.#keys('name/')
+  }
+
+  async ofDataset(name: string): Promise<TrailEntry[]> {
+    return await this.#entries(`data/${name}/`)
+  }
+
+  /** Resolves once the change is on disk. Entries without holders are not stored. */
+  async update(job: JobId, change: (entry: TrailEntry | undefined) => TrailEntry | undefined): Promise<void> {
+    const write = this.#turns.take(job, async () => {
+      const before = await this.get(job)
+      const entry = change(before)
+      if (entry !== undefined && entry.holders.length > 0 && JSON.stringify(entry) !== JSON.stringify(before))
+        await this.#put(entry)
+    })
+    this.#writes.add(write)
+    await write.finally(() => this.#writes.delete(write))
+  }
+
+  async releaseResult(job: JobId): Promise<void> {
+    await this.update(job, (entry) => entry && { ...entry, isResultReleased: true })
+  }
+
+  async #observe(job: Job, at: number): Promise<void> {
+    const record = this.#files.get(job.job)
+    await this.update(job.job, (before) => withJob(before, job, record, at))
+  }
+
+  async #put(entry: TrailEntry): Promise<void> {
+    const { job, datasets, holders } = entry
+    const isPending = entry.isDeletionRequested && holders.some(({ confirmedAt }) => confirmedAt === undefined)
+    const indexes = datasets.flatMap(({ name }) => [`name/${name}`, `data/${name}/${job}`])
+    await this.#section.batch(
+      [
+        { type: 'put', key: `job/${job}`, value: Buffer.from(JSON.stringify(entry)) },
+        ...indexes.map((key) => ({ type: 'put' as const, key, value: MARK })),
+        isPending ? { type: 'put', key: `open/${job}`, value: MARK } : { type: 'del', key: `open/${job}` }
+      ],
+      SYNCED
+    )
+    if (isPending) this.pending.set(job, entry)
+    else this.pending.delete(job)
+  }
+
+  async #keys(prefix: string): Promise<string[]> {
+    const keys = await this.#section.keys({ gt: prefix, lt: `${prefix}\u{10ffff}` }).all()
+    return keys.map((key) => key.slice(prefix.length))
+  }
+
+  async #entries(prefix: string): Promise<TrailEntry[]> {
+    const entries: TrailEntry[] = []
+    for (const job of await this.#keys(prefix)) {
+      const entry = await this.get(job)
+      if (entry !== undefined) entries.push(entry)
+    }
+    return entries
+  }
+}
