@@ -3,6 +3,7 @@
  * in `At` are milliseconds of the wall clock, those in `Ms` are durations.
  */
 import type { Duplex } from 'node:stream'
+import type { AuditNode } from './audit/audit.ts'
 import type { Closed } from '../core/offering/times.ts'
 import type { JobId, PeerId, Requirements, ResourceAdvert, UnitOffer } from '../../protocol/messages/messages.ts'
 import type { ProviderSettings, SwarmEvent } from '../../protocol/machine.ts'
@@ -310,6 +311,8 @@ export interface SwarmNode {
 
   /** Data sets of this machine that jobs read by name. */
   readonly data: DataNode
+  /** Which providers have had its jobs and datasets. */
+  readonly audit: AuditNode
   readonly datasetRules: DatasetRules
 
   /** Invitations to services, and the connections that they allow. */

@@ -3,6 +3,7 @@ import { type JSX, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { NodeStatus } from '../../jobs/node.ts'
 import { useLive } from './api.tsx'
+import { Data } from './data/data.tsx'
 import { Home } from './home/home.tsx'
 import { Jobs } from './jobs/jobs.tsx'
 import { Network } from './network/network.tsx'
@@ -27,6 +28,7 @@ const VIEWS: readonly [View, ...View[]] = [
   { path: 'run', title: 'Run', icon: 'M7 4l12 8-12 8z', show: Run, isOnlyHere: true },
   { path: 'studies', title: 'Studies', icon: 'M4 20V4M4 20h16M8 15l4-5 3 3 5-7', show: Studies },
   { path: 'services', title: 'Services', icon: 'M4 5h16v11H9l-5 4z', show: Services, isOnlyHere: true },
+  { path: 'data', title: 'Data', icon: 'M4 6h6l2 2h8v11H4z', show: Data },
   {
     path: 'network',
     title: 'Network',

@@ -19,6 +19,7 @@ export const VIEWS = [
   'jobs/j-0000000000000003',
   'run',
   'studies',
+  'data',
   'services',
   'network'
 ]

@@ -279,6 +279,13 @@ export function createNodeDouble(): NodeDouble {
       })
     },
     datasetRules: NO_DATASET_RULES,
+    audit: {
+      names: async () => node.state.sets.map(({ name }) => name),
+      where: async (name) => ({ name, sinceAt: 1, holders: [] }),
+      forget: async () => {},
+      ofJob: async () => [],
+      releaseResult: async () => {}
+    },
     data: {
       list: async () => ({ sets: node.state.sets, cache: { usedBytes: 0, maxBytes: 1 } }),
       async add(name, path) {

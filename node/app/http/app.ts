@@ -9,6 +9,7 @@ import { COPY } from '../../core/installation.ts'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from './errors.ts'
+import { auditRoutes } from './routes/audit.ts'
 import { dataRoutes } from './routes/data.ts'
 import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
@@ -53,6 +54,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/steps', stepsRoutes(context))
     .route('/v1/services', serviceRoutes(context))
     .route('/v1/sharing', sharingRoutes(context))
+    .route('/v1/audit', auditRoutes(context))
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))
   // Few nodes are ever asked, and the table of all operations takes memory.

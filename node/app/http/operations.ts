@@ -3,6 +3,7 @@
  * document is made of both, and a test compares this table with the routes.
  */
 import * as z from 'zod'
+import * as audit from './schema/audit.ts'
 import { jobSchema } from '../../jobs/fields/schema.ts'
 import { all, EndCauseSchema, OutcomeSchema, Unit } from './schema/common.ts'
 import { DataListSchema, DataAddedSchema } from './schema/data.ts'
@@ -159,6 +160,19 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   ],
   'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
   'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
+  'GET /v1/audit/data': ['List the dataset names that the audit trail knows', audit.AuditNamesSchema],
+  'GET /v1/audit/data/:name': [
+    'List the providers that have had a dataset, with receipts and deletion statements',
+    audit.DatasetTrailSchema
+  ],
+  'POST /v1/audit/data/:name/forget': [
+    'Ask providers to delete a dataset and its jobs; answers come later',
+    audit.DatasetTrailSchema
+  ],
+  'GET /v1/audit/jobs/:job': [
+    'List the providers that have had a job, and the state of its deletion',
+    audit.JobHoldersSchema
+  ],
   'GET /v1/studies': ['All studies of this node', StudiesSchema],
   'POST /v1/studies': ['Start a study, or resume one with the same settings', StudySchema, 201],
   'GET /v1/studies/:study': ['State of a study', StudySchema],

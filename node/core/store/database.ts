@@ -49,6 +49,8 @@ export const SectionName = {
   hosted: 'hosted',
   /** Which requester brought which content: `node/jobs/hosted/claims.ts` */
   claims: 'claims',
+  /** Which providers got this node's jobs: `node/jobs/audit/trail.ts` */
+  audit: 'audit',
   /** SHA-256 → owners of a file in `blobs/` */
   blobs: 'blobs',
   /**

@@ -39,6 +39,7 @@ export class Store {
   readonly history: Section
   readonly hosted: Section
   readonly claims: Section
+  readonly audit: Section
   readonly blobs: Section
   readonly data: Section
   #db: Database
@@ -59,6 +60,7 @@ export class Store {
     this.history = section(db, SectionName.history)
     this.hosted = section(db, SectionName.hosted)
     this.claims = section(db, SectionName.claims)
+    this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
     this.journal = new Journal(db, section(db, SectionName.journal), dir)

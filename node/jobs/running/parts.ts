@@ -1,4 +1,5 @@
 /** The parts of a running node, in the order in which `create.ts` makes them. */
+import type { AuditNode } from '../audit/audit.ts'
 import type { ProviderSettings } from '../../../protocol/machine.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import type { TransferServer } from '../../files/transfer/server.ts'
@@ -28,6 +29,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   /** How busy the members of this node's jobs are. */
   usage: UsageFollower
   data: DataNode
+  audit: AuditNode
   invited: Invited
   people: PeopleNode
   projects: ProjectNode

@@ -1,4 +1,5 @@
 /** Implements `SwarmNode` on the parts that `create.ts` made. */
+import type { AuditNode } from '../audit/audit.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
@@ -35,6 +36,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
   readonly closed: Promise<void>
   readonly data: DataNode
+  readonly audit: AuditNode
   readonly invited: Invited
   readonly people: PeopleNode
   readonly projects: ProjectNode
@@ -47,6 +49,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     super(parts)
     this.peer = parts.p2p.self
     this.data = parts.data
+    this.audit = parts.audit
     this.invited = parts.invited
     this.people = parts.people
     this.projects = parts.projects

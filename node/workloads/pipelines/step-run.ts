@@ -15,7 +15,7 @@ import { resultPaths } from '../maps/results/result-folder.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
-import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
+import { isWanted, stepOfInputs, readBy, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
@@ -24,6 +24,8 @@ import { viewOf } from './view.ts'
 
 export interface StepRunOptions {
   node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob'> & IdentityNode
+  /** Called for an intermediate result that no step needs any more. */
+  releaseResult?: ((job: JobId) => Promise<void>) | undefined
   maps: StepMaps
   folders: StepFolders
   folder: WorkloadFolder<StepsSetup>
@@ -124,6 +126,7 @@ export class StepRun implements Run<StepsView> {
           after: stepsBefore(step, steps)
         }))
       )
+      await this.#releaseResults()
       const failed = steps.find(({ phase }) => phase === StepPhase.failed || phase === StepPhase.stopped)?.name
       await this.#state.settle((state) => {
         const changed = state.steps.map((step): SavedStep => {
@@ -140,6 +143,18 @@ export class StepRun implements Run<StepsView> {
       await stopWork(this.#options, unneeded)
       if (this.setup.end !== undefined) void this.leave()
     })
+  }
+
+  async #releaseResults(): Promise<void> {
+    const { steps } = this.setup
+    for (const { name, job, jobId, isOnlyAtProvider } of steps) {
+      // With `result: provider`, the user wants it to stay there.
+      if (jobId === undefined || isOnlyAtProvider !== true || job.result !== undefined) continue
+      const readers = steps.filter((other) => readBy(other).includes(name))
+      // After a failed write, the deletion stays deferred until the result expires.
+      if (readers.length > 0 && readers.every(({ phase }) => phase === StepPhase.done))
+        await this.#options.releaseResult?.(jobId).catch(() => {})
+    }
   }
 
   #begun(step: SavedStep): SavedStep {

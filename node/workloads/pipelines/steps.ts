@@ -23,7 +23,7 @@ import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 
-export interface StepsOptions {
+export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
   node: StepRunOptions['node'] & RulesNode
   maps: Maps
   dataDir: string
@@ -92,6 +92,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const run = new StepRun({
       ...{ node: this.#options.node, folder: this.folder(setup.name), setup, maps: this.#maps(setup.name) },
       folders: this.#folders(setup),
+      releaseResult: this.#options.releaseResult,
       archive: (digest) => this.#archive(setup.name, digest),
       onChange: () => this.changes.tell()
     })

@@ -12,6 +12,7 @@ import { fieldList, tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { credits, dateTime, duration, metricsText, shortPeer } from '../format/units.ts'
 import { type Output, printJson, type Sink } from '../terminal/output.ts'
+import { deletionLines, holdersOf } from '../run/progress/deletion.ts'
 import { heldLines } from '../run/progress/held.ts'
 import { waitingText } from '../run/progress/progress.ts'
 import { outcomeText } from '../run/progress/outcome.ts'
@@ -42,7 +43,10 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   const { flags, output } = invocation
   const { client, job } = await connectToJob(invocation)
   const story: Story = await answer(client.jobs[':job'].story.$get({ param: { job } }))
-  if (output.json) return printJson(output, { ...story, timing: uncoveredTime(story.spans) })
+  const { holders } = await holdersOf(client, job)
+  const deletion = deletionLines(holders)
+  if (output.json)
+    return printJson(output, { ...story, ...(deletion === '' ? {} : { holders }), timing: uncoveredTime(story.spans) })
   const { out } = output
   if (flags.events === true) {
     for (const event of story.events) out.line(JSON.stringify(event))
@@ -53,7 +57,7 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   const { peer } = await answer(client.status.$get())
   // Jobs of studies and services have no flags.
   const asked = await answer(client.jobs[':job'].submission.$get({ param: { job } })).catch(() => undefined)
-  out.line(summary(out, story, asked === undefined ? '' : recipeText(asked)))
+  out.line(summary(out, story, asked === undefined ? '' : recipeText(asked), deletion))
   if (story.view.members.length > 0) out.line(`\n${members(out, story.view)}`)
   const usage = usageTable(out, 'PROVIDER', usageRows(story))
   if (usage !== '') out.line(`\n${usage}`)
@@ -77,7 +81,7 @@ function usageRows({ view, usage = [] }: Story): UsageRow[] {
   }))
 }
 
-function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: string): string {
+function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: string, deletion: string): string {
   const { startedAt, endedAt, outcome } = view
   const held = heldLines(view, Date.now())
   return fieldList(sink, {
@@ -107,6 +111,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     search: funnelLine(view.funnel),
     output: view.output,
     receipts: receiptLines(receipts, view),
+    deletion,
     trace: view.trace
   })
 }

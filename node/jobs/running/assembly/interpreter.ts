@@ -55,7 +55,7 @@ export function runProtocol(
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
     ...{ machine, state, clock, clocks, events, metrics, sign, verify },
     onOthersAnswer: (from) => twins.noteAnswer(from),
-    journal: store.journal,
+    journal: parts.trail.guard(store.journal, link.stateOf),
     network: p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => transfer(effect, parts) },

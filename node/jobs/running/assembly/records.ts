@@ -1,5 +1,6 @@
 /** What a node remembers: jobs and their files, receipts, data sets, and the state of the protocol as it was at its end. */
 import { join } from 'node:path'
+import { Trail } from '../../audit/trail.ts'
 import { type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import { DataLibrary } from '../../../files/data/library.ts'
 import { OwnSets, type OwnSetsOptions } from '../../../files/data/own-sets.ts'
@@ -93,7 +94,10 @@ export async function openRecords(
   cleanup.defer(async () => await passedBy.close())
   const claims = new Claims(store.claims)
   cleanup.defer(async () => await claims.close())
-  const jobs = { files, history, endedJobs, hosted, passedBy, claims }
+  const trail = new Trail(store.audit, files, clock)
+  cleanup.defer(async () => await trail.settled())
+  await trail.open(state)
+  const jobs = { trail, files, history, endedJobs, hosted, passedBy, claims }
   return {
     records: { ...jobs, blobs, receipts, library, models, ownSets, images, packages, ownImages, machine },
     state

@@ -280,6 +280,11 @@ export class RequesterSide {
     const result = await jobResult(view, view.outcome, record, this.parts, options.output)
     if (record !== undefined && options.output !== undefined)
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
+    const isDownloaded = result.providers.some(
+      ({ keptUntilAt, folder, missing, reason }) =>
+        keptUntilAt !== undefined && folder !== '' && !missing && reason === ''
+    )
+    if (isDownloaded) await this.parts.audit.releaseResult(job)
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }

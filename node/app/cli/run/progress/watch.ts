@@ -9,6 +9,7 @@ import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
 import { type Output, printJson, type Sink } from '../../terminal/output.ts'
 import { createConfirmer } from './confirm.ts'
 
+import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
 import { followJob } from './follow.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from './labels.ts'
 import { exitCodeOf, exitNameOf, outcomeText } from './outcome.ts'
@@ -111,6 +112,8 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const param = { job }
   const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
   const { receipts } = await answer(client.jobs[':job'].story.$get({ param }))
+  const { holders } = await waitForAnswers(async () => await holdersOf(client, job), options.left)
+  const deletion = deletionLines(holders)
   const started = view.startedAt !== undefined
   const missing = started ? missingOutputs(result) : []
   // If the job failed, the exit code of that failure is more important.
@@ -118,16 +121,17 @@ async function printEnd(options: WatchOptions, view: JobView): Promise<number> {
   const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(outcome, started)
   const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(outcome, started)
   const { err } = output
-  if (output.json) printJson(output, { job, exitCode, exit, outcome, view, result, receipts })
+  if (output.json)
+    printJson(output, { job, exitCode, exit, outcome, view, result, receipts, ...(deletion === '' ? {} : { holders }) })
   steps.now('')
   if (started) showReturned(steps, view, result, receipts)
   const paint = outcome.cause === EndCause.succeeded ? err.colors.green : err.colors.red
-  const end = started ? `${paint(outcome.cause)}; the providers have cleaned up` : paint(outcomeText(view, outcome))
+  const end = started ? `${paint(outcome.cause)}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
   steps.done('done', end, view.endedAt)
   await printJobFailure(client, err, view, options.needs)
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
-  err.line(endLines(err, view, started ? result : undefined, receipts))
+  err.line(endLines(err, view, started ? result : undefined, receipts, deletion))
   if (options.stderr !== undefined && exitCode === ExitCode.ok) printDifferences(options.stderr, view, result)
   return exitCode
 }
