@@ -23,7 +23,7 @@ async function cliOf(
   return async (line, files = {}) => {
     for (const [name, text] of Object.entries(files)) await writeFile(join(workDir, name), text)
     const ended = await start(line.split(' '), { cwd: workDir, env }).ended
-    t.log(line, ended.stdout.slice(0, 900), ended.stderr)
+    if (ended.code !== 0) t.log(line, ended.stderr)
     return ended
   }
 }
@@ -85,10 +85,11 @@ test('--forget waits until a stored result is downloaded, or read by its steps',
   const file = `steps:\n  one: {${step}}\n  two: {${step}, data: {one: 'job:one'}}\n`
   t.is((await swarm('run steps.yaml', { 'steps.yaml': file })).code, 0)
   t.is(node.jobs().length, 3)
-  for (const other of node.jobs()) await untilAll(node, other.job, other.job === job ? 'deferred' : 'confirmed')
+  await untilAll(node, job, 'deferred')
 
   const { providers } = await node.result(job, { output: join(network.dir, 'later') })
   t.is(await readFile(join(providers[0]!.folder, 'made-by.txt'), 'utf8'), 'anna')
-  await untilAll(node, job, 'confirmed')
+  // The results have a file in common, so the provider confirms the steps only now.
+  for (const each of node.jobs()) await untilAll(node, each.job, 'confirmed')
   t.regex((await swarm(`job show ${job}`)).stdout, /deletion +anna +says it deleted/)
 })

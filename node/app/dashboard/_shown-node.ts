@@ -1,4 +1,5 @@
 /** A node with much to see, for pictures of the page and tests of its looks. What peers say is as hostile as it can be. */
+import { DELETION_STATES } from '../../jobs/audit/holder.ts'
 import type { UsageMeter, UsageSeries } from '../../core/usage/view.ts'
 import type { LeaseView } from '../../jobs/node.ts'
 import type { JobView, ReceiptView } from '../../jobs/job.ts'
@@ -117,6 +118,16 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
     rttMs: 8 + at * 7
   }))
   addJobs(node, jobs, theirText)
+  node.audit.names = async () => ['corpus', 'patients']
+  node.audit.where = async (dataset) => ({
+    ...{ name: dataset, sinceAt: Date.now() },
+    holders: DELETION_STATES.map((deletion, at) => ({
+      ...{ peer: node.peer, name: node.state.status.name, region: 'eu', attempts: [1], fromAt: Date.now() },
+      ...{ job: `j-000000000000000${at}`, jobName: 'train', isFromHistory: false, deletion, reason: 'no answer yet' },
+      relation: 'stranger',
+      role: 'member'
+    }))
+  })
   return node
 }
 

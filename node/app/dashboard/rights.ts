@@ -34,7 +34,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'POST /v1/notebooks',
   'POST /v1/jobs/:job/notebook',
   'POST /v1/providers/search',
-  'GET /v1/audit/data',
+  'GET /v1/audit/names',
   'GET /v1/audit/data/:name',
   'POST /v1/audit/data/:name/forget',
   'GET /v1/maps',

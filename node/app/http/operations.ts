@@ -160,7 +160,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   ],
   'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
   'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
-  'GET /v1/audit/data': ['List the dataset names that the audit trail knows', audit.AuditNamesSchema],
+  'GET /v1/audit/names': ['List the dataset names that the audit trail knows', audit.AuditNamesSchema],
   'GET /v1/audit/data/:name': [
     'List the providers that have had a dataset, with receipts and deletion statements',
     audit.DatasetTrailSchema

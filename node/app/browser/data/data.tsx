@@ -10,7 +10,7 @@ import { Card, Empty, Failed, OnlyHere, Table, Theirs } from '../parts/layout.ts
 const REFRESH_MS = 5000
 
 export function Data({ rest }: { rest: string }): JSX.Element {
-  const { data, failure } = useLive<{ datasets: Array<{ name: string }> }>('audit/data', REFRESH_MS)
+  const { data, failure } = useLive<{ datasets: Array<{ name: string }> }>('audit/names', REFRESH_MS)
   const chosen = rest || data?.datasets[0]?.name
   return (
     <>

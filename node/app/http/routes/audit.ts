@@ -18,7 +18,7 @@ export function auditRoutes({ node }: ApiContext) {
     return { ...trail, holders }
   }
   return new Hono()
-    .get('/data', async (c) => c.json({ datasets: (await node.audit.names()).map((name) => ({ name })) }))
+    .get('/names', async (c) => c.json({ datasets: (await node.audit.names()).map((name) => ({ name })) }))
     .get('/data/:name', accept('param', DataParam), async (c) => c.json(await trailOf(c.req.valid('param').name)))
     .post('/data/:name/forget', accept('param', DataParam), async (c) => {
       const { name } = c.req.valid('param')
