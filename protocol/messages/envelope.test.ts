@@ -6,7 +6,7 @@ import { alice, bob, samples, signedSample } from './_samples.ts'
 import { wire } from '../../proto/wire.ts'
 import { bodyDigest, openEnvelope, type Opened, peekEnvelope, sealEnvelope } from './envelope.ts'
 import { maxBytesOf } from './codec.ts'
-import type { Message, MessageType, Signed } from './messages.ts'
+import type { Commit, Message, MessageType, Signed } from './messages.ts'
 
 const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
 /** A keyed hash instead of Ed25519, because these tests are about which bytes are signed, and by whom. */
@@ -374,9 +374,9 @@ for (const [field, { type, ...change }] of hostile) {
 }
 
 test('a Commit may contain one for relays, but not an endless chain of them', (t) => {
-  const nested = (depth: number): Signed<typeof samples.commit> => ({
+  const nested = (depth: number): Signed<Commit> => ({
     ...signedSample('commit'),
-    body: { ...samples.commit, relayCommit: depth === 0 ? undefined : nested(depth - 1) }
+    body: { ...(samples.commit as Commit), relayCommit: depth === 0 ? undefined : nested(depth - 1) }
   })
   t.true(open(seal(nested(1))).ok)
   t.like(open(seal(nested(10))), { ok: false, reason: 'is nested more than 4 times' })

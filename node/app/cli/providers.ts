@@ -34,7 +34,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   const limit = flags.limit === undefined ? undefined : whole('--limit', flags.limit, 1, 1024)
   const place = await findNode(invocation.flags, invocation.env)
   const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, asked, output.err)
+  await waitForProviders(client, place, output.err)
   const found = await answer(client.providers.search.$post({ json: { needs: asked, limit, measure: flags.measure } }))
   if (output.json) return printJson(output, found)
   const { out, err } = output

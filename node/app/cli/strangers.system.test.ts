@@ -114,6 +114,8 @@ test('there is a warning only if something private can reach a stranger', async 
   await node.data.add('patients', join(cwd, 'train.py'), 'mine')
   t.is(await check({ job: { data: [{ name: 'patients' }] } }), '')
   t.is(await check({ map: { inputs: ['*.py'], from: cwd } }), '')
+  const json = { jobs: [{}], callerOnly: 'mine' }
+  t.regex(await (await client.privacy.check.$post({ json })).text(), /SWARM_ONLY is mine, but .* anyone/)
   node.people.only = 'anyone'
   t.is(await check({}), '')
   node.people.only = ''

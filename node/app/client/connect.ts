@@ -8,7 +8,6 @@ import { connectTo, findNode, rootsNodeBeside } from '../cli/connection/connect.
 import { rootsNodeNote } from '../cli/connection/roots-node.ts'
 import type { Output, Sink } from '../cli/terminal/output.ts'
 import { withHubNotices } from '../cli/run/submission/hub-notices.ts'
-import { readNeeds } from '../cli/run/submission/needs.ts'
 import { npmNote } from '../cli/run/submission/npm-packages.ts'
 import { findExposure, type Outgoing } from '../cli/run/submission/strangers.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
@@ -60,7 +59,7 @@ export async function connect({
   }
   /** Sends what needs providers. A node that has just started knows none, and the first job would find nobody. */
   const send = async <Made>(job: Sending, submit: () => Promise<Made>, inputs: string[] = []): Promise<Made> => {
-    await waitForProviders(client, place, readNeeds({}), err)
+    await waitForProviders(client, place, err)
     await warnOfStrangers(job, inputs)
     const { image, apt, data = {} } = job
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))

@@ -2135,6 +2135,128 @@ export interface Operations {
       removed: boolean
     }
   }
+  /** List the dataset names that the audit trail knows */
+  'GET /v1/audit/names': {
+    answer: {
+      datasets: Array<{
+        name: string
+      }>
+    }
+  }
+  /** List the providers that have had a dataset, with receipts and deletion statements */
+  'GET /v1/audit/data/:name': {
+    params: { name: string }
+    answer: {
+      name: string
+      sinceAt: number
+      holders: Array<{
+        peer: string
+        name: string
+        region: string
+        job: string
+        jobName: string
+        reason: string
+        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+        role: 'member' | 'spare'
+        attempts: Array<number>
+        digest?: string | undefined
+        fromAt: number
+        jobEndedAt?: number | undefined
+        confirmedAt?: number | undefined
+        isFromHistory: boolean
+        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
+        statement?:
+          | {
+              text: string
+              signature: string
+            }
+          | undefined
+        remaining?:
+          | Array<{
+              kind: 'data' | 'environment'
+              digest: string
+              reason: 'other-requester' | 'in-use'
+            }>
+          | undefined
+        receipts: Array<Receipt>
+      }>
+    }
+  }
+  /** Ask providers to delete a dataset and its jobs; answers come later */
+  'POST /v1/audit/data/:name/forget': {
+    params: { name: string }
+    answer: {
+      name: string
+      sinceAt: number
+      holders: Array<{
+        peer: string
+        name: string
+        region: string
+        job: string
+        jobName: string
+        reason: string
+        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+        role: 'member' | 'spare'
+        attempts: Array<number>
+        digest?: string | undefined
+        fromAt: number
+        jobEndedAt?: number | undefined
+        confirmedAt?: number | undefined
+        isFromHistory: boolean
+        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
+        statement?:
+          | {
+              text: string
+              signature: string
+            }
+          | undefined
+        remaining?:
+          | Array<{
+              kind: 'data' | 'environment'
+              digest: string
+              reason: 'other-requester' | 'in-use'
+            }>
+          | undefined
+        receipts: Array<Receipt>
+      }>
+    }
+  }
+  /** List the providers that have had a job, and the state of its deletion */
+  'GET /v1/audit/jobs/:job': {
+    params: { job: string }
+    answer: {
+      holders: Array<{
+        peer: string
+        name: string
+        region: string
+        job: string
+        jobName: string
+        reason: string
+        relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+        role: 'member' | 'spare'
+        attempts: Array<number>
+        digest?: string | undefined
+        fromAt: number
+        jobEndedAt?: number | undefined
+        confirmedAt?: number | undefined
+        isFromHistory: boolean
+        deletion: 'not-requested' | 'deferred' | 'open' | 'unable' | 'shared' | 'confirmed'
+        statement?:
+          | {
+              text: string
+              signature: string
+            }
+          | undefined
+        remaining?:
+          | Array<{
+              kind: 'data' | 'environment'
+              digest: string
+              reason: 'other-requester' | 'in-use'
+            }>
+          | undefined
+      }>
+    }
+  }
   /** All studies of this node */
   'GET /v1/studies': {
     answer: {
@@ -2895,6 +3017,8 @@ export interface Operations {
   /** What strangers may receive of jobs without `only`; sends nothing */
   'POST /v1/privacy/check': {
     body: {
+      /** the caller's SWARM_ONLY; the check fails if the node would ignore it */
+      callerOnly?: string | undefined
       jobs: Array<{
         variables?: Array<string> | undefined
         data?:

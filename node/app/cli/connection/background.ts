@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import type { InferRequestType } from 'hono/client'
+import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { answer, type ApiClient, apiClient } from '../../http/client.ts'
@@ -19,9 +19,6 @@ import { noteOtherVersion } from './other-version.ts'
 import type { Sink } from '../terminal/output.ts'
 import { createSteps } from '../format/steps.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
-
-/** What a job asks of providers, as the API accepts it. */
-type Needs = InferRequestType<ApiClient['providers']['search']['$post']>['json']['needs']
 
 /** How many of the log's last lines are shown if the start fails. */
 const SHOWN_LINES = 50
@@ -146,16 +143,13 @@ export async function ensureNode(
  * Waits until a node that has just started sees a provider, because a job that is offered to nobody fails at once. Does not
  * wait if the node has nobody to join.
  */
-export async function waitForProviders(
-  client: ApiClient,
-  { config }: NodePlace,
-  needs: Needs,
-  err: Sink
-): Promise<void> {
+export async function waitForProviders(client: ApiClient, { config }: NodePlace, err: Sink): Promise<void> {
   const { peers } = await answer(client.peers.$get())
   const { network, networkMark } = await answer(client.status.$get())
   const isPublic = config.publicDht && (network === OPEN_NETWORK || networkMark !== undefined)
   if (peers.length === 0 && config.bootstrap.length === 0 && !config.mdns && !isPublic) return
+  // DHT servers see the query, and must not learn what a restricted job needs.
+  const needs = { ...NO_REQUIREMENTS, termMs: 1 }
   await whileJoining(
     client,
     err,

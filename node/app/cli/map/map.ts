@@ -53,7 +53,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   }
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, job.needs, output.err)
+  await waitForProviders(client, place, output.err)
   const from = resolve('.')
   const outgoing = { job, variables: Object.keys(made.env), map: { inputs, from } }
   Object.assign(job, await chooseAudience(client, invocation, [outgoing]))

@@ -86,7 +86,7 @@ export async function run(session: Session, asked: z.output<typeof RunShape>, si
   const output = join(folder, 'swarm-results', basename(made.output))
   const { job: read, notes } = await withProject({ ...made, output }, folder)
   const client = await session.client()
-  await waitForProviders(client, place, read.needs, invocation.output.err)
+  await waitForProviders(client, place, invocation.output.err)
   const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
   await keepOutOfArchives(output, folder)
   const units = read.needs.nodes * unitsPerNode(read.needs)

@@ -38,7 +38,7 @@ export async function serve(session: Session, asked: z.output<typeof ServeShape>
   const known = (await servicesOf(client)).services.find((service) => service.name === read.name)
   if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
     return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
-  await waitForProviders(client, place, read.job.needs, output.err)
+  await waitForProviders(client, place, output.err)
   // A model has nothing to warn of, but an old node must not ignore `forget`.
   await findExposure(client, [{ job: read.job, variables: [] }])
   const units = read.job.needs.nodes * unitsPerNode(read.job.needs)

@@ -92,7 +92,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   const { needs } = asked
-  await waitForProviders(client, place, needs, output.err)
+  await waitForProviders(client, place, output.err)
   if (asks) {
     const { askIfAlone } = await import('../network/questions.ts')
     await askIfAlone(invocation, place, client)

@@ -36,7 +36,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, body.job.needs, output.err)
+  await waitForProviders(client, place, output.err)
   const chosen = await chooseAudience(client, invocation, outgoingOf(body, invocation))
   body.job = { ...chosen, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...chosen, ...body.tuning.job }

@@ -39,8 +39,7 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
   const body = readStepsFile(withShipped(file), flags, env)
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  const [first] = body.steps
-  if (first !== undefined) await waitForProviders(client, place, first.job.needs, output.err)
+  await waitForProviders(client, place, output.err)
   // Results of its own steps do not exist yet. The node would mistake them for earlier jobs with these names.
   const results = body.steps.map(({ name }) => jobAddress(name))
   const outgoing = body.steps.map((step) => ({

@@ -36,7 +36,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const { job, project } = await withProject(read.job, read.dir)
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, job.needs, output.err)
+  await waitForProviders(client, place, output.err)
   const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
   const body = { ...read, job: { ...job, ...chosen } }
   await keepOutOfArchives(body.output, body.dir)

@@ -2,6 +2,8 @@
 import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import { given } from '../../../core/given.ts'
+import { ANYONE } from '../../../core/text/only.ts'
+import { ApiError } from '../errors.ts'
 import { exposureOf } from '../exposure.ts'
 import type { ApiContext } from '../context.ts'
 import { PrivacyChangeSchema, PrivacyCheckSchema } from '../schema/people.ts'
@@ -10,9 +12,19 @@ import { accept } from '../validate.ts'
 export function privacyRoutes({ node, settings }: ApiContext) {
   return new Hono()
     .get('/', (c) => c.json({ only: node.people.only }))
-    .post('/check', accept('json', PrivacyCheckSchema), async (c) =>
-      c.json(given({ warning: await exposureOf(node, c.req.valid('json').jobs) }))
-    )
+    .post('/check', accept('json', PrivacyCheckSchema), async (c) => {
+      const { jobs, callerOnly = '' } = c.req.valid('json')
+      if (jobs.length > 0 && !['', ANYONE, node.people.only].includes(callerOnly.trim())) {
+        const problem = `SWARM_ONLY is ${callerOnly}, but the running node's setting is ${node.people.only || ANYONE}, so nothing was sent`
+        throw new ApiError(
+          400,
+          'ERR_ONLY',
+          problem,
+          'pass --only for this job, or change the setting with `swarm only`'
+        )
+      }
+      return c.json(given({ warning: await exposureOf(node, jobs) }))
+    })
     .put('/', accept('json', PrivacyChangeSchema), async (c) => {
       const { only } = c.req.valid('json')
       node.people.checkRule(only)

@@ -43,6 +43,7 @@ export const PrivacySchema = z.object({ only: z.string() })
 
 /** Jobs without `only`. `variables` are names, and `inputs` those of a map, relative to `from`. */
 export const PrivacyCheckSchema = z.object({
+  callerOnly: z.string().optional().describe("the caller's SWARM_ONLY; the check fails if the node would ignore it"),
   jobs: z.array(
     z.object({
       variables: z.array(z.string()).default([]),

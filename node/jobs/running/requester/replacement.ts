@@ -1,15 +1,21 @@
 /** `swarm job replace`: another provider takes the place of one of a running job. */
-import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { advertMismatch } from '../../../../protocol/fit/advert.ts'
+import type { Contacts } from '../../../../protocol/machine.ts'
+import { NO_REQUIREMENTS, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { isInAudience } from '../../../../protocol/requester/audience.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { ProviderQueryResult } from '../../node.ts'
 
+const SEARCH_LIMIT = 1024
+
 /** Finds the member by its name or peer id. Throws if the job cannot go on without it, or if nobody else fits. */
 export async function memberToReplace(
   { job, state, spec, ...row }: Job,
   provider: string,
-  search: (needs: Job['spec']['needs']) => Promise<ProviderQueryResult>
+  contacts: Contacts,
+  search: (needs: Job['spec']['needs'], limit: number) => Promise<ProviderQueryResult>
 ): Promise<PeerId> {
   const members = gangOf({ ...row, job, state, spec })?.members ?? []
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
@@ -22,8 +28,12 @@ export async function memberToReplace(
     throw refused(
       `job ${job} cannot restart, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job resume from its checkpoints, unless --restarts or the restarts setting is 0`
     )
-  const { providers } = await search(spec.needs)
-  if (providers.every(({ peer }) => members.some((one) => one.peer === peer)))
+  // DHT servers see the query, and must not learn what a restricted job needs.
+  const { providers } = await search(spec.only === undefined ? spec.needs : NO_REQUIREMENTS, SEARCH_LIMIT)
+  const usable = providers.filter(
+    ({ peer, advert }) => isInAudience(contacts, spec.only, peer) && advertMismatch(spec.needs, advert) === undefined
+  )
+  if (usable.every(({ peer }) => members.some((one) => one.peer === peer)))
     throw refused('no other provider fits this job now; `swarm providers` lists the available ones')
   return member.peer
 }

@@ -248,7 +248,12 @@ export class RequesterSide {
     if (row === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
     const maxRestarts = row.spec.maxRestarts ?? this.parts.config.restarts
     const asked = { ...row, spec: { ...row.spec, maxRestarts } }
-    const peer = await memberToReplace(asked, provider, async (needs) => await this.providers(needs))
+    const peer = await memberToReplace(
+      asked,
+      provider,
+      this.parts.people.contacts,
+      async (needs, limit) => await this.providers(needs, { limit })
+    )
     this.parts.interpreter.input({ type: 'command', command: { type: 'replaceMember', job, peer, now } })
     await this.parts.interpreter.written()
   }

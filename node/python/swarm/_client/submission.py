@@ -77,14 +77,15 @@ def _warn_of_strangers(fields: Mapping[str, Any]) -> None:
     files = fields.get("env_file") or []
     variables = [*(fields.get("env") or {}), *([files] if isinstance(files, (str, os.PathLike)) else files)]
     sets = fields.get("data") or {}
+    caller_only = os.environ.get("SWARM_ONLY", "")
     # The submission reports fields of the wrong type.
-    if fields.get("only") is not None or not isinstance(sets, Mapping) or not (variables or sets):
+    if fields.get("only") is not None or not isinstance(sets, Mapping) or not (variables or sets or caller_only):
         return
     data = [{"name": name} if path is None else {"name": name, "path": _address(path)} for name, path in sets.items()]
     job = {"variables": variables, "data": data}
     # Nodes up to 0.3.0 have no such route. They reject `only` and `forget`.
     with contextlib.suppress(LookupError):
-        warning = node.ask("POST", "privacy/check", {"jobs": [job]}).get("warning")
+        warning = node.ask("POST", "privacy/check", {"jobs": [job], "callerOnly": caller_only}).get("warning")
         if warning:
             notices.say([f'{warning}; choose with only="mine", "friends" or "anyone", or for all jobs with `swarm only`'])
 

@@ -1,5 +1,5 @@
 /** Explains why no provider took a job, and what the user can do. */
-import type { JobFunnel } from '../../../../jobs/job.ts'
+import type { JobFunnel, JobView } from '../../../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../../../protocol/fit/udp.ts'
 import { RefusalCode } from '../../../../../protocol/messages/messages.ts'
 import { plain } from '../../format/text.ts'
@@ -81,6 +81,12 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
       const text = Object.hasOwn(EXPLANATIONS, code) ? EXPLANATIONS[code as RefusalCode](who, example) : 'refused'
       return `${times} × ${code}: ${text}${example === '' ? '' : `  (${plain(example)})`}`
     })
+}
+
+/** Why some providers were not asked. The node says so at the end of the outcome. */
+export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
+  const why = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(outcome?.detail ?? '')?.[1]
+  return why === undefined ? [] : [`  ${plain(why)}`]
 }
 
 /**

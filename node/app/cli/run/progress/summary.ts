@@ -17,7 +17,7 @@ import { isApart, outcomeText } from './outcome.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
-import { funnelAdvice, funnelLine, refusalLines } from './refusals.ts'
+import { funnelAdvice, funnelLine, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submission/submission.ts'
 
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
@@ -172,6 +172,7 @@ export function failureLines({ colors }: Pick<Sink, 'colors'>, view: JobView, wh
   else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
     lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
     const advice = funnelAdvice(funnel, view.nodes, elsewhere)
+    lines.push(...restrictionLines(view))
     if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
   }
   // The exit code does not show this cause, and the last step may have named another provider.

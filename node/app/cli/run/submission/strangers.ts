@@ -31,13 +31,15 @@ export interface Outgoing {
  */
 export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
   const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
+  const callerOnly = process.env['SWARM_ONLY'] || undefined
   try {
-    const { warning } = await answer(client.privacy.check.$post({ json: { jobs } }))
+    const { warning } = await answer(client.privacy.check.$post({ json: { jobs, callerOnly } }))
     return warning && plain(warning)
   } catch (cause) {
     if (!(cause instanceof NodeAnswerError) || cause.code !== 'ERR_NO_ROUTE') throw cause
     // Nodes up to 0.3.0 drop the fields that they do not know.
-    if (outgoing.every(({ job }) => (job.only ?? ANYONE) === ANYONE && job.needs?.forget !== true)) return undefined
+    if (outgoing.every(({ job }) => (job.only ?? callerOnly ?? ANYONE) === ANYONE && job.needs?.forget !== true))
+      return undefined
     const problem = 'the running node is too old for --only and --forget, so nothing was sent'
     throw internalError('ERR_OLD_NODE', problem, `restart it with this version: ${TYPED.swarm} update`, { cause })
   }
