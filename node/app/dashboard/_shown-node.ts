@@ -122,7 +122,7 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
   node.audit.where = async (dataset) => ({
     ...{ name: dataset, sinceAt: Date.now() },
     holders: DELETION_STATES.map((deletion, at) => ({
-      ...{ peer: node.peer, name: node.state.status.name, region: 'eu', attempts: [1], fromAt: Date.now() },
+      ...{ peer: `12D3KooWHolder${at}`, name: theirText ?? 'anna', region: 'eu', attempts: [1], fromAt: Date.now() },
       ...{ job: `j-000000000000000${at}`, jobName: 'train', isFromHistory: false, deletion, reason: 'no answer yet' },
       relation: 'stranger',
       role: 'member'

@@ -12,8 +12,11 @@ export function auditRoutes({ node }: ApiContext) {
     const trail = await node.audit.where(name)
     const holders: DatasetTrailJson['holders'] = []
     for (const holder of trail.holders) {
-      const receipts = await Array.fromAsync(node.receipts({ job: holder.job }), receiptJson)
-      holders.push({ ...holder, receipts: receipts.filter(({ provider }) => provider === holder.peer) })
+      const receipts = await Array.fromAsync(node.receipts({ job: holder.job }))
+      holders.push({
+        ...holder,
+        receipts: receipts.filter(({ provider }) => provider === holder.peer).map(receiptJson)
+      })
     }
     return { ...trail, holders }
   }
