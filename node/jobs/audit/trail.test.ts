@@ -35,7 +35,7 @@ test('no journal entry completes before earlier Awards are recorded, and every a
   void journal.append([record])
   await journal.append([])
   t.deepEqual(
-    (await trail.get(job))?.holders.map(({ peer, attempts }) => `${peer} ${attempts}`),
+    (await trail.get(job))?.holders.map(({ peer, attempts }) => `${peer} ${attempts.join()}`),
     ['anna 1', 'ben 1,2', 'cleo 2']
   )
 })

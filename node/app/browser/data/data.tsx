@@ -48,23 +48,25 @@ function Holders({ name }: { name: string }): JSX.Element {
     <Card title={name} about={NOT_PROOF} action={action}>
       <Failed failure={failure} />
       {data.holders.length === 0 && <Empty>No recorded job has sent it to a provider.</Empty>}
-      <Table
-        label={`Providers that had ${name}`}
-        heads={['Provider', 'Relation', 'Claimed region', 'Job', 'From', 'Until', 'Receipts', 'Deletion']}
-        rows={data.holders.map((holder) => [
-          <>
-            <Theirs>{holder.name}</Theirs>
-            {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
-          </>,
-          holder.relation,
-          <Theirs>{holder.region}</Theirs>,
-          <a href={`#/jobs/${holder.job}`}>{holder.jobName || holder.job}</a>,
-          dateTime(holder.fromAt),
-          untilText(holder),
-          holder.receipts.length,
-          <Theirs>{deletionText(holder)}</Theirs>
-        ])}
-      />
+      <div class="holders">
+        <Table
+          label={`Providers that had ${name}`}
+          heads={['Provider', 'Relation', 'Claimed region', 'Job', 'From', 'Until', 'Receipts', 'Deletion']}
+          rows={data.holders.map((holder) => [
+            <>
+              <Theirs>{holder.name}</Theirs>
+              {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
+            </>,
+            holder.relation,
+            <Theirs>{holder.region}</Theirs>,
+            <a href={`#/jobs/${holder.job}`}>{holder.jobName || holder.job}</a>,
+            dateTime(holder.fromAt),
+            untilText(holder),
+            holder.receipts.length,
+            <Theirs>{deletionText(holder)}</Theirs>
+          ])}
+        />
+      </div>
       <p>
         <a href={`v1/${path}`} download={`${name}-audit.json`}>
           Download with signed receipts and statements
