@@ -264,3 +264,13 @@ test('notify separates targets at commas, but not within the quotes of an argume
   t.deepEqual(resolveConfig(env({ SWARM_NOTIFY: written })).config.notify, notify)
   t.throws(() => resolveConfig(env({ SWARM_NOTIFY: `/bin/tell 'ann,bob` })), { message: /needs quotes/ })
 })
+
+test('a flag or variable can narrow the saved only, but not widen it', (t) => {
+  const started = (given: string, only: string) => resolveConfig({ ...env({ SWARM_ONLY: given }), file: { only } })
+  t.like(started('anyone', 'mine'), { config: { only: 'mine' }, sources: { only: 'file' } })
+  t.regex(String(started('friends', 'Anna, ben').warnings), /SWARM_ONLY is ignored/)
+  t.is(resolveConfig({ ...env({}), flags: { only: 'friends' }, file: { only: 'mine' } }).config.only, 'mine')
+  for (const saved of ['', 'anyone', 'friends', 'ben,ANNA']) t.is(started('anna', saved).config.only, 'anna')
+  t.throws(() => started('anna', 'mine'), { message: /anna would widen the saved setting only=mine/ })
+  t.throws(() => started(PEER, 'friends'), { instanceOf: ConfigError })
+})

@@ -6,6 +6,7 @@ import { entrancesOf, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
 import { CONFIG_KEYS, type Config, type ConfigKey, flagOf, variableOf } from './table.ts'
 import { damageOf } from '../disk/last-good.ts'
+import { stricterOf } from '../text/only.ts'
 
 /** Where a value comes from. */
 export type ConfigSource = 'default' | 'file' | 'environment' | 'flag'
@@ -64,7 +65,25 @@ export function resolveConfig(inputs: ConfigInputs): LoadedConfig {
     values[key] = source === 'default' ? defaultOf(key, env) : parseSetting(key, raw, field)
   }
   enterProject(values as Config, sources)
-  return { config: values as Config, sources, file: inputs.fileName ?? '', warnings: unknownInFile(inputs) }
+  const loaded = { config: values as Config, sources, file: inputs.fileName ?? '', warnings: unknownInFile(inputs) }
+  keepSavedRule(loaded, inputs)
+  return loaded
+}
+
+/** A flag or variable that was left in a script must not undo `swarm only`. */
+function keepSavedRule({ config, sources, warnings }: LoadedConfig, inputs: ConfigInputs): void {
+  const stored = pick('only', { ...inputs, flags: {} }, {})
+  if (stored.source !== 'file') return
+  const saved = parseSetting('only', stored.raw, stored.field)
+  const stricter = stricterOf(config.only, saved)
+  if (stricter === config.only) return
+  const { field } = pick('only', inputs, inputs.env ?? {})
+  const problem = `${config.only} would widen the saved setting only=${saved}`
+  if (stricter === undefined)
+    throw new ConfigError(field, config.only, `\`swarm only\` without ${field} to change it`, { problem })
+  warnings.push(`${field} is ignored: ${problem}; change that with \`swarm only\``)
+  config.only = saved
+  sources.only = 'file'
 }
 
 /** Like `resolveConfig`, with the config.json of the data folder. A missing file counts as empty. */

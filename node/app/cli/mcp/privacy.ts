@@ -1,9 +1,8 @@
 /** `only` and `forget` for agents, who may narrow the owner's setting but never widen it. */
 import * as z from 'zod'
-import type { AudienceRule } from '../../../../protocol/machine.ts'
 import { reworded } from '../../../jobs/fields/parts.ts'
 import { fileShape } from '../../../jobs/fields/schema.ts'
-import { ANYONE } from '../../../core/text/only.ts'
+import { isWithin } from '../../../core/text/only.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { answer } from '../../http/client.ts'
 import { UsageError } from '../command/errors.ts'
@@ -23,19 +22,11 @@ export async function agentOnly(session: Session, only: string | undefined): Pro
   if (only === undefined) return undefined
   const { only: setting } = await answer((await session.client()).privacy.$get())
   const asked = parseRule(only)
-  if (!isWithin(asked, parseRule(setting || ANYONE)))
+  if (!isWithin(only, setting))
     throw new UsageError(
       `only: the user restricts jobs to ${setting}, and ${only} may allow others`,
       'leave out only, or ask the user to change the setting'
     )
   // Only the owner can accept strangers, so an agent's `anyone` does not silence the warning.
   return asked && only
-}
-
-/** Compares words and not machines, so that the result still holds when friends change. Undefined is anyone. */
-export function isWithin(rule: AudienceRule | undefined, limit: AudienceRule | undefined): boolean {
-  if (limit === undefined) return true
-  if (rule === undefined || rule.peers.some((peer) => !limit.peers.includes(peer))) return false
-  if (limit.group === 'friends') return true
-  return (rule.group ?? limit.group) === limit.group && rule.names.every((name) => limit.names.includes(name))
 }
