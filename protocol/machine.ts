@@ -232,6 +232,8 @@ export type Report =
   | { type: 'peerSlow'; peer: PeerId }
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
   | { type: 'contacts'; contacts: Contacts }
+  /** Rules that a job must meet besides `spec.only`. Reported when it gets them, and right after `restarted`. */
+  | { type: 'jobRules'; job: JobId; rules: AudienceRule[] }
   /** Providers that failed earlier jobs of this peer. It asks them last. */
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */

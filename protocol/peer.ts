@@ -79,6 +79,7 @@ const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'networkSize',
   'woke',
   'contacts',
+  'jobRules',
   'pastFailures',
   'pastRuns',
   'candidates',

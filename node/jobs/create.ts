@@ -44,6 +44,7 @@ import { UsageFollower } from './running/usage-follower.ts'
 import { writableByOthers } from '../core/store/folder-access.ts'
 import { TransferServer } from '../files/transfer/server.ts'
 import { isOwnerOnly } from '../core/disk/recoveries.ts'
+import { reportDatasetRules } from './running/requester/dataset-guard.ts'
 
 export interface CreateNodeOptions {
   config: Config
@@ -151,6 +152,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   interpreter.input({ type: 'restarted' })
   cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
+  reportDatasetRules(parts)
   promises.reportBroken()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))

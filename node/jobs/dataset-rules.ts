@@ -19,6 +19,8 @@ export interface WiderJob {
 }
 
 export interface DatasetRules {
+  /** The setting that a new workload must keep. Empty if it has its own rule. @throws PeopleError for an unknown name */
+  settingFor(job: PlannedJob): string
   /** What will restrict the jobs of a workload. @throws PeopleError badRule if no machine meets the rules */
   check(job: PlannedJob, archive?: string): Promise<Restriction>
   /**

@@ -81,9 +81,18 @@ test('a map step keeps its own rule and inherits that of the step before', async
     { ...step, name: 'split', dir: at('lab') },
     { ...step, name: 'each', dir: at('code'), map: { inputs: ['job:split/*.txt'], from: at('code') } }
   ]
-  const view = await workloadsOf(t, clinic).steps.begin({ name: 'p', output: at('piped'), steps })
+  const pipelines = workloadsOf(t, clinic).steps
+  const view = await pipelines.begin({ name: 'p', output: at('piped'), steps })
   t.regex(String(view.restrictedBy), RULE)
   t.regex(String((await nextJob(node, 'p-each')).restrictedBy), /^--only friends,the dataset patients/)
+  for (const name of ['split', 'renamed']) {
+    const again = {
+      name: 'p',
+      output: at('piped'),
+      steps: [{ ...step, name, dir: at('code'), job: { ...job, waitMs: 0 } }]
+    }
+    await t.throwsAsync(pipelines.begin(again), { message: /last ran with --only friends/ })
+  }
 })
 
 test('a map fails if its rules leave no provider, and a stricter re-run replaces its workers', async (t) => {
@@ -106,4 +115,21 @@ test('a map fails if its rules leave no provider, and a stricter re-run replaces
   while (view.state === 'running' && !signal.aborted) view = await maps.wait('m', view.version, signal)
   t.is(view.state, 'failed')
   t.regex(view.reason, /no allowed provider accepts it.*--only mine/)
+})
+
+test('a map keeps the setting that it started with, and a re-run applies a stricter one', async (t) => {
+  const clinic = await openClinic(t)
+  const { node } = clinic
+  const { maps } = workloadsOf(t, clinic)
+  await maps.begin(mapOf(clinic, {}))
+  const open = await nextJob(node, 'm')
+  node.people.only = 'mine'
+  await maps.begin(mapOf(clinic, {}))
+  const strict = await nextJob(node, 'm', [open])
+  node.people.only = ''
+  await node.stop(strict.job)
+  t.regex(String((await nextJob(node, 'm', [open, strict])).restrictedBy), /only=mine at the workload's start/)
+  await t.throwsAsync(maps.begin(mapOf(clinic, {})), { message: /last ran with --only mine/ })
+  const { audience } = await node.datasetRules.check({ only: 'mine,removed', origin: { setting: '' } })
+  t.deepEqual(audience, node.people.contacts.mine, 'a stored rule outlasts the removal of one friend')
 })

@@ -21,6 +21,10 @@ test('a stricter update takes the old replicas out at once, and is not rolled ba
   await until(services, ({ state }) => state === 'failed')
   t.like(services.setups()[0]?.job, PRIVATE)
   t.deepEqual(node.running, [])
+  const { job } = services.setups()[0]!
+  await t.throwsAsync(begin(), { message: /last ran with --only mine.*--only anyone/ })
+  await t.throwsAsync(begin({ job: { ...job, needs: { ...job.needs, forget: false } } }), { message: /with --forget/ })
+  await t.notThrowsAsync(begin({ job: { ...job, only: 'anyone' } }))
 })
 
 test('a running study refuses a stricter rule, and a stopped one gives it to its trials', async (t) => {
@@ -40,6 +44,7 @@ test('a running study refuses a stricter rule, and a stopped one gives it to its
   }
   await studies.begin(strict)
   t.like(await next.promise, PRIVATE)
+  await t.throwsAsync(studies.begin(open), { message: /last ran with --only mine/ })
 })
 
 test('no line of a batch reaches a replica that the rule of its file excludes', async (t) => {

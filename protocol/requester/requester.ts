@@ -19,7 +19,7 @@ import {
   repeatAwards
 } from './placing/award.ts'
 import { onCommitRefused, onCommitTimeout, onFormingTimeout, onLease, repeatCommit } from './placing/commit.ts'
-import { onContacts } from './placing/contacts.ts'
+import { onContacts, onJobRules } from './placing/contacts.ts'
 import * as finishing from './running/finishing.ts'
 import { forgetJob, forgottenRecord } from './forget.ts'
 import { onIntroduction } from './introductions.ts'
@@ -171,6 +171,7 @@ function onReport(turn: Turn, report: Report): void {
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(turn, report)
   if (report.type === 'contacts') return onContacts(turn, report.contacts)
+  if (report.type === 'jobRules') return onJobRules(turn, report.job, report.rules)
   if (report.type === 'peerSlow') return noteSlowLead(turn, report.peer)
   const change = viewFrom(report, turn.at)
   if (change !== undefined) return turn.record({ type: 'requester/viewChanged', volatile: true, change })

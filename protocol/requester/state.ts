@@ -10,6 +10,7 @@ import { NO_CONTACTS } from './audience.ts'
 import type { Job } from './job.ts'
 import type { Introducing } from './introductions.ts'
 import type { MemberPace } from './pace.ts'
+import type { AudienceRule } from '../machine.ts'
 
 /**
  * The volatile state of a job: what this process knows about its providers. A restart loses it, and nothing important
@@ -121,6 +122,8 @@ export function initialRequester() {
     addrs: [] as readonly string[],
     offering: false,
     contacts: NO_CONTACTS,
+    /** Rules that jobs got after their submission. */
+    addedRules: {} as Readonly<Record<JobId, AudienceRule[]>>,
     /** The approximate number of nodes in the network. 0: not known. */
     networkNodes: 0,
     /** Providers that failed earlier jobs. */
@@ -168,4 +171,10 @@ export function funnelOf(live: JobLive, feasible: number, needs: Requirements): 
     refused,
     examples
   }
+}
+
+/** All rules that restrict a job's providers. */
+export function rulesOf({ addedRules }: RequesterState, { job, spec }: Job): AudienceRule[] | undefined {
+  const added = addedRules[job]
+  return added === undefined ? spec.only : [...(spec.only ?? []), ...added]
 }

@@ -11,7 +11,7 @@ import type { Job } from './job.ts'
 import { JobState } from './job-states.ts'
 import { phaseMs, STATE_SPANS, STATE_TIMERS, type TimerName, timerKey } from './phases.ts'
 import type { RequesterRecord } from './records.ts'
-import { type JobLive, liveOf, type RequesterState } from './state.ts'
+import { type JobLive, liveOf, rulesOf, type RequesterState } from './state.ts'
 
 /** Collects the records and effects of a turn. `state` always includes the records so far. */
 export class Turn {
@@ -39,12 +39,12 @@ export class Turn {
 
   /** The only providers that may learn of the job. Undefined if it may be offered to the whole network. */
   audience(job: Job): PeerId[] | undefined {
-    return audienceOf(this.state.contacts, job.spec.only)
+    return audienceOf(this.state.contacts, rulesOf(this.state, job))
   }
 
   /** Whether the job may go to this provider. */
   allows(job: Job, peer: PeerId): boolean {
-    return isInAudience(this.state.contacts, job.spec.only, peer)
+    return isInAudience(this.state.contacts, rulesOf(this.state, job), peer)
   }
 
   live(id: JobId): JobLive {

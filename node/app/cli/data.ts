@@ -30,7 +30,7 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
     output.err.line(
       isStopped
         ? `stopped ${plain(jobName)} (${job}), which has this data and allowed other providers; maps and services replace their jobs, others must be run again`
-        : `warning: ${plain(jobName)} (${job}) is already running with this data and is not bound by the rule; stop it with: swarm job stop ${job}`
+        : `warning: ${plain(jobName)} (${job}) is already running with this data and stays on its current providers, even if the rule excludes them; stop it with: swarm job stop ${job}`
     )
   if (output.json) return printJson(output, set)
   output.out.line(`${set.name}  ${plain(set.path)}  ${count(set.files, 'file')}, ${bytes(set.sizeBytes)}`)

@@ -12,6 +12,7 @@ import { findExposure, type Outgoing } from './run/submission/strangers.ts'
 import { readService } from './serve/submission.ts'
 import { inTerminal } from './terminal/_terminal.ts'
 import { readStudyFile } from './tune/study-file.ts'
+import { readStepsFile } from './step-runs/steps-file.ts'
 
 const PRIVATE = { only: 'mine', needs: { forget: true } }
 const PROGRAM = '-e TOKEN=canary -- python train.py'
@@ -90,6 +91,11 @@ test('flags restrict trials and fine-tuning, and are refused where they would do
   t.like(readService(flags, [file], {}), { job: PRIVATE, tuning: { job: PRIVATE } })
   place.write('file.yaml', service(', only: mine, forget: true'))
   t.like(readService({}, [file], {}), { job: PRIVATE, tuning: { job: PRIVATE } })
+  place.write('file.yaml', service('').replace('a/b', 'a/b, job: {only: mine}'))
+  t.like(readService({ only: 'friends' }, [file], {}), { job: { only: 'friends' }, tuning: { job: { only: 'mine' } } })
+  place.write('file.yaml', 'steps:\n  a: {command: python train.py, only: mine}\n  b: {command: python train.py}')
+  t.like(readStepsFile(file, { only: 'friends' }, {}).steps, [{ job: { only: 'mine' } }, { job: { only: 'friends' } }])
+  t.throws(() => readStepsFile(file, { only: 'anna' }, {}), { message: /mine conflicts with --only anna/ })
   for (const line of ['tune --only mine resume x', 'notebook x --forget']) {
     const { code, stderr } = await swarm(line.split(' '), place)
     t.is(code, 2)

@@ -21,6 +21,8 @@ export interface JobOrigin {
   jobs?: string[]
   /** Where its workload stores what it returns. */
   results?: string[]
+  /** The setting `only` when its workload was submitted. Absent for a job without a workload. */
+  setting?: string | undefined
   /** Its workload replaces it if it is stopped. */
   isReplica?: boolean
   /** The `DataLibrary.version` with which its datasets were found. */

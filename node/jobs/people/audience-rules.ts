@@ -6,7 +6,7 @@ import { given } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
-import type { DatasetUse } from '../../files/data/dataset-use.ts'
+import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 
 /** Names match whatever their case and Unicode form. */
@@ -46,6 +46,19 @@ export function checkRule(text: string, { friends }: Contacts, label: string = `
   )
 }
 
+export interface RuledJob {
+  only?: string | undefined
+  datasets?: readonly DatasetUse[] | undefined
+  origin?: JobOrigin | undefined
+}
+
+export function rulesOfDatasets(datasets: readonly DatasetUse[]): AudienceRule[] {
+  return datasets.flatMap(
+    ({ name, via, only = ANYONE }) =>
+      parseRule(only, `the dataset ${name} (only ${only})${via === undefined ? '' : ` via ${via}`}`) ?? []
+  )
+}
+
 export interface RuleContext {
   contacts: Contacts
   /** The setting `only`. */
@@ -60,15 +73,16 @@ export interface RuleContext {
  * @throws PeopleError badRule if no machine meets them all
  */
 export function rulesOfJob(
-  { only, datasets = [] }: { only?: string | undefined; datasets?: readonly DatasetUse[] | undefined },
+  { only, datasets = [], origin }: RuledJob,
   { contacts, setting, self, isProvider }: RuleContext
 ): AudienceRule[] {
-  if (only !== undefined) checkRule(only, contacts)
+  const pinned = origin?.setting
+  if (only !== undefined && pinned === undefined) checkRule(only, contacts)
+  const earlier = only === undefined && pinned !== setting ? pinned : undefined
   const rules = [
     only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
-    ...datasets.map(({ name, via, only: text = ANYONE }) =>
-      parseRule(text, `the dataset ${name} (only ${text})${via === undefined ? '' : ` via ${via}`}`)
-    )
+    parseRule(earlier || ANYONE, `the setting only=${earlier} at the workload's start`),
+    ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
   const advice =

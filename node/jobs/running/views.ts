@@ -2,7 +2,7 @@
 import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
-import { funnelOf, type JobLive, type JobProgress, liveOf } from '../../../protocol/requester/state.ts'
+import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
 import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import type { Funnel } from '../../../protocol/market/funnel.ts'
@@ -60,7 +60,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
 
 function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
   const members = job.state === JobState.running ? (gangOf(job)?.members ?? []) : []
-  const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, job.spec.only, peer))
+  const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, rulesOf(requester, job), peer))
   return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
 }
 

@@ -47,7 +47,7 @@ export async function submitTraining(
     // It gets the service's model and variables, so it is as private as the service.
     only: plan.job.only ?? service.setup.job.only,
     needs: { ...plan.job.needs, ...(service.setup.job.needs.forget === true ? { forget: true } : {}) },
-    origin: { results: [folder.adapter('')] },
+    origin: { results: [folder.adapter('')], setting: service.setup.job.origin?.setting },
     requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
     name: `tune-${name}`.slice(0, 32),
     env: {

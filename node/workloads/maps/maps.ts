@@ -18,7 +18,7 @@ import { checkUnchanged, withUnchangedContents } from './reruns/unchanged.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, MapState, type MapView } from './setup.ts'
-import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
+import { checkPrivacyKept, restrictions, ruleOf, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 
 /** What does the pieces at providers, and `swarm.pieces`. They travel with the program, so that any version of Swarm will do. */
@@ -81,11 +81,12 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.take(submission.name, async () => {
       const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
       const { node } = this.#options
-      const plan = { ...given, earlier: step?.earlier, job: packedFrom(await pinJob(node, given.job), dir) }
+      const plan = { ...given, earlier: step?.earlier, job: withOrigin(node, await pinJob(node, given.job), dir) }
       const { name, job, output } = plan
       const folder = this.folder(name)
       const known = await folder.read()
       this.checkOutput(name, output, known?.output)
+      if (known !== undefined && step === undefined) checkPrivacyKept('map', name, job, [known.job])
       await this.#checkFolder(plan)
       const place = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
       const warnings: string[] = []
@@ -114,7 +115,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const isSame = known !== undefined && known.identity === identity
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
-        if (isRunning && isSame && asText(known) === asText(setup)) return
+        if (isRunning && isSame && asText(known) === asText(setup) && ruleOf(known.job) === ruleOf(job)) return
         if (isSame && step === undefined) {
           const changed = await changesBetween(folder.archive, archive)
           warnings.push(...reuseWarnings('the map', changed, [], `swarm map remove ${name}`))

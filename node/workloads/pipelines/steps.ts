@@ -20,7 +20,7 @@ import { StepMaps } from './step-maps.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { viewOf } from './view.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
-import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
+import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 
 export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
@@ -62,6 +62,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       this.checkOutput(name, output, before?.output)
       await makeResultFolder(output)
       const { packed, leftOut, rules } = await this.#pack(submission)
+      for (const step of packed) {
+        // A new or renamed step must keep what all steps had.
+        const same = before?.steps.find((one) => one.name === step.name)
+        const jobs = same === undefined ? (before?.steps ?? []).map(({ job }) => job) : [same.job]
+        checkPrivacyKept('steps', `${name} (step ${step.name})`, step.job, jobs)
+      }
       const current = this.get(name)
       await current?.leave()
       this.drop(name)
@@ -107,6 +113,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       const isSame = before?.key === step.key && before.isStale !== true
       const isKept =
         isSame &&
+        !(before.phase === StepPhase.running && mayBeStricter(step.job, before.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
         (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
       // A map does only the pieces that are missing or have changed, so it stays in its folder.
@@ -195,7 +202,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const rules: string[] = []
     try {
       for (const { dir, without = [], ...step } of steps) {
-        const job = packedFrom(await pinJob(node, step.job, names), dir)
+        const job = withOrigin(node, await pinJob(node, step.job, names), dir)
         const sources = await sourcesOf(step, resultPaths(output, steps))
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {

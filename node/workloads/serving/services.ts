@@ -17,7 +17,7 @@ import { Sharing } from './sharing.ts'
 import { ShownBatches } from './shown-batches.ts'
 import type { BatchView, ServiceChange, ServicePlan, ServiceSetup, ServiceView } from './setup.ts'
 import type { Served } from './gateway/target.ts'
-import { packedFrom, restrictions, type RulesNode } from '../base/privacy.ts'
+import { checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -121,7 +121,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    const asked = { ...plan, job: packedFrom(await this.#withCommits(plan.job), dir) }
+    const asked = { ...plan, job: withOrigin(this.#options.node, await this.#withCommits(plan.job), dir) }
+    if (known !== undefined) checkPrivacyKept('service', name, asked.job, [known.setup.job])
+    // A wrong name must not show only at the first fine-tuning job.
+    if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)
     const limits = {
       maxBytes: this.#options.maxArchiveBytes(),

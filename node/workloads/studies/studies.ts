@@ -8,7 +8,7 @@ import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
-import { mayBeStricter, packedFrom, restrictions } from '../base/privacy.ts'
+import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
 
 /** A study as a user submits it. */
 export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
@@ -56,7 +56,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   async begin(submission: StudySubmission): Promise<StudyView> {
     return await this.take(submission.name, async () => {
       const { dir, without = [], env, ...given } = submission
-      const asked = { ...given, job: packedFrom(await withPinnedSystem(this.#options.node, given.job), dir) }
+      const { node } = this.#options
+      const asked = { ...given, job: withOrigin(node, await withPinnedSystem(node, given.job), dir) }
       const { name, plan, job, output, reportTimeoutMs } = asked
       const folder = this.folder(name)
       const known = await folder.read()
@@ -65,6 +66,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
         throw this.error('DIFFERS', `a study ${name} already exists with a different ${different}: ${next}`)
       }
+      if (known !== undefined) checkPrivacyKept('study', name, job, [known.job])
       if (known !== undefined && mayBeStricter(job, known.job) && this.get(name)?.view.state === 'running') {
         const next = `stop it with \`swarm tune stop ${name}\`, then run this command again`
         throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${next}`)

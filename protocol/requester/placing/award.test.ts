@@ -156,3 +156,12 @@ test('if the only provider refuses each Award as busy, the job ends after ten at
   t.is(script.job().state, 'ended')
   t.is(script.job().failures, 10)
 })
+
+test('a rule that is added to a submitted job keeps excluded providers out of its plan', (t) => {
+  const script = new Script().input(submitOf())
+  script.report({ type: 'jobRules', job: script.job().job, rules: [{ label: 'late', names: [], peers: ['dear'] }] })
+  script.candidates(['cheap', 'dear'])
+  script.receive('cheap', bidOf({ priceMicroPerGpuHour: 1 })).receive('dear', bidOf({ priceMicroPerGpuHour: 2 }))
+  script.pass(1000)
+  t.deepEqual(script.job().awards, ['dear'])
+})

@@ -1,7 +1,7 @@
-/** Applies a change of friends and bans to the jobs that have not started yet. */
-import type { Contacts } from '../../machine.ts'
+/** Applies a change of friends, bans and rules to the jobs that have not started yet. */
+import type { AudienceRule, Contacts } from '../../machine.ts'
 import { outcomeOf } from '../../messages/make.ts'
-import { EndCause, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type JobId, type PeerId } from '../../messages/messages.ts'
 import { failAttempt } from '../attempt.ts'
 import { gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -9,6 +9,19 @@ import type { Turn } from '../turn.ts'
 
 export function onContacts(turn: Turn, contacts: Contacts): void {
   turn.record({ type: 'requester/viewChanged', volatile: true, change: { contacts } })
+  leaveExcluded(turn)
+}
+
+export function onJobRules(turn: Turn, id: JobId, rules: readonly AudienceRule[]): void {
+  const { jobs, addedRules } = turn.state
+  const added = rules.filter(({ label }) => jobs[id]?.spec.only?.some((own) => own.label === label) !== true)
+  if (added.length === 0) return
+  const kept = Object.entries({ ...addedRules, [id]: added }).filter(([job]) => jobs[job] !== undefined)
+  turn.record({ type: 'requester/viewChanged', volatile: true, change: { addedRules: Object.fromEntries(kept) } })
+  leaveExcluded(turn)
+}
+
+function leaveExcluded(turn: Turn): void {
   for (const job of Object.values(turn.state.jobs)) {
     if (chosenProviders(job).every((peer) => turn.allows(job, peer))) continue
     const outcome = outcomeOf(EndCause.noProvider, 'a chosen provider is no longer allowed to run this job')

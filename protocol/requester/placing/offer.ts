@@ -27,7 +27,7 @@ import { fewestNodes, lastStarted, restartsOf, storageHolders } from '../losses.
 import { outcomeOf } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type PlanChoice } from './plan.ts'
 import { relax } from '../relax.ts'
-import { funnelOf, type JobLive } from '../state.ts'
+import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
 import { busyRefusals, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 
@@ -214,8 +214,9 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
 }
 
 /** Why some providers were not asked, as the end of a sentence. */
-function whyFewer({ state: { contacts } }: Turn, job: Job): string {
-  const rules = describeAudience(contacts, job.spec.only)
+function whyFewer({ state }: Turn, job: Job): string {
+  const { contacts } = state
+  const rules = describeAudience(contacts, rulesOf(state, job))
   if (rules !== '') return `; the job is restricted by ${rules}`
   return contacts.banned.length === 0 ? '' : '; providers that you have banned were not asked'
 }

@@ -18,7 +18,9 @@ export async function only(invocation: Invocation<object>): Promise<void> {
     : answer(client.privacy.$put({ json: { only: who } })))
   if (output.json) return printJson(output, now)
   if (who === undefined) return output.out.line(plain(now.only || ANYONE))
-  output.err.line(`new jobs without --only go to: ${plain(now.only)}; jobs that were already submitted keep their rule`)
+  output.err.line(
+    `new jobs without --only go to: ${plain(now.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
+  )
 }
 
 export async function listOwn(invocation: Invocation<object>): Promise<void> {

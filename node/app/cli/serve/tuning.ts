@@ -16,6 +16,7 @@ import { readSubmission, type RunFlags, type Submission } from '../run/submissio
 import { ifGiven } from '../run/submission/values.ts'
 import { given } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
+import { withOwnRule } from '../run/submission/own-rule.ts'
 
 const MODEL = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
 const PROGRAM = "a path, relative to this file's directory"
@@ -88,9 +89,10 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
       'use one of its datasets, or add egress: internet for a model from the Hugging Face Hub'
     )
   const parts = jobParts(whole, file, (path) => at(['fineTuning', 'job', ...path]), env)
+  const ownRule = (section.job as JobFile | undefined)?.only
   const flags = {
     ...parts.flags,
-    ...given({ only: typed.only, forget: typed.forget }),
+    ...given({ only: withOwnRule(typed, ownRule, label('job', 'only')).only, forget: typed.forget }),
     ray: NO_RAY,
     workingDir: PROGRAM_FOLDER
   }

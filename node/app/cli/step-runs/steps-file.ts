@@ -17,6 +17,7 @@ import { readSubmission, type RunFlags } from '../run/submission/submission.ts'
 import { readAs } from '../run/submission/values.ts'
 import { readYamlFile } from '../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
+import { withOwnRule } from '../run/submission/own-rule.ts'
 
 /** The body of the request that starts steps. */
 export type StepsBody = InferRequestType<ApiClient['steps']['$post']>['json']
@@ -61,7 +62,12 @@ export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.Process
       const place = (path: FieldPath): string =>
         at(Object.hasOwn(fields, String(path[0])) || path.length === 0 ? ['steps', step, ...path] : path)
       const all = { ...withShared(shared as JobFile, stepFields), map, chunk, header }
-      return readStep(step, all, { file: resolve(file), place, own, typed })
+      return readStep(step, all, {
+        file: resolve(file),
+        place,
+        own,
+        typed: withOwnRule(typed, stepFields.only, place(['only']))
+      })
     })
   }
 }

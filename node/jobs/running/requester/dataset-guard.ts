@@ -8,7 +8,7 @@ import type { DatasetUse } from '../../../files/data/dataset-use.ts'
 import type { DatasetRules, PlannedJob, Restriction, WiderJob } from '../../dataset-rules.ts'
 import { JobPhase, type JobSubmission } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import { parseRule } from '../../people/audience-rules.ts'
+import { parseRule, rulesOfDatasets } from '../../people/audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Lineage } from './lineage.ts'
@@ -18,7 +18,18 @@ export interface DatasetGuardOptions {
   parts: Pick<NodeParts, 'library' | 'files' | 'people' | 'interpreter'>
   node: Pick<SwarmNode, 'jobs' | 'job' | 'stop' | 'findNamed'>
   lineage: Lineage
-  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets'>) => AudienceRule[]
+  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
+}
+
+/** Binds later attempts to the rules that jobs got after their submission. The protocol forgets them at a restart. */
+export function reportDatasetRules(
+  { files, interpreter }: Pick<NodeParts, 'files' | 'interpreter'>,
+  jobs: readonly JobId[] = Object.keys(interpreter.state.requester.jobs)
+): void {
+  for (const job of jobs) {
+    const rules = rulesOfDatasets(files.get(job)?.datasets ?? [])
+    if (rules.length > 0) interpreter.report({ type: 'jobRules', job, rules })
+  }
 }
 
 export class DatasetGuard implements DatasetRules {
@@ -26,6 +37,13 @@ export class DatasetGuard implements DatasetRules {
 
   constructor(options: DatasetGuardOptions) {
     this.#options = options
+  }
+
+  settingFor({ only }: PlannedJob): string {
+    const { people } = this.#options.parts
+    if (only === undefined) return people.only
+    people.checkRule(only)
+    return ''
   }
 
   async check({ only, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
@@ -40,7 +58,7 @@ export class DatasetGuard implements DatasetRules {
       image: image === undefined ? undefined : { root: withoutDigest(image), name: image }
     }
     const datasets = await lineage.datasetsOf(carried, archive)
-    const rules = rulesOf({ only, datasets })
+    const rules = rulesOf({ only, datasets, origin })
     if (datasets.length > 0) await lineage.trackImage(carried.image)
     return { restrictedBy: rules.map(({ label }) => label), audience: audienceOf(parts.people.contacts, rules) }
   }
@@ -98,6 +116,7 @@ export class DatasetGuard implements DatasetRules {
     const datasets = [...new Map([...(before.datasets ?? []), ...added].map((use) => [use.name, use])).values()]
     const record = { ...before, origin, datasets }
     await parts.files.save(record)
+    reportDatasetRules(parts, [job])
     await lineage.track(record)
   }
 }

@@ -108,3 +108,17 @@ test('a late rule stops what has not started, reports what runs, and guards copi
   await node.datasetRules.admit(strict, [at('upload')])
   t.regex(await rulesOf(clinic, { origin: { jobs: [strict] } }), RULE)
 })
+
+test('a late rule binds a running job, also after a restart', async (t) => {
+  const clinic = await openClinic(t)
+  const { network, node, at } = clinic
+  const { peer } = await network.nodes.get('stranger')!.status()
+  const more = { only: peer, env: { STAY: '1' } }
+  const job = await submit(clinic, { source: { dir: at('lab') }, ...more })
+  await node.wait(job, { until: 'running' })
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  t.deepEqual(node.job(job).noLongerAllowed, ['stranger'])
+  await network.crash('requester')
+  t.deepEqual((await network.start('requester', 'requester')).job(job).noLongerAllowed, ['stranger'])
+})

@@ -28,6 +28,7 @@ import { jobView, jobViews } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
+import { rulesOf } from '../../../../protocol/requester/state.ts'
 
 /** How far a job is. `JobPhase` has the phases in their order, except for that of jobs without a provider. */
 function placeOf(phase: Job.JobPhase): number {
@@ -113,7 +114,7 @@ export class RequesterSide {
     return { job, ...packed, archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...lacking] } }
   }
 
-  readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets'>): AudienceRule[] => {
+  readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets' | 'origin'>): AudienceRule[] => {
     const { people, self, config } = this.parts
     const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
     return rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
@@ -247,7 +248,7 @@ export class RequesterSide {
     const row = this.#state.requester.jobs[job]
     if (row === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
     const maxRestarts = row.spec.maxRestarts ?? this.parts.config.restarts
-    const asked = { ...row, spec: { ...row.spec, maxRestarts } }
+    const asked = { ...row, spec: { ...row.spec, maxRestarts, only: rulesOf(this.#state.requester, row) } }
     const peer = await memberToReplace(
       asked,
       provider,

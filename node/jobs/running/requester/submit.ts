@@ -48,7 +48,7 @@ export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   /** Throws if no provider meets them. */
-  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets'>) => AudienceRule[]
+  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
 }
 
 /**
@@ -93,7 +93,7 @@ async function packAndKeep(
     const origin = { ...originOf(submission), checkedWith: library.version }
     const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, file)
     const datasets = found.length === 0 ? undefined : found
-    const only = rulesOf({ only: submission.only, datasets })
+    const only = rulesOf({ only: submission.only, datasets, origin })
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     // Two wishes can have the same packages.
