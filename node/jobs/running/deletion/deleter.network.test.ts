@@ -1,4 +1,4 @@
-import { appendFile } from 'node:fs/promises'
+import { appendFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import type { SwarmNode } from '../../node.ts'
@@ -126,13 +126,34 @@ test('a kept result is deleted only with the job that produced it', async (t) =>
     )
     return (await anna.wait(job)).job
   }
-  const [producer, consumer] = [await run('both'), await run('here')]
+  const [producer, twin, consumer] = [await run('both'), await run('both'), await run('here')]
   const digest = partsOf(anna).files.get(producer)?.unpacked[0]?.kept?.manifest.sha256 ?? ''
   const { cache } = partsOf(provider).bulk
   t.deepEqual((await forgotten(anna, provider.peer, consumer, [digest])).remaining, [
     { kind: 'data', digest, reason: 'in-use' }
   ])
+  t.like((await forgotten(anna, provider.peer, twin)).remaining, [{ reason: 'in-use' }])
   t.truthy(await cache.findKept(digest))
   t.deepEqual((await forgotten(anna, provider.peer, producer)).remaining, [])
   t.false(cache.has(digest))
+})
+
+test('cached data of a job without any record is deleted, or listed if another requester has it too', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('a', 'provider')
+  const { bulk, claims, library } = partsOf(node)
+  const cached = async (name: string): Promise<string> => {
+    await writeFile(join(network.dir, name), name)
+    const { sealed } = await library.hash(join(network.dir, name))
+    await bulk.openCache()
+    await bulk.cache.keep(sealed, network.dir, 0)
+    return sealed.digest
+  }
+  const [own, shared] = [await cached('own'), await cached('shared')]
+  await claims.add({ job: 'j-other', requester: 'ben' }, { data: [shared] })
+  for (const digests of [[shared], [own, shared]])
+    t.deepEqual((await forgotten(node, node.peer, 'j-old', digests)).remaining, [
+      { kind: 'data', digest: shared, reason: 'other-requester' }
+    ])
+  t.deepEqual([bulk.cache.has(own), bulk.cache.has(shared)], [false, true])
 })

@@ -88,9 +88,9 @@ export class Deleter {
     const isKnown = (await this.#recorder.find(asked)) !== undefined
     if (!isKnown && (await claims.requestersOf(asked.job)).length > 0)
       throw new TransferError(TransferErrorCode.refused, `${asked.job} is not a job of this peer`)
-    const data = await this.#ownAmong(named, asked, isKnown)
+    const { data, others } = await this.#sort(named, asked, isKnown)
     // Its Award was refused or never arrived.
-    if (!isKnown && data.length === 0) return []
+    if (!isKnown && data.length === 0) return others
     const reason = whyNotErasable(interpreter.state.provider.table, asked)
     if (reason !== undefined) throw notYet(reason)
     if (kept.isKeeping(asked.job)) throw notYet('its result is still being unpacked')
@@ -101,7 +101,11 @@ export class Deleter {
       interpreter.written()
     ])
     await deleteFiles(parts, asked, claim)
-    const remaining = [...(await deleteData(parts, asked, claim)), ...(await deleteEnvironments(parts, asked, claim))]
+    const remaining = [
+      ...others,
+      ...(await deleteData(parts, asked, claim)),
+      ...(await deleteEnvironments(parts, asked, claim))
+    ]
     if (claim.isErased !== true) await deleteText(parts, asked)
     if (unerasedLeases(interpreter.state.provider.table, asked).length > 0) throw notYet('another attempt has begun')
     await claims.add(asked, { isErased: true })
@@ -115,18 +119,26 @@ export class Deleter {
   }
 
   /**
-   * The named manifests that the requester has brought. Content from before claims were recorded has no claimant, so a
-   * requester of a known job may name that too.
+   * Sorts the named manifests into the requester's and those that stay for others. Content from before claims were recorded
+   * has no claimant and may have outlived all records of its job, so knowing its digest is enough to have it deleted.
    */
-  async #ownAmong(named: readonly Digest[], { requester }: RequestedJob, isKnown: boolean): Promise<Digest[]> {
+  async #sort(
+    named: readonly Digest[],
+    { requester }: RequestedJob,
+    isKnown: boolean
+  ): Promise<{ data: Digest[]; others: Remaining[] }> {
     const { claims, bulk, hosting } = this.#parts
-    const own: Digest[] = []
-    if (isKnown && named.length > 0) await bulk.openCache()
-    const images = isKnown ? ((await hosting.storedImages())?.images ?? []) : []
+    const data: Digest[] = []
+    const others: Remaining[] = []
+    if (named.length === 0) return { data, others }
+    await bulk.openCache()
+    const images = (await hosting.storedImages())?.images ?? []
     for (const digest of named) {
-      const isHere = isKnown && (bulk.cache.has(digest) || images.includes(digest))
-      if (isHere || (await claims.claimantsOf(digest)).includes(requester)) own.push(digest)
+      const isHere = bulk.cache.has(digest) || images.includes(digest)
+      const claimants = await claims.claimantsOf(digest)
+      if (claimants.includes(requester) || (isHere && (isKnown || claimants.length === 0))) data.push(digest)
+      else if (isHere) others.push({ kind: 'data', digest, reason: 'other-requester' })
     }
-    return own
+    return { data, others }
   }
 }
