@@ -25,6 +25,8 @@ export interface JobOrigin {
   setting?: string | undefined
   /** Its workload replaces it if it is stopped. */
   isReplica?: boolean
+  /** The study of which it is a trial. */
+  study?: string
   /** The `DataLibrary.version` with which its datasets were found. */
   checkedWith?: string
 }

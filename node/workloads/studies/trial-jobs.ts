@@ -80,8 +80,9 @@ export class TrialJobs {
     const env = { ...(await folder.env()), SWARM_TRIAL: this.#trialVariable(trial) }
     const output = join(setup.output, 'trials', String(trial.number).padStart(3, '0'))
     const source = { archive: folder.archive }
+    const origin = { ...setup.job.origin, study: setup.name }
     // A study has many jobs, whose ends are no news.
-    const { job } = await node.submit({ ...setup.job, name, env, output, source, waitMs: WAIT_MS, notify: [] })
+    const { job } = await node.submit({ ...setup.job, name, env, output, source, origin, waitMs: WAIT_MS, notify: [] })
     return { job, isFound: false }
   }
 

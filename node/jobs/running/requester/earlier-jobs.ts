@@ -18,6 +18,7 @@ export interface EarlierJobsOptions {
   ended: (job: JobId, signal?: AbortSignal) => Promise<JobView>
   /** Called with the name of a job that is waited for. */
   onWait: (name: string) => void
+  isDeletionPending?: (job: JobId) => boolean
 }
 
 /** One sentence for each thing that these data sets lack of the results that they are made of. */
@@ -84,7 +85,10 @@ export class EarlierJobs {
       const why = first === undefined ? '' : ` (${first.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)
     }
-    const { peer, kept, folder } = first
+    const { peer, folder } = first
+    // Once a result is downloaded, a requested deletion can remove the provider's copy at any moment.
+    const isDownloaded = folder !== '' && first.reason === ''
+    const kept = isDownloaded && this.#options.isDeletionPending?.(job) === true ? undefined : first.kept
     return {
       from: job,
       ...(folder === '' ? {} : { path: others.length === 0 ? folder : view.output }),
