@@ -87,7 +87,7 @@ test('the store is that of one moment, although it changes during the backup', a
   await using copy = createDatabase(join(fresh, 'store'))
   t.true(round > 3)
   t.deepEqual(
-    (await copy.values().all()).map(([first]) => first),
+    (await copy.values({ gt: '!jobs!' }).all()).map(([first]) => first),
     keys.map(() => 1)
   )
 })
@@ -103,7 +103,7 @@ test('paths into the data directory follow it, and missing dataset files are rep
   await backUp(old, file)
   const { warnings, workloads } = await restore(file, fresh)
   t.deepEqual(workloads, [{ kind: 'service', name: 'chat' }])
-  t.regex(warnings.join(), /dataset p .*gone$/)
+  t.regex(warnings.join(), /dataset p .*gone, or make that a symbolic link/)
   t.deepEqual(JSON.parse(readFileSync(join(fresh, 'services/chat/service.json'), 'utf8')), service(fresh))
   await using db = createDatabase(join(fresh, 'store'))
   t.deepEqual(await db.get<string, object>(`!data!file ${fresh}/a`, { valueEncoding: 'json' }), {

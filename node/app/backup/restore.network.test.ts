@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { confirmRecoveries } from '../../core/disk/recoveries.ts'
@@ -36,13 +36,15 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
     const { job } = await node.submit(await network.submission(undefined, more))
     return await node.wait(job)
   }
-  t.like(await run(old), { outcome: { cause: 'succeeded' } })
+  writeFileSync(data, 'name,diagnosis\nanna,flu\n')
+  t.like(await run(old, { data: [{ name: 'p', path: data }] }), { outcome: { cause: 'succeeded' } })
   const before = await serve(t, old)
-  writeFileSync(data, 'patients')
   await callOperation(before.socket, 'POST /v1/data', { body: { name: 'patients', path: data, only: 'mine' } })
   old.people.ban(createIdentity().peer)
   const known = await before.get('people', 'data')
-  await backUp(join(network.dir, 'old'), file)
+  const { holders } = await old.audit.where('patients')
+  t.is(holders.length, 2)
+  const { createdAt } = await backUp(join(network.dir, 'old'), file)
   await network.crash('old')
 
   await restore(file, fresh)
@@ -51,6 +53,7 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
   t.is(node.peer, old.peer)
   t.deepEqual(await get('people', 'data'), known)
   t.is((await answer(client.jobs.$get({ query: {} }))).jobs.length, 1)
+  t.like(await node.audit.where('patients'), { holders, gaps: [{ fromAt: createdAt }] })
   t.false(node.provider.view().settings.offering)
   t.regex((await node.status()).warnings.join(), /restored from a backup/)
   const refused = await run(node, { needs: { ...needs, nodes: 1 }, waitMs: 0, times: { bidsMs: 200 } })
@@ -59,6 +62,9 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
   confirmRecoveries(fresh)
   await answer(client.provider.$patch({ json: {} }))
   t.like(await run(node), { outcome: { cause: 'succeeded' } })
+  const path = join(network.dir, 'moved.csv')
+  renameSync(data, path)
+  t.regex((await node.datasetRules.check({ data: [{ name: 'moved', path }] })).restrictedBy.join(), /patients/)
 })
 
 test('friends, network, receipts and workloads are restored, and workloads wait for the confirmation', async (t) => {

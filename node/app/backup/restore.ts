@@ -19,6 +19,7 @@ import { readEntries, type TarEntry } from '../../files/archive/read-tar.ts'
 import { EntryWriter } from '../../files/archive/write-entries.ts'
 import { decompressZstd } from '../../files/archive/zstd.ts'
 import { DataLibrary } from '../../files/data/library.ts'
+import { noteGap } from '../../jobs/audit/trail.ts'
 import { checkEncrypted, decrypt } from './encryption.ts'
 import {
   BackupError,
@@ -92,12 +93,17 @@ async function fill(dir: string, options: RestoreOptions): Promise<RestoreReport
   recoverAll(dir)
   const { peer, host, createdAt, version } = manifest
   await replaceFile(restoredNote(dir), `${JSON.stringify({ host, createdAt })}\n`)
+  await noteGap(section(db, SectionName.audit), { fromAt: createdAt, untilAt: Date.now() })
 
   const isMissing = (path: string): boolean => !path.startsWith(`${dataDir}/`) && !existsSync(path)
   const library = new DataLibrary(section(db, SectionName.data))
   await library.open()
-  for (const { name, path } of library.names())
-    if (isMissing(path)) warnings.push(`the files of dataset ${name} are not on this machine: copy them to ${path}`)
+  for (const { name, path, only } of library.names()) {
+    if (!isMissing(path)) continue
+    const what = only === undefined ? 'the audit trail' : `its rule (only ${only})`
+    const next = `copy them to ${path}, or make that a symbolic link to them; otherwise ${what} can miss them`
+    warnings.push(`the files of dataset ${name} are not on this machine: ${next}`)
+  }
   const workloads: RestoreReport['workloads'] = []
   for (const path of paths) {
     const [, name, stored = ''] = WORKLOAD_FILE.exec(path) ?? []

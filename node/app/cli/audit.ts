@@ -44,7 +44,7 @@ export async function whereData(invocation: Invocation<{ csv?: true }>): Promise
   output.out.line(csvLine(['dataset', ...Object.keys(CSV_COLUMNS)]))
   for (const holder of trail.holders)
     output.out.line(csvLine([name, ...Object.values(CSV_COLUMNS).map((cell) => cell(holder))]))
-  output.err.line(coverageText(trail.sinceAt))
+  output.err.line(coverageText(trail))
 }
 
 /** Exits with 0 only if every provider has confirmed. */
@@ -81,7 +81,7 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
       { head: 'DELETION', wraps: true, cell: (holder) => plain(deletionText(holder)) }
     ])
   if (trail.holders.some(isFinal)) err.line(NOT_PROOF)
-  err.line(err.colors.dim(coverageText(trail.sinceAt)))
+  err.line(err.colors.dim(coverageText(trail)))
 }
 
 function isoTime(at: number | undefined): string {

@@ -3,13 +3,17 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
 import { DeletionRequests, type DeletionRequestsOptions } from './deletion-requests.ts'
-import { fromHistory, type TrailEntry } from './entry.ts'
+import { fromHistory, type TrailEntry, withDatasets } from './entry.ts'
 import type { Holder, HolderView } from './holder.ts'
+import { NamedLater } from './named-later.ts'
+import type { TrailGap } from './trail.ts'
 
 export interface DatasetTrail {
   name: string
   /** The trail is complete for jobs since this time. */
   sinceAt: number
+  /** Absent unless the node was restored from a backup. */
+  gaps?: TrailGap[] | undefined
   holders: HolderView[]
 }
 
@@ -22,7 +26,7 @@ export interface AuditOptions extends DeletionRequestsOptions {
 export class Audit {
   readonly #options: AuditOptions
   readonly #requests: DeletionRequests
-  #hasImported = false
+  #importedWith = ''
 
   constructor(options: AuditOptions) {
     this.#options = options
@@ -35,7 +39,8 @@ export class Audit {
 
   /** The named datasets, and all names under which a job has had data. */
   async names(): Promise<string[]> {
-    const { trail, library } = this.#options
+    const { trail, library, stateOf } = this.#options
+    await trail.catchUp(stateOf())
     await this.#importHistory()
     await trail.settled()
     return [...new Set([...library.names().map(({ name }) => name), ...(await trail.names())])].sort()
@@ -45,13 +50,18 @@ export class Audit {
   async where(name: string): Promise<DatasetTrail> {
     const holders: HolderView[] = []
     for (const entry of await this.#entriesOf(name)) holders.push(...(await this.#views(entry, name)))
-    return { name, sinceAt: this.#options.trail.sinceAt, holders: holders.sort((a, b) => a.fromAt - b.fromAt) }
+    holders.sort((a, b) => a.fromAt - b.fromAt)
+    const gaps = await this.#options.trail.gaps()
+    return { name, sinceAt: this.#options.trail.sinceAt, ...(gaps.length === 0 ? {} : { gaps }), holders }
   }
 
   /** Resolves once the request is on disk; answers come later. @throws DataError unknown */
   async forget(name: string): Promise<void> {
     for (const { job } of await this.#entriesOf(name))
-      await this.#options.trail.update(job, (entry) => entry && { ...entry, isDeletionRequested: true })
+      await this.#options.trail.update(
+        job,
+        (entry) => entry && { ...entry, isDeletionRequested: true, awaitedStudy: undefined }
+      )
     this.#requests.askNow()
   }
 
@@ -75,15 +85,23 @@ export class Audit {
     )
   }
 
-  /** Once per process, because an older version may have used the store in between. */
+  /** Once per process, because an older version may have used the store in between, and after names have changed. */
   async #importHistory(): Promise<void> {
-    if (this.#hasImported) return
-    const { history, trail } = this.#options
+    const { history, trail, library, files, stateOf } = this.#options
+    const named = library.names()
+    if (this.#importedWith === JSON.stringify(named)) return
+    const later = new NamedLater(named)
+    for (const record of Object.keys(stateOf().requester.jobs).flatMap((job) => files.get(job) ?? [])) later.add(record)
     for await (const slice of history.newestFirst()) {
+      for (const { record } of slice) if (record !== undefined) later.add(record)
       const entries = slice.map(fromHistory).filter(({ datasets }) => datasets.length > 0)
       await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (known) => known ?? entry)))
     }
-    this.#hasImported = true
+    for (const [job, names] of later.namesByJob()) {
+      const datasets = names.map((name) => ({ name }))
+      await trail.update(job, (entry) => entry && withDatasets(entry, datasets))
+    }
+    this.#importedWith = JSON.stringify(named)
   }
 
   async #views(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {

@@ -20,6 +20,8 @@ const MAX_BACKOFF_MS = 300_000
 const REQUEST_MS = 30_000
 /** A lost lead that returns sends its receipt first, and its Result a little later. */
 const LATE_RESULT_MS = 60_000
+/** A study submits its next trial within this time. */
+const NEXT_TRIAL_MS = 5000
 const MAX_PEERS_AT_ONCE = 16
 
 export interface DeletionRequestsOptions {
@@ -73,6 +75,8 @@ export class DeletionRequests {
     const { stateOf, clock } = this.#options
     const job = stateOf().requester.jobs[entry.job]
     if (job !== undefined && job.state !== JobState.ended) return 'the job is still running'
+    const { awaitedStudy: study } = entry
+    if (study !== undefined && this.#hasTrials(study)) return `the study ${study} is still running`
     // Any member can hold a copy of the missing files.
     if (
       job !== undefined &&
@@ -90,6 +94,14 @@ export class DeletionRequests {
     if (reader !== undefined) return `${reader.job} reads its result`
     if (entry.isResultReleased === true || (folder !== '' && reason === '')) return undefined
     return `it has the only copy of the result; download it with: swarm job result ${entry.job} --output DIR`
+  }
+
+  #hasTrials(study: string): boolean {
+    const { stateOf, files, clock } = this.#options
+    return Object.values(stateOf().requester.jobs).some(
+      ({ job, endedAt = Infinity }) =>
+        files.get(job)?.origin?.study === study && clock.wallMs() < endedAt + NEXT_TRIAL_MS
+    )
   }
 
   async #outputOf(job: JobId, peer: PeerId): Promise<UnpackedOutput | undefined> {

@@ -17,6 +17,8 @@ export interface TrailEntry {
   isDeletionRequested: boolean
   /** The result that its provider stores has been downloaded, or no step needs it. */
   isResultReleased?: boolean
+  /** Its deletion waits for the other trials of this study, which reuse its environment and data. */
+  awaitedStudy?: string | undefined
 }
 
 /** Adds what the protocol's state knows of a job. Idempotent. @param at the time for new holders */
@@ -43,14 +45,22 @@ export function withJob(
       attempts: [...new Set([...(known?.attempts ?? []), attempt])]
     })
   }
-  return {
-    ...{ job: job.job, name: job.spec.name, ...contentOf(record) },
+  const content = contentOf(record)
+  const entry: TrailEntry = {
+    ...{ job: job.job, name: job.spec.name, ...content },
     isFromHistory: job.plan.some(({ relation }) => relation === undefined),
     isDeletionRequested: job.spec.needs.forget === true,
-    ...before,
+    ...(before ?? { awaitedStudy: record?.origin?.study }),
     endedAt: job.endedAt,
     holders: [...holders.values()]
   }
+  return withDatasets(entry, content.datasets)
+}
+
+/** A job can get more datasets after its Award, for example by `swarm job copy` or a batch. */
+export function withDatasets(entry: TrailEntry, more: TrailEntry['datasets']): TrailEntry {
+  const added = more.filter(({ name }) => !entry.datasets.some((known) => known.name === name))
+  return { ...entry, datasets: [...entry.datasets, ...added] }
 }
 
 /** The history knows only the members of a job's last attempt. */

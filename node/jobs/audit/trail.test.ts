@@ -44,7 +44,7 @@ test('an older job comes from the history, outlives it, and its 0.3.0 provider i
   const store = await storeOf(t)
   const history = new History(store.history)
   const view = { job, submittedAt: 1, startedAt: 2, members: [{ peer: 'anna' }] }
-  const record = { unpacked: [], data: [{ name: 'old', manifest: { sha256: 'ab' } }] }
+  const record = { unpacked: [], data: [{ name: 'old', root: '/old', manifest: { sha256: 'ab' } }] }
   await history.put([{ view, record, diskBytes: 0 } as unknown as HistoryEntry])
   const asked = Promise.withResolvers<void>()
   const audit = new Audit({

@@ -1,7 +1,8 @@
 /**
  * The audit trail: every provider that got an Award from this node. Nothing is ever removed from it.
  *
- * Keys: `job/JOB` → entry; `data/NAME/JOB`, `name/NAME` and `open/JOB` are indexes; `since` → when the trail began.
+ * Keys: `job/JOB` → entry; `data/NAME/JOB`, `name/NAME` and `open/JOB` are indexes; `since` → when the trail began;
+ * `gap/FROM/UNTIL` for each restore from a backup.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
@@ -14,6 +15,16 @@ import type { JournalPort } from '../../network/interpreter/interpreter.ts'
 import { type TrailEntry, withJob } from './entry.ts'
 
 const MARK = Buffer.from('1')
+
+/** The time between a backup and its restore, of which the trail has nothing. */
+export interface TrailGap {
+  fromAt: number
+  untilAt: number
+}
+
+export async function noteGap(section: Section, { fromAt, untilAt }: TrailGap): Promise<void> {
+  await section.put(`gap/${fromAt}/${untilAt}`, MARK, SYNCED)
+}
 
 export class Trail {
   /** The jobs with a requested deletion that is not confirmed yet. */
@@ -32,11 +43,15 @@ export class Trail {
   }
 
   /** Catches up with the journal, which a crash can leave ahead of the trail. */
-  async open({ requester }: PeerState): Promise<void> {
+  async open(state: PeerState): Promise<void> {
     const since = await this.#section.get('since')
     this.sinceAt = since === undefined ? this.#clock.wallMs() : Number(Buffer.from(since).toString())
     if (since === undefined) await this.#section.put('since', Buffer.from(String(this.sinceAt)))
     for (const entry of await this.#entries('open/')) this.pending.set(entry.job, entry)
+    await this.catchUp(state)
+  }
+
+  async catchUp({ requester }: PeerState): Promise<void> {
     await Promise.all(Object.values(requester.jobs).map(async (job) => await this.#observe(job, job.submittedAt)))
   }
 
@@ -70,6 +85,11 @@ export class Trail {
   async get(job: JobId): Promise<TrailEntry | undefined> {
     const bytes = await this.#section.get(`job/${job}`)
     return bytes && (JSON.parse(Buffer.from(bytes).toString()) as TrailEntry)
+  }
+
+  async gaps(): Promise<TrailGap[]> {
+    const pairs = (await this.#keys('gap/')).map((key) => key.split('/').map(Number))
+    return pairs.map(([fromAt = 0, untilAt = 0]) => ({ fromAt, untilAt }))
   }
 
   async names(): Promise<string[]> {

@@ -72,7 +72,7 @@ function Holders({ name }: { name: string }): JSX.Element {
           Download with signed receipts and statements
         </a>
       </p>
-      <p class="muted">{coverageText(data.sinceAt)}</p>
+      <p class="muted">{coverageText(data)}</p>
     </Card>
   )
 }

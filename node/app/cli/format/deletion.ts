@@ -1,11 +1,16 @@
 /** The wording of the audit trail, for the CLI and the dashboard. */
 import type { DeletionState, HolderView } from '../../../jobs/audit/holder.ts'
+import type { TrailGap } from '../../../jobs/audit/trail.ts'
 import { dateTime } from './units.ts'
 
 export const NOT_PROOF = "A confirmed deletion is the provider's signed statement, not proof."
 
-export function coverageText(sinceAt: number): string {
-  return `The trail began ${dateTime(sinceAt)}. Earlier jobs are listed only if they are in the history and used --data with this name, without spares or earlier attempts.`
+export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: TrailGap[] | undefined }): string {
+  const lost = gaps.map(
+    ({ fromAt, untilAt }) =>
+      ` This node was restored from a backup, so it has no records from ${dateTime(fromAt)} to ${dateTime(untilAt)}.`
+  )
+  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they used --data with this name or path.${lost.join('')}`
 }
 
 /** It can contain a provider's text. */

@@ -29,6 +29,7 @@ export const JobHoldersSchema = z.object({ holders: z.array(HolderSchema) })
 export const DatasetTrailSchema = z.object({
   name: z.string(),
   sinceAt: Count,
+  gaps: z.array(z.object(all(Count, 'fromAt', 'untilAt'))).optional(),
   holders: z.array(HolderSchema.extend({ receipts: z.array(ReceiptSchema) }))
 })
 export type DatasetTrailJson = z.output<typeof DatasetTrailSchema>
