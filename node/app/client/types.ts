@@ -2149,6 +2149,12 @@ export interface Operations {
     answer: {
       name: string
       sinceAt: number
+      gaps?:
+        | Array<{
+            fromAt: number
+            untilAt: number
+          }>
+        | undefined
       holders: Array<{
         peer: string
         name: string
@@ -2188,6 +2194,12 @@ export interface Operations {
     answer: {
       name: string
       sinceAt: number
+      gaps?:
+        | Array<{
+            fromAt: number
+            untilAt: number
+          }>
+        | undefined
       holders: Array<{
         peer: string
         name: string
