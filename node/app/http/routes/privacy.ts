@@ -1,6 +1,7 @@
 /** Routes below `/v1/privacy`: which providers get the jobs that do not say so themselves. */
 import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
+import type { ConfigRow } from '../../../core/config/options.ts'
 import { given } from '../../../core/given.ts'
 import { isWithin, stricterOf, ANYONE } from '../../../core/text/only.ts'
 import { ApiError } from '../errors.ts'
@@ -11,9 +12,7 @@ import { accept } from '../validate.ts'
 
 export function privacyRoutes({ node, settings }: ApiContext) {
   // A copy, because a change overwrites the row.
-  const atStart = structuredClone(
-    settings.find(({ key, source }) => key === 'only' && (source === 'flag' || source === 'environment'))
-  )
+  let atStart: ConfigRow | undefined
   return new Hono()
     .get('/', (c) => c.json({ only: node.people.only }))
     .post('/check', accept('json', PrivacyCheckSchema), async (c) => {
@@ -32,6 +31,9 @@ export function privacyRoutes({ node, settings }: ApiContext) {
     .put('/', accept('json', PrivacyChangeSchema), async (c) => {
       const { only } = c.req.valid('json')
       node.people.checkRule(only)
+      atStart ??= structuredClone(
+        settings.find(({ key, source }) => key === 'only' && (source === 'flag' || source === 'environment'))
+      )
       if (atStart !== undefined && stricterOf(only, atStart.value) === undefined) {
         const name = atStart.source === 'flag' ? atStart.flag : atStart.variable
         const problem = `the node was started with ${name}=${atStart.value}, which would conflict with ${only} at its next start`
