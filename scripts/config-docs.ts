@@ -31,6 +31,8 @@ const INTRODUCTION = [
   '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../.env.example));',
   '3. `config.json` in the data directory, which `swarm provider set` writes.',
   '',
+  'The exception is [`only`](privacy.md): a flag or variable can narrow its saved value, but cannot widen it.',
+  '',
   '`swarm config` prints every setting with its value and source. An unknown environment variable that starts with `SWARM_` is',
   'an error, and Swarm suggests the closest name. Durations are written like `90s`, `10m` or `7d`. Lists are comma-separated.'
 ]

@@ -92,6 +92,7 @@ export class DatasetGuard implements DatasetRules {
     }
     const set = parts.library.names().find((one) => one.name === name)
     if (set?.only !== undefined) await lineage.recognizer.remember(set)
+    if (set !== undefined) await lineage.trackEarlier(set)
     return wider
   }
 

@@ -122,3 +122,12 @@ test('a late rule binds a running job, also after a restart', async (t) => {
   await network.crash('requester')
   t.deepEqual((await network.start('requester', 'requester')).job(job).noLongerAllowed, ['stranger'])
 })
+
+test('a rule holds for the downloaded result of a job that ended before the dataset was named', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at } = clinic
+  await node.wait(await submit(clinic, { ...reading(at('lab/p')), output: at('derived') }))
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  t.regex(await rulesOf(clinic, reading(at('derived'))), RULE)
+})

@@ -7,9 +7,11 @@ import { given } from '../../../core/given.ts'
 import { isPlace } from '../../../files/data/address.ts'
 import type { DatasetUse, JobOrigin } from '../../../files/data/dataset-use.ts'
 import { realPathOf, skipUnreachable } from '../../../files/data/disk-files.ts'
+import type { NamedData } from '../../../files/data/library.ts'
 import { Recognizer } from '../../../files/data/recognizer.ts'
 import { ResultPlaces } from '../../../files/data/result-places.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { NamedLater } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 
@@ -63,6 +65,19 @@ export class Lineage {
     // A job without datasets matters if it replaces the result of one that had some.
     if (names.length > 0 || (await this.#places.get([place])).size > 0) await this.#places.add(place, { jobs: [job] })
     if (names.length > 0) await this.trackImage(image)
+  }
+
+  /** Stores where the results of the jobs lie that had a dataset before it was named. */
+  async trackEarlier(set: NamedData): Promise<void> {
+    const { files, history } = this.#parts
+    const later = new NamedLater([set])
+    for (const record of files.jobs().flatMap((job) => files.get(job) ?? [])) later.add(record)
+    for await (const slice of history.newestFirst())
+      for (const { record } of slice) if (record !== undefined) later.add(record)
+    for (const job of later.namesByJob().keys()) {
+      const record = await this.#recordOf(job)
+      if (record !== undefined) await this.#places.add(await realPathOf(record.output), { jobs: [job] })
+    }
   }
 
   /** A workload keeps the image that it has built, whatever becomes of the build context. */
