@@ -36,6 +36,7 @@ import { writeEntries } from '../../files/archive/write-tar.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
 import { ownBlobOf, selectFiles, unlessGone } from './contents.ts'
 import { encrypt } from './encryption.ts'
+import { realPathOf } from '../../files/data/disk-files.ts'
 import { BackupError, FORMAT_VERSION, type Manifest, MANIFEST_PATH, type OnProgress, STORE_PREFIX } from './format.ts'
 import { unsavedSettings } from './settings.ts'
 import { type BackupSource, dumpParts } from './source.ts'
@@ -94,6 +95,7 @@ export async function writeBackup(options: BackupOptions): Promise<BackupReport>
     host: hostname(),
     createdAt: Date.now(),
     dataDir,
+    realDataDir: await realPathOf(dataDir),
     settings: unsavedSettings(source.settings, warnings)
   }
   const part = `${file}.${process.pid}.part`

@@ -23,6 +23,8 @@ const ManifestSchema = z.object({
   host: z.string(),
   createdAt: z.number(),
   dataDir: z.string(),
+  /** The same without symbolic links. */
+  realDataDir: z.string().optional(),
   /** From flags and variables, so config.json lacks them. Null stands for the default. */
   settings: z.record(z.string(), z.string().nullable())
 })

@@ -17,10 +17,13 @@ export function isStateFile(path: string): boolean {
 export interface Move {
   from: string
   to: string
+  /** The same without symbolic links, which is how the places of results are stored. */
+  real?: Move
 }
 
 /** Keys of the store have a path after a space. */
 export function relocateKey(key: string, move: Move): string {
+  if (move.real !== undefined && key.includes('!result /')) return relocateKey(key, move.real)
   const at = key.indexOf(` ${move.from}/`) + 1
   return at === 0 ? key : key.slice(0, at) + relocatePath(key.slice(at), move)
 }

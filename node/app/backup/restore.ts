@@ -18,6 +18,7 @@ import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import { readEntries, type TarEntry } from '../../files/archive/read-tar.ts'
 import { EntryWriter } from '../../files/archive/write-entries.ts'
 import { decompressZstd } from '../../files/archive/zstd.ts'
+import { realPathOf } from '../../files/data/disk-files.ts'
 import { DataLibrary } from '../../files/data/library.ts'
 import { noteGap } from '../../jobs/audit/trail.ts'
 import { checkEncrypted, decrypt } from './encryption.ts'
@@ -132,7 +133,11 @@ async function unpack(
       if (entry.path !== MANIFEST_PATH) throw foreignFile(file)
       manifest = readManifest(await text(entry.content()), file)
     } else if (entry.path.startsWith(STORE_PREFIX)) {
-      await loadPart(db, await text(entry.content()), { from: manifest.dataDir, to: dataDir })
+      await loadPart(db, await text(entry.content()), {
+        from: manifest.dataDir,
+        to: dataDir,
+        real: { from: manifest.realDataDir ?? manifest.dataDir, to: await realPathOf(dataDir) }
+      })
     } else {
       scan.add(entry)
       await writer.add({ ...entry, mode: (entry.mode & 0o755) | 0o400 })
