@@ -4,6 +4,8 @@ import { engine, polite } from './serving/_engines.ts'
 import { setUp as setUpServices, until } from './serving/_set-up.ts'
 import { isOver, setUp as setUpStudies, until as untilStudy } from './studies/_studies.ts'
 import type { ProgramJob } from './base/program-job.ts'
+import { identityOf } from './base/reruns/identity.ts'
+import { checkTrainingPrivacy } from './serving/training-privacy.ts'
 
 const PRIVATE = { only: 'mine', needs: { forget: true } }
 const asPrivate = (job: ProgramJob): ProgramJob => ({ ...job, only: 'mine', needs: { ...job.needs, forget: true } })
@@ -58,4 +60,23 @@ test('no line of a batch reaches a replica that the rule of its file excludes', 
   t.like(done.request_counts, { completed: 0, failed: 2 })
   const [first] = await resultsIn(client, done.error_file_id)
   t.like(first?.response, { status_code: 403, body: { error: { message: 'only mine' } } })
+})
+
+test('another --only repeats no finished work', (t) => {
+  const { job } = setUpStudies(t).submission()
+  const parts = { contents: { requirements: '', data: [] }, env: {}, code: '' }
+  t.is(identityOf({ ...parts, job: { ...job, only: 'friends' } }), identityOf({ ...parts, job }))
+})
+
+test('an update can neither drop the rule for training, nor tighten it past an unfinished job', (t) => {
+  const { job } = setUpStudies(t).submission()
+  const open = { name: 'chat', job, tuning: { job } }
+  const strict = { ...open, job: asPrivate(job) }
+  const queued = { job: 'j-1', name: 'tune-chat', phase: 'waiting' } as const
+  t.throws(() => checkTrainingPrivacy(strict, open, [queued]), { message: /swarm job stop j-1/ })
+  t.notThrows(() => checkTrainingPrivacy(strict, open, [{ ...queued, phase: 'ended' }]))
+  t.notThrows(() => checkTrainingPrivacy(open, open, [queued]))
+  t.throws(() => checkTrainingPrivacy(open, { ...open, tuning: { job: asPrivate(job) } }, []), {
+    message: /--only mine/
+  })
 })

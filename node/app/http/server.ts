@@ -51,7 +51,11 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const shared = { node, dataDir, maxArchiveBytes: () => node.provider.view().settings.maxArchiveBytes }
   const studies = new Studies({ ...shared, python })
   const maps = new Maps(shared)
-  const steps = new Steps({ ...shared, maps, releaseResult: async (job) => await node.audit.releaseResult(job) })
+  const steps = new Steps({
+    ...shared,
+    maps,
+    releaseResult: async (...args) => await node.audit.releaseResult(...args)
+  })
   const services = new Services({ ...shared, webOrigins })
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))

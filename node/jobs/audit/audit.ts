@@ -72,9 +72,9 @@ export class Audit {
     return entry === undefined ? [] : await this.#views(entry)
   }
 
-  /** Nothing needs the result that the job's provider stores, so it no longer defers a deletion. */
-  async releaseResult(job: JobId): Promise<void> {
-    await this.#options.trail.releaseResult(job)
+  /** A result that the job's provider stores defers a deletion unless it is released. */
+  async releaseResult(job: JobId, isReleased: boolean = true): Promise<void> {
+    await this.#options.trail.releaseResult(job, isReleased)
   }
 
   async #entriesOf(name: string): Promise<TrailEntry[]> {

@@ -112,8 +112,8 @@ export class Trail {
     await write.finally(() => this.#writes.delete(write))
   }
 
-  async releaseResult(job: JobId): Promise<void> {
-    await this.update(job, (entry) => entry && { ...entry, isResultReleased: true })
+  async releaseResult(job: JobId, isResultReleased: boolean): Promise<void> {
+    await this.update(job, (entry) => entry && { ...entry, isResultReleased })
   }
 
   async #observe(job: Job, at: number): Promise<void> {

@@ -24,6 +24,16 @@ export function ruleOf({ only, origin }: ProgramJob): string {
   return only ?? (origin?.setting || ANYONE)
 }
 
+/** A training job gets its service's model and variables, so by default it is as private as the service. */
+export function asPrivateAs(service: ProgramJob, training: ProgramJob): ProgramJob {
+  return {
+    ...training,
+    only: training.only ?? service.only,
+    needs: { ...training.needs, ...(service.needs.forget === true ? { forget: true } : {}) },
+    origin: { setting: service.origin?.setting }
+  }
+}
+
 /** Whether jobs that were submitted as `before` may break a promise of `now`. */
 export function mayBeStricter(now: ProgramJob, before: ProgramJob): boolean {
   return !isWithin(ruleOf(before), ruleOf(now)) || (now.needs.forget === true && before.needs.forget !== true)

@@ -6,6 +6,8 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Adapters, TunedServices } from './adapters.ts'
+import { asPrivateAs } from '../base/privacy.ts'
+import { trainingName } from '../serving/training-privacy.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
 import type { ClientFiles } from '../client-files/client-files.ts'
@@ -42,14 +44,12 @@ export async function submitTraining(
   await copyFile(plan.program ?? join(PROGRAM_FOLDER, 'finetune.py'), join(dir, 'finetune.py'))
   const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
   const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
+  const job = asPrivateAs(service.setup.job, plan.job)
   const submitted = await node.submit({
-    ...plan.job,
-    // It gets the service's model and variables, so it is as private as the service.
-    only: plan.job.only ?? service.setup.job.only,
-    needs: { ...plan.job.needs, ...(service.setup.job.needs.forget === true ? { forget: true } : {}) },
-    origin: { results: [folder.adapter('')], setting: service.setup.job.origin?.setting },
+    ...job,
+    origin: { ...job.origin, results: [folder.adapter('')] },
     requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
-    name: `tune-${name}`.slice(0, 32),
+    name: trainingName(name),
     env: {
       // Such as a token for the Hugging Face Hub.
       ...(await service.variables()),

@@ -24,8 +24,8 @@ import { viewOf } from './view.ts'
 
 export interface StepRunOptions {
   node: Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob'> & IdentityNode
-  /** Called for an intermediate result that no step needs any more. */
-  releaseResult?: ((job: JobId) => Promise<void>) | undefined
+  /** Reports whether all steps are done with an intermediate result. A re-run can need it again. */
+  releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined
   maps: StepMaps
   folders: StepFolders
   folder: WorkloadFolder<StepsSetup>
@@ -151,9 +151,9 @@ export class StepRun implements Run<StepsView> {
       // With `result: provider`, the user wants it to stay there.
       if (jobId === undefined || isOnlyAtProvider !== true || job.result !== undefined) continue
       const readers = steps.filter((other) => readBy(other).includes(name))
-      // After a failed write, the deletion stays deferred until the result expires.
-      if (readers.length > 0 && readers.every(({ phase }) => phase === StepPhase.done))
-        await this.#options.releaseResult?.(jobId).catch(() => {})
+      const isReleased = readers.length > 0 && readers.every(({ phase }) => phase === StepPhase.done)
+      // A failed write must not stop the pipeline.
+      await this.#options.releaseResult?.(jobId, isReleased).catch(() => {})
     }
   }
 

@@ -4,6 +4,7 @@ import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
@@ -122,7 +123,10 @@ export class Services extends Workloads<Service, ServiceSetup> {
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
     const asked = { ...plan, job: withOrigin(this.#options.node, await this.#withCommits(plan.job), dir) }
-    if (known !== undefined) checkPrivacyKept('service', name, asked.job, [known.setup.job])
+    if (known !== undefined) {
+      checkPrivacyKept('service', name, asked.job, [known.setup.job])
+      checkTrainingPrivacy(asked, known.setup, this.#options.node.jobs())
+    }
     // A wrong name must not show only at the first fine-tuning job.
     if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)

@@ -20,8 +20,8 @@ export interface Contents {
   data: Array<[name: string, content: string]>
 }
 
-/** They say when a job runs and who is notified, and change no result. */
-const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'times']
+/** They say when and where a job runs and who is notified, and change no result. */
+const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times']
 /** They count by their `Contents`, or by the digests of code and inputs. */
 const PATH_FIELDS = ['requirements', 'data', 'origin']
 
