@@ -10,6 +10,8 @@ export interface ResultPlace {
   writer?: JobId
   /** The jobs that have it as their `output`, oldest first. Only their own folders in it derive from them. */
   jobs?: JobId[]
+  /** The datasets of all those jobs. They count for the whole place once the history has dropped one of the jobs. */
+  namesOfJobs?: string[]
 }
 
 /** Keys of its section in the store: `result PLACE`, with a real path or the digest of a built image. */
@@ -32,13 +34,14 @@ export class ResultPlaces {
   }
 
   /** Adds to what is known of a place. */
-  async add(place: string, { names = [], jobs = [], ...rest }: ResultPlace): Promise<void> {
+  async add(place: string, { names = [], jobs = [], namesOfJobs = [], ...rest }: ResultPlace): Promise<void> {
     await this.#turns.run(async () => {
       const before = (await this.get([place])).get(place)
       const value: ResultPlace = {
         ...before,
         ...rest,
         names: [...new Set([...(before?.names ?? []), ...names])],
+        namesOfJobs: [...new Set([...(before?.namesOfJobs ?? []), ...namesOfJobs])],
         jobs: [...new Set([...(before?.jobs ?? []), ...jobs])]
       }
       // Most maps have no named dataset, and their workers should not wait for the disk.

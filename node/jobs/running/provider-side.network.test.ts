@@ -81,6 +81,12 @@ test('a machine that could offer nothing at the start is examined again when it 
   t.like(seen, [['provider:offered', undefined], ['provider:withdrawn']])
 })
 
+const WITHOUT_RULES = {
+  library: { version: '' },
+  lineage: { datasetsOf: async () => [], track: async () => {} },
+  rulesOf: () => []
+}
+
 test('a working directory is packed up to the configured size', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-submit-'))
   t.teardown(async () => await rm(dir, { recursive: true }))
@@ -104,6 +110,7 @@ test('a data set inside the working directory is not packed with it', async (t) 
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
   const set = { name: 'corpus', root: join(work, 'corpus'), manifest: { sha256: '', sizeBytes: 1 }, sizeBytes: 24 }
   const options = {
+    ...WITHOUT_RULES,
     blobs: { dir: into, adopt: async () => {} },
     files: { create: async () => {} },
     clock: systemClock,
@@ -122,6 +129,7 @@ test('earlier results inside the working directory are not packed with it', asyn
   for (const name of ['train.py', 'out/model.bin']) await writeFile(join(work, name), name)
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
   const options = {
+    ...WITHOUT_RULES,
     blobs: { dir: into, adopt: async () => {} },
     files: { create: async () => {} },
     clock: systemClock,
@@ -140,6 +148,7 @@ test('the program has the note of its job in a variable, unless its user gives t
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
   const kept: Array<Record<string, string>> = []
   const options = {
+    ...WITHOUT_RULES,
     blobs: { dir: await mkdtemp(join(dir, 'blobs-')), adopt: async () => {} },
     files: { create: async (_: unknown, env: Record<string, string>) => void kept.push(env) },
     clock: systemClock,

@@ -63,7 +63,8 @@ export class Lineage {
     for (const path of origin?.results ?? []) await this.#places.add(await realPathOf(path), { names, writer: job })
     const place = await realPathOf(output)
     // A job without datasets matters if it replaces the result of one that had some.
-    if (names.length > 0 || (await this.#places.get([place])).size > 0) await this.#places.add(place, { jobs: [job] })
+    if (names.length > 0 || (await this.#places.get([place])).size > 0)
+      await this.#places.add(place, { jobs: [job], namesOfJobs: names })
     if (names.length > 0) await this.trackImage(image)
   }
 
@@ -76,7 +77,8 @@ export class Lineage {
       for (const { record } of slice) if (record !== undefined) later.add(record)
     for (const job of later.namesByJob().keys()) {
       const record = await this.#recordOf(job)
-      if (record !== undefined) await this.#places.add(await realPathOf(record.output), { jobs: [job] })
+      if (record !== undefined)
+        await this.#places.add(await realPathOf(record.output), { jobs: [job], namesOfJobs: [set.name] })
     }
   }
 
@@ -101,10 +103,18 @@ export class Lineage {
       const paths = await pathsOf(carried)
       const { found, places } = await this.recognizer.recognize({ paths, archive, dirs: origin.dirs })
       if (image !== undefined) places.set(digestIn(image.name), image.root)
-      for (const [place, { names = [], writer, jobs = [] }] of await this.#places.get([...places.keys()])) {
-        for (const name of names) known.set(name, places.get(place))
+      for (const [place, { names = [], writer, jobs = [], namesOfJobs = [] }] of await this.#places.get([
+        ...places.keys()
+      ])) {
+        const records = await Promise.all(jobs.map(async (job) => await this.#recordOf(job)))
+        for (const name of records.includes(undefined) ? [...names, ...namesOfJobs] : names)
+          known.set(name, places.get(place))
         if (writer !== undefined) earlier.add(writer)
-        for (const job of await this.#writersOf(places, jobs)) earlier.add(job)
+        for (const job of await this.#writersOf(
+          places,
+          records.filter((record) => record !== undefined)
+        ))
+          earlier.add(job)
       }
       for (const [name, file] of found) known.set(name, file)
     }
@@ -114,10 +124,9 @@ export class Lineage {
   }
 
   /** Those of the jobs whose downloaded results are among `places`. A folder belongs to the last job that wrote it. */
-  async #writersOf(places: ReadonlyMap<string, string>, jobs: readonly JobId[]): Promise<JobId[]> {
+  async #writersOf(places: ReadonlyMap<string, string>, records: readonly JobRecord[]): Promise<JobId[]> {
     const writers = new Map<string, JobId>()
-    for (const job of jobs) {
-      const { unpacked = [], output = '', logName } = (await this.#recordOf(job)) ?? {}
+    for (const { job, unpacked, output, logName } of records) {
       for (const path of [...unpacked.map(({ folder }) => folder), logName === undefined ? '' : join(output, logName)])
         if (path !== '') writers.set(await realPathOf(path), job)
     }

@@ -292,6 +292,10 @@ export class RequesterSide {
         keptUntilAt !== undefined && folder !== '' && !missing && reason === ''
     )
     if (isDownloaded) await this.parts.audit.releaseResult(job)
+    for (const row of result.providers.filter(({ keptUntilAt }) => keptUntilAt !== undefined)) {
+      const deletedAt = (await this.parts.audit.ofJob(job)).find(({ peer }) => peer === row.peer)?.confirmedAt
+      if (deletedAt !== undefined) row.keptUntilAt = deletedAt
+    }
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }

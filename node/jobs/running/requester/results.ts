@@ -68,8 +68,9 @@ async function unpackElsewhere(
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
         }
+        const leftBehind = [row.leftBehind ?? [], kept.leftOut ?? []].flat().join('; ')
         return await fillFresh(...place, fetch).then(
-          ({ folder }) => ({ ...row, folder }),
+          ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
           (error: Error) => ({
             ...row,
             missing: true,

@@ -60,6 +60,8 @@ export function resultLines({ job, providers, log }: JobResult): string {
   const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt }) => {
     if (missing) return `${plain(name)}: nothing (${plain(reason)})`
     const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
+    if (folder === '' && keptUntilAt !== undefined && keptUntilAt <= Date.now())
+      return `no longer stored on ${plain(name)} since ${dateTime(keptUntilAt)}`
     if (folder === '')
       return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
     return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`
