@@ -43,6 +43,7 @@ test('trials with --forget are deleted after their study, or when their dataset 
   const first = await run(clinic, { ...trial, result: 'both', data: [{ name: 'd', path: at('lab/p') }] })
   const second = await run(clinic, { ...trial, env: { STAY: '1' }, data: [{ name: 'r', path: `job:${first}` }] })
   t.like(partsOf(node).files.get(second)?.data, [{ keptBy: undefined }], 'it reads the downloaded copy')
+  t.like((await node.result(first)).providers, [{ keptUntilAt: undefined }], 're-runs compare that copy')
   t.like(await node.audit.ofJob(first), [{ deletion: 'deferred', reason: 'the study lr is still running' }])
   await node.audit.forget('d')
   t.true(await isDeleted(first))

@@ -29,7 +29,9 @@ import type { Turn } from '../turn.ts'
 export function commitGang(turn: Turn, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
   const before = turn.job(id)
   const commit = commitOf(turn, before, grants)
-  if (before.spec.needs.relayCommit === true) commit.relayCommit = forRelays(turn, commit)
+  // A job that got its rule after its submission may have older members, and all must show a relay the same Commit.
+  const canHide = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
+  if (canHide && turn.audience(before) !== undefined) commit.relayCommit = forRelays(turn, commit)
   turn.record({
     type: 'requester/committed',
     job: id,

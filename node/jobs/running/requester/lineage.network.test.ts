@@ -126,8 +126,23 @@ test('a late rule binds a running job, also after a restart', async (t) => {
 test('a rule holds for the downloaded result of a job that ended before the dataset was named', async (t) => {
   const clinic = await openClinic(t)
   const { node, at } = clinic
-  await node.wait(await submit(clinic, { ...reading(at('lab/p')), output: at('derived') }))
+  const { job } = await node.wait(await submit(clinic, { ...reading(at('lab/p')), output: at('derived') }))
+  await node.result(job, { output: at('again') })
   await node.data.add('patients', at('lab/p'), 'mine')
   await node.datasetRules.apply('patients')
-  t.regex(await rulesOf(clinic, reading(at('derived'))), RULE)
+  for (const path of ['derived', 'again']) t.regex(await rulesOf(clinic, reading(at(path))), RULE, path)
+})
+
+test("naming an earlier job's dataset does not lift the rule of a later result in the same directory", async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  write({ 'corpus/a': 'a text that anybody may read' })
+  await node.data.add('patients', at('lab/p'), 'mine')
+  for (const path of ['corpus', 'lab/p']) {
+    rmSync(at('out'), { recursive: true, force: true })
+    await node.wait(await submit(clinic, { ...reading(at(path)), only: 'mine', output: at('out') }))
+  }
+  await node.data.add('corpus', at('corpus'))
+  await node.datasetRules.apply('corpus')
+  t.regex(await rulesOf(clinic, reading(at('out'))), RULE)
 })

@@ -77,8 +77,8 @@ export class Lineage {
       for (const { record } of slice) if (record !== undefined) later.add(record)
     for (const job of later.namesByJob().keys()) {
       const record = await this.#recordOf(job)
-      if (record !== undefined)
-        await this.#places.add(await realPathOf(record.output), { jobs: [job], namesOfJobs: [set.name] })
+      for (const path of record === undefined ? [] : downloadsOf(record))
+        await this.#places.add(await realPathOf(path), { names: [set.name] })
     }
   }
 
@@ -90,9 +90,9 @@ export class Lineage {
   }
 
   /** Stores that these paths are another download of a job's result. */
-  async trackCopies({ datasets = [] }: JobRecord, paths: readonly string[]): Promise<void> {
+  async trackCopies({ job, datasets = [] }: JobRecord, paths: readonly string[]): Promise<void> {
     const names = datasets.map(({ name }) => name)
-    if (names.length > 0) for (const path of paths) await this.#places.add(await realPathOf(path), { names })
+    for (const path of paths) await this.#places.add(await realPathOf(path), { names, writer: job })
   }
 
   async #find(carried: Carried, archive: string | undefined, seen: Set<JobId>): Promise<Found> {
@@ -126,10 +126,8 @@ export class Lineage {
   /** Those of the jobs whose downloaded results are among `places`. A folder belongs to the last job that wrote it. */
   async #writersOf(places: ReadonlyMap<string, string>, records: readonly JobRecord[]): Promise<JobId[]> {
     const writers = new Map<string, JobId>()
-    for (const { job, unpacked, output, logName } of records) {
-      for (const path of [...unpacked.map(({ folder }) => folder), logName === undefined ? '' : join(output, logName)])
-        if (path !== '') writers.set(await realPathOf(path), job)
-    }
+    for (const record of records)
+      for (const path of downloadsOf(record)) writers.set(await realPathOf(path), record.job)
     return [...writers].flatMap(([path, job]) => (places.has(path) ? job : []))
   }
 
@@ -157,6 +155,10 @@ export class Lineage {
 export function originOf({ origin = {}, source }: Pick<JobSubmission, 'origin' | 'source'>): JobOrigin {
   if ('archive' in source) return { ...origin, archive: source.archive }
   return { ...origin, dirs: source.dir === '' ? [] : [source.dir] }
+}
+
+function downloadsOf({ unpacked, output, logName }: JobRecord): string[] {
+  return [...unpacked.flatMap(({ folder }) => folder || []), ...(logName === undefined ? [] : [join(output, logName)])]
 }
 
 function digestIn(image: string): string {

@@ -293,8 +293,11 @@ export class RequesterSide {
     )
     if (isDownloaded) await this.parts.audit.releaseResult(job)
     for (const row of result.providers.filter(({ keptUntilAt }) => keptUntilAt !== undefined)) {
-      const deletedAt = (await this.parts.audit.ofJob(job)).find(({ peer }) => peer === row.peer)?.confirmedAt
-      if (deletedAt !== undefined) row.keptUntilAt = deletedAt
+      const holder = (await this.parts.audit.ofJob(job)).find(({ peer }) => peer === row.peer)
+      if (holder === undefined || holder.deletion === 'not-requested') continue
+      // Later jobs read the download then, so re-runs have to notice edits to it.
+      if (row.folder !== '') delete row.keptUntilAt
+      else if (holder.confirmedAt !== undefined) row.keptUntilAt = holder.confirmedAt
     }
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
