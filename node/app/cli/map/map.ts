@@ -23,6 +23,7 @@ import { createSteps } from '../format/steps.ts'
 import { plain } from '../format/text.ts'
 import { type MapFlags, readTyped } from './flags.ts'
 import { progressText, summary } from './text.ts'
+import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience } from '../run/submission/strangers.ts'
 
 /** The file with all outputs, in the folder for results. */
@@ -57,6 +58,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const from = resolve('.')
   const outgoing = { job, variables: Object.keys(made.env), map: { inputs, from } }
   Object.assign(job, await chooseAudience(client, invocation, [outgoing]))
+  noteForget(output.err, [job])
   await keepOutOfArchives(folder, dir)
   const body = { name, job, inputs, ...limits, dir, from, without, env: made.env, output: folder }
   const view = await answer(client.maps.$post({ json: body }))

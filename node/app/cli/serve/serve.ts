@@ -21,6 +21,7 @@ import { isSettled, nowText, printAddress, replicaText } from './text.ts'
 import { addServeFlags, type ServeFlags } from './flags.ts'
 import { PauseQuestion } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from './submission.ts'
+import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience, type Outgoing } from '../run/submission/strangers.ts'
 import { withLeave } from './tuning.ts'
 
@@ -38,6 +39,7 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
   const chosen = await chooseAudience(client, invocation, outgoingOf(body, invocation))
+  noteForget(output.err, [job])
   body.job = { ...chosen, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...chosen, ...body.tuning.job }
   const send = async (): Promise<ServiceView> => await answer(client.services.$post({ json: body }))

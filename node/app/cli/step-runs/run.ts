@@ -19,6 +19,7 @@ import { printLeftOut, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
 import { readStepsFile } from './steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
+import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience } from '../run/submission/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 
@@ -48,6 +49,10 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
     variables: Object.keys(step.env)
   }))
   const chosen = await chooseAudience(client, invocation, outgoing)
+  noteForget(
+    output.err,
+    body.steps.map(({ job }) => job)
+  )
   for (const step of body.steps) {
     const { job, project } = await withProject(step.job, step.dir)
     step.job = { ...chosen, ...job }

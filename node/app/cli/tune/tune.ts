@@ -16,6 +16,7 @@ import { printLeftOut, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from './study-file.ts'
+import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience } from '../run/submission/strangers.ts'
 
 /** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
@@ -38,6 +39,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)
   const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
+  noteForget(output.err, [job])
   const body = { ...read, job: { ...job, ...chosen } }
   await keepOutOfArchives(body.output, body.dir)
   const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))

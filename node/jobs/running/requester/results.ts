@@ -68,7 +68,9 @@ async function unpackElsewhere(
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
         }
-        const leftBehind = [row.leftBehind ?? [], kept.leftOut ?? []].flat().join('; ')
+        const leftBehind = [row.leftBehind ?? [], (kept.leftOut ?? []).map((note) => `the metadata of ${note}`)]
+          .flat()
+          .join('; ')
         return await fillFresh(...place, fetch).then(
           ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
           (error: Error) => ({

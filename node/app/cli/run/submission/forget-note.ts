@@ -1,0 +1,10 @@
+/** Unlike `swarm run`, the commands of workloads do not wait for deletions, so they say what `--forget` covers. */
+import type { Sink } from '../../terminal/output.ts'
+import type { Outgoing } from './strangers.ts'
+
+export function noteForget(err: Sink, jobs: ReadonlyArray<Outgoing['job']>): void {
+  if (!jobs.some(({ needs }) => needs?.forget === true)) return
+  err.line(
+    '--forget: your node requests deletions in the background, so keep it running until `swarm job show JOB` confirms them; for earlier runs, use `swarm data forget NAME`'
+  )
+}
