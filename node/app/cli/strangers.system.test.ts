@@ -77,6 +77,7 @@ for (const [name, line] of Object.entries({
     const { stdout } = await typed(place, line)
     t.regex(stdout, /Strangers may receive and read your variables \(TOKEN\)\./)
     t.like(await place.sentAs(name), PRIVATE, stdout)
+    if (name !== 'notebook') t.regex(stdout, /requests deletions in the background/)
   })
 
 test('flags restrict trials and fine-tuning, and are refused where they would do nothing', async (t) => {

@@ -22,6 +22,7 @@ export function Data({ rest }: { rest: string }): JSX.Element {
         </Empty>
       )}
       <p class="actions">
+        {chosen !== undefined && <span class="muted">Datasets:</span>}
         {data?.datasets.map(({ name }) => (
           <a href={`#/data/${name}`} aria-current={name === chosen}>
             {name}
