@@ -109,6 +109,17 @@ test('bids are collected for 100 ms after the n-th fitting one', (t) => {
   t.is(script.job().state, 'awarding')
 })
 
+test('a dry run, and a job whose first bidder lacks its image, wait for a slower candidate', (t) => {
+  for (const [spec, bid] of [
+    [specOf({ dryRun: true }), bidOf()],
+    [specOf(), bidOf({ imageBytes: 1e9 })]
+  ] as const) {
+    const script = submit(new Script(), spec).candidates(['p1', 'p2']).receive('p1', bid)
+    t.is(script.pass(900).job().state, 'offered')
+    t.is(script.receive('p2', bidOf()).job().plan.length, 2)
+  }
+})
+
 test('a candidate that has already bid after hearing the offer by gossip is not asked again', (t) => {
   const script = new Script().input(submitOf())
   script.receive('p1', bidOf()).receive('p2', bidOf())

@@ -113,8 +113,9 @@ export function onBid(turn: Turn, message: Signed<Bid>): void {
     fault: bidFault(job.spec.needs, message.body)
   })
   const nodes = job.spec.needs.nodes
-  // After a loss it is worth waiting longer for a bid of a peer that may hold the run's storage.
-  const graceMs = restartsOf(job) > 0 ? GOSSIP_GRACE_MS : BID_GRACE_MS
+  // A later bidder may hold the run's storage after a loss, or have the image cached. A dry run is to list them all.
+  const isWorthWaiting = restartsOf(job) > 0 || (message.body.imageBytes ?? 0) > 0 || job.spec.dryRun
+  const graceMs = isWorthWaiting ? GOSSIP_GRACE_MS : BID_GRACE_MS
   if (before < nodes && after >= nodes) turn.timer(graceMs, job.job, 'window')
   closeWhenDone(turn, job)
 }
