@@ -193,12 +193,13 @@ def pack_work(out, folder, aside, tops):
     """
     free = (f"{aside}{number}" for number in ["", *range(2, 9999)])
     aside = next(name for name in free if name not in tops and name not in out.names)
+    taken = set(out.names)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
         files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
         left = Left()
         for _, path, size in sorted(found):
             try:
-                pack_changed(out, folder, path, aside)
+                pack_changed(out, folder, path, aside, taken)
             except FileNotFoundError:
                 continue
             except BrokenPipeError:
@@ -210,7 +211,14 @@ def pack_work(out, folder, aside, tops):
             notes.leave_out(top, what + left.reason, LEFT_BEHIND)
 
 
-def pack_changed(out, folder, path, aside):
+def changes_meaning(folder, path, taken):
+    """Whether a link would lead to another file in the result, where the output has `taken` the name of its target."""
+    source = os.path.join(folder, path)
+    first = os.path.normpath(os.path.join(os.path.dirname(path), os.readlink(source)))
+    return first in taken or os.path.relpath(real_path(source), os.path.realpath(folder)) in taken
+
+
+def pack_changed(out, folder, path, aside, taken):
     source = os.path.join(folder, path)
     info = os.lstat(source)
     is_folder = stat.S_ISDIR(info.st_mode)
@@ -221,7 +229,9 @@ def pack_changed(out, folder, path, aside):
     for parent, place in folders.items():
         if parent not in out.names:
             out.add_folder(parent, os.lstat(os.path.join(folder, place)))
-    if not is_folder:
+    if stat.S_ISLNK(info.st_mode) and (name != own_name(path) or changes_meaning(folder, path, taken)):
+        outward.append((source, name, os.readlink(source)))
+    elif not is_folder:
         pack(out, source, name, os.path.realpath(folder))
 
 

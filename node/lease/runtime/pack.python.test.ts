@@ -170,6 +170,19 @@ os.symlink("model.pt", "best"); os.symlink("/nothing/here", "gone"); write(scrat
   t.is(leftBehind, 'gone: a link to /nothing/here, which does not exist\n')
 })
 
+test("a link in the working directory reads its own target, also if the output has the target's name or the link's", async (t) => {
+  const { read } = await outputOf(
+    t,
+    `
+for name in "model.pt", "run/loss", "last": write(name, "of the output")
+os.chdir(work)
+for name in "model.pt", "run/loss", "ck": write(name, name)
+os.symlink("model.pt", "best"); os.symlink("run", "latest"); os.symlink("ck", "last"); os.symlink("last", "chain")
+`
+  )
+  t.deepEqual(['best', 'latest/loss', 'work/last', 'chain'].map(read), ['model.pt', 'run/loss', 'ck', 'ck'])
+})
+
 test('a program that writes only to its output gets no more than that', async (t) => {
   const script = `write("a", "a"); os.chdir(work); write("__pycache__/x", "x"); os.remove("train.py")`
   t.like(await outputOf(t, script), { files: ['a'], leftOut: '', lost: '', leftBehind: '', deleted: 'train.py\n' })
