@@ -5,6 +5,7 @@ import { packDirectory } from '../../../files/archive/pack.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs } from '../_network.ts'
 import { type Clinic, openClinic, RECORDS } from '../_patients.ts'
+import { partsOf } from '../deletion/_markers.ts'
 
 const RULE = /the dataset patients \(only mine\)/
 
@@ -83,6 +84,20 @@ test('results inherit a rule through several jobs, a restart and their directori
     t.regex(await rulesOf(clinic, reading(path)), RULE, path)
   t.regex(await rulesOf(clinic, { origin: { paths: [log] } }), RULE)
   t.is(await rulesOf(clinic, reading(unrelated.providers[0]!.folder)), '', 'it only shares the output directory')
+})
+
+test('a downloaded result keeps its rule after its job has left the history', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at } = clinic
+  await node.data.add('patients', at('lab/p'), 'mine')
+  const { job } = await node.wait(await submit(clinic, { ...reading(at('lab/p')), output: at('derived') }))
+  const { providers } = await node.result(job)
+  const { files, history } = partsOf(node)
+  await history.put([{ view: node.job(job), record: files.get(job), diskBytes: 0 }])
+  await history.forgetBefore(Date.now() + 1, async (old) => await files.remove(old))
+  t.is(files.get(job) ?? (await history.get(job))?.record, undefined)
+  for (const path of [at('derived'), providers[0]!.folder]) t.regex(await rulesOf(clinic, reading(path)), RULE, path)
+  t.is(await rulesOf(clinic, reading(at('code'))), '')
 })
 
 test('a late rule stops what has not started, reports what runs, and guards copies into jobs', async (t) => {
