@@ -35,7 +35,11 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
   const { flags, args, output } = invocation
   const places = parsePlaces(args[0] ?? '', args[1] ?? '')
   const { socket: api, client, job } = await connectToJob(invocation, places.job)
-  if (!places.isDownload) await answer(client.data.admit.$post({ json: { job, path: resolve(places.local) } }))
+  if (!places.isDownload) {
+    const { rank } = rankQuery(flags.rank)
+    const json = { job, path: resolve(places.local), rank: rank === undefined ? undefined : Number(rank) }
+    await answer(client.data.admit.$post({ json }))
+  }
   using interrupt = listenForInterrupt()
   const { signal } = interrupt
   const steps = createSteps(output.err, Date.now())

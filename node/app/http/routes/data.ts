@@ -4,6 +4,7 @@ import type { ApiContext } from '../context.ts'
 import { DataAddSchema, DataAdmitSchema, DataParam, HubTokenSchema, ImageLoginSchema } from '../schema/data.ts'
 import { accept } from '../validate.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
+import { memberAt } from '../../../jobs/running/requester/ports.ts'
 
 export function dataRoutes({ node }: ApiContext) {
   return new Hono()
@@ -20,8 +21,9 @@ export function dataRoutes({ node }: ApiContext) {
       return c.json({ ...set, widerJobs: wider.length === 0 ? undefined : wider }, 201)
     })
     .post('/admit', accept('json', DataAdmitSchema), async (c) => {
-      const { job, path } = c.req.valid('json')
-      await node.findJob(job)
+      const { job, path, rank } = c.req.valid('json')
+      // Throws if nothing can be copied there. An admission cannot be taken back.
+      memberAt(await node.findJob(job), rank)
       await node.datasetRules.admit(job, [path])
       return c.json({ admitted: true })
     })

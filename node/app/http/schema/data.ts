@@ -12,7 +12,11 @@ export const DataAddSchema = z.object({
   path: AbsolutePath,
   only: apiSchema(only).optional()
 })
-export const DataAdmitSchema = z.object({ job: z.string().max(256), path: AbsolutePath })
+export const DataAdmitSchema = z.object({
+  job: z.string().max(256),
+  path: AbsolutePath,
+  rank: z.int().min(0).optional()
+})
 /** The hub is that of `HF_ENDPOINT`, if the person named one. */
 export const HubTokenSchema = z.object({ token: z.string().min(1).max(1024), hub: z.string().max(1024).optional() })
 /** `login` is what `loginText` writes of the login that docker or podman has. */
