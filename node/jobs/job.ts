@@ -336,7 +336,15 @@ export interface JobResult {
     leftBehind?: string
     /** Until when the provider keeps the result for later jobs, wall clock in ms. `folder` is empty if it did not come here. */
     keptUntilAt?: number
+    /** With an empty `folder`: where the stored result was last downloaded. It may have been moved or edited since. */
+    downloadedTo?: string
   }>
+}
+
+export interface ResultOptions {
+  output?: string
+  /** A pipeline step has yet to read the provider's copy, so this download does not allow its deletion. */
+  isStillNeeded?: boolean
 }
 
 /** A piece of a job's log that starts `offset` bytes into it. */

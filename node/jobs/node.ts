@@ -37,6 +37,7 @@ import type {
   JobView,
   LogChunk,
   PortTarget,
+  ResultOptions,
   ReceiptQuery,
   ReceiptVerdict,
   ReceiptView,
@@ -292,7 +293,7 @@ export interface SwarmNode {
   /** Resolves when the job reaches the phase `until` or a later one. Default: `ended`. */
   wait(job: JobId, options?: { until?: 'planned' | 'running' | 'ended'; signal?: AbortSignal }): Promise<JobView>
   /** Does not wait: throws ERR_JOB_NOT_ENDED while the job runs. `output` unpacks the result once more into another folder. */
-  result(job: JobId, options?: { output?: string }): Promise<JobResult>
+  result(job: JobId, options?: ResultOptions): Promise<JobResult>
   /** Starts Ray's dashboard on the job's head if it is not up yet. */
   dashboard(job: JobId): Promise<DashboardTunnel>
   /** Opens a shell in a running job, or a connection to its SSH server. Rejects with ERR_NOT_ATTACHED and what to do. */

@@ -7,6 +7,7 @@ import { openDeletion } from '../../files/transfer/deletion.ts'
 import type { DeletionState } from '../../jobs/audit/holder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
+import { partsOf } from '../../jobs/running/deletion/_markers.ts'
 import type { JobMaker } from '../http/context.ts'
 import type { DatasetTrailJson } from '../http/schema/audit.ts'
 import { serveApi } from '../http/server.ts'
@@ -92,4 +93,76 @@ test('--forget waits until a stored result is downloaded, or read by its steps',
   // The results have a file in common, so the provider confirms the steps only now.
   for (const each of node.jobs()) await untilAll(node, each.job, 'confirmed')
   t.regex((await swarm(`job show ${job}`)).stdout, /deletion +anna +says it deleted/)
+  t.regex((await swarm(`job result ${job}`)).stdout, /no longer stored on anna .* downloaded to \S+later\/anna/)
+  const again = await swarm(`job result ${job} --output again`)
+  t.not(again.code, 0)
+  t.regex(again.stderr, /deleted at your request; use your earlier download in \S+later\/anna/)
+})
+
+test('a lost result no longer defers its deletion, but one that is only unreadable does', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('rita', 'requester')
+  const { cache } = partsOf(await network.start('anna', 'provider')).bulk
+  const { job } = await node.submit(
+    await network.submission(undefined, { needs: { ...needs, nodes: 1, forget: true }, result: 'provider' })
+  )
+  await node.wait(job)
+  const download = async (): Promise<string> =>
+    (await node.result(job, { output: join(network.dir, 'later') })).providers[0]!.reason
+  const { find } = cache
+  cache.find = async () => undefined
+  t.regex(await download(), /cannot be read/)
+  t.like(await node.audit.ofJob(job), [{ deletion: 'deferred' }])
+  cache.find = find
+  t.true(await cache.remove(partsOf(node).files.get(job)!.unpacked[0]!.kept!.manifest.sha256))
+  t.regex(await download(), /^the provider no longer has the stored result; .*swarm job again/)
+  await untilAll(node, job, 'confirmed')
+  t.regex(await download(), /^the provider no longer has/)
+})
+
+test('a download does not release a result that a later step has yet to read', async (t) => {
+  const [started, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
+  const network = await TestNetwork.create(t, {
+    program: async (_, env) => {
+      if (!('STAY' in env)) return 0
+      started.resolve()
+      return await ended.promise
+    }
+  })
+  const node = await network.start('rita', 'requester')
+  await network.start('anna', 'provider')
+  const swarm = await cliOf(t, node)
+  const step = 'command: [echo], forget: true, cpus: 1, memory: 256MB'
+  const file = `steps:
+  one: {${step}}
+  two: {${step}, after: [one], env: {STAY: '1'}}
+  three: {${step}, after: [two], data: {one: 'job:one'}}`
+  const run = swarm('run steps.yaml', { 'steps.yaml': file })
+  await Promise.race([started.promise, run])
+  const job = (await node.findNamed('one'))!
+  t.is((await swarm(`job result ${job} --output early`)).code, 0)
+  t.regex((await node.audit.ofJob(job))[0]!.reason, /a pipeline step needs the result/)
+  ended.resolve(0)
+  t.is((await run).code, 0)
+  t.is(node.jobs().length, 3)
+  await untilAll(node, job, 'confirmed')
+})
+
+test('a copy into a job that has ended leaves no audit row and no rule', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('rita', 'requester')
+  node.people.setOwn((await network.start('anna', 'provider')).peer, true)
+  const swarm = await cliOf(t, node)
+  const path = join(network.dir, 'patients.csv')
+  await writeFile(path, 'a,b')
+  await node.data.add('patients', path, 'mine')
+  const { job } = await node.submit(
+    await network.submission(undefined, { needs: { ...needs, nodes: 1 }, only: 'mine' })
+  )
+  await node.wait(job)
+  const copy = await swarm(`job copy ${path} ${job}:/work/`)
+  t.not(copy.code, 0)
+  t.regex(copy.stderr, /is not running/)
+  t.deepEqual((await node.audit.where('patients')).holders, [])
+  t.deepEqual((await node.datasetRules.check({ origin: { jobs: [job] } })).restrictedBy, [])
 })

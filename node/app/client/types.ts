@@ -1772,6 +1772,7 @@ export interface Operations {
         missing: boolean
         leftBehind?: string | undefined
         keptUntilAt?: number | undefined
+        downloadedTo?: string | undefined
       }>
     }
   }
@@ -2103,6 +2104,7 @@ export interface Operations {
     body: {
       job: string
       path: string
+      rank?: number | undefined
     }
     answer: {
       admitted: boolean

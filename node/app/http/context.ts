@@ -71,7 +71,7 @@ export interface ApiContext {
   hold?: Pick<WorkloadHold, 'check'>
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
-  steps: Pick<Steps, 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
+  steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing'>
   /** The settings that this node runs with, and where each comes from. */

@@ -142,6 +142,8 @@ export class NodeBlobs {
         // Only the requester, and the members of its jobs, know the address.
         const kept = await this.cache.findKept(address)
         if (kept !== undefined) return kept
+        // The requester takes a refusal for a loss, and may then have the only copy deleted.
+        if (this.cache.isKept(address)) throw new BlobError(BlobErrorCode.gone, 'the stored result cannot be read')
         break
       }
     }

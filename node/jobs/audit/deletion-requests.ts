@@ -93,6 +93,9 @@ export class DeletionRequests {
     )
     if (reader !== undefined) return `${reader.job} reads its result`
     if (entry.isResultReleased === true || (folder !== '' && reason === '')) return undefined
+    if (entry.resultGoneAt !== undefined) return undefined
+    if (entry.downloadedTo !== undefined)
+      return `a pipeline step needs the result; if that pipeline is completed or removed, repeat: swarm job result ${entry.job} --output DIR`
     return `it has the only copy of the result; download it with: swarm job result ${entry.job} --output DIR`
   }
 

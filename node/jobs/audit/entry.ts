@@ -17,6 +17,10 @@ export interface TrailEntry {
   isDeletionRequested: boolean
   /** The result that its provider stores has been downloaded, or no step needs it. */
   isResultReleased?: boolean
+  /** The directory of that result's latest download. */
+  downloadedTo?: string
+  /** When the provider answered that it no longer has that result. */
+  resultGoneAt?: number | undefined
   /** Its deletion waits for the other trials of this study, which reuse its environment and data. */
   awaitedStudy?: string | undefined
 }

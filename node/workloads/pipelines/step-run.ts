@@ -15,10 +15,11 @@ import { resultPaths } from '../maps/results/result-folder.ts'
 import { MapState, type MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { afterJob, afterMap, again, failed } from './ends.ts'
-import { isWanted, stepOfInputs, readBy, stepsBefore } from './order.ts'
+import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
+import { storedResults } from './stored-results.ts'
 import { dataOf, submissionOf } from './submission.ts'
 import { viewOf } from './view.ts'
 
@@ -146,14 +147,9 @@ export class StepRun implements Run<StepsView> {
   }
 
   async #releaseResults(): Promise<void> {
-    const { steps } = this.setup
-    for (const { name, job, jobId, isOnlyAtProvider } of steps) {
-      // With `result: provider`, the user wants it to stay there.
-      if (jobId === undefined || isOnlyAtProvider !== true || job.result !== undefined) continue
-      const readers = steps.filter((other) => readBy(other).includes(name))
-      const isReleased = readers.length > 0 && readers.every(({ phase }) => phase === StepPhase.done)
+    for (const { job, isIntermediate, isNeeded } of storedResults(this.setup.steps)) {
       // A failed write must not stop the pipeline.
-      await this.#options.releaseResult?.(jobId, isReleased).catch(() => {})
+      if (isIntermediate || isNeeded) await this.#options.releaseResult?.(job, !isNeeded).catch(() => {})
     }
   }
 

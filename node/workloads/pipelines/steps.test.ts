@@ -40,10 +40,12 @@ function setUp(t: ExecutionContext) {
     result: async (job: string) => ({ log: join(node.job(job).output, 'log.txt'), providers: [] }),
     data: { ...node.data, digest: async () => 'same' }
   }
+  const released = new Map<string, boolean>()
   const open = (): Steps => {
     const made = new Steps({
       node: Object.assign(node, more) as unknown as StepsOptions['node'],
       maps: undefined as never,
+      releaseResult: async (job, isReleased) => void released.set(job, isReleased),
       dataDir: join(top, 'data'),
       maxArchiveBytes: () => 1e6
     })
@@ -55,7 +57,7 @@ function setUp(t: ExecutionContext) {
     rmSync(top, { recursive: true, force: true, maxRetries: 5 })
   })
   const stage = {
-    ...{ node, refused, top, open, steps: open() },
+    ...{ node, refused, released, top, open, steps: open() },
     write: (name: string, text: string) => writeFileSync(join(dir, name), text),
     begin: async (...texts: string[]) =>
       await stage.steps.begin({ name: 'all', output, steps: texts.map((text) => stepOf(dir, text)) }),
@@ -105,6 +107,28 @@ test('a step reads the result of the job before, and the same steps again repeat
   await begin('prepare', 'train: other.py < prepare', 'tell, train', 'apart')
   await until('done running waiting done')
   t.regex(submitted(), /^(prepare apart|apart prepare) train train tell train$/)
+})
+
+test('a re-run holds an intermediate result again, until its reader succeeds or the pipeline is removed', async (t) => {
+  const { steps, released, begin, until, end } = setUp(t)
+  const expectHeld = async (isHeld: boolean): Promise<void> =>
+    void t.deepEqual([[...released], await steps.needsResult('j-1')], [[['j-1', !isHeld]], isHeld])
+  await begin('prepare', 'train < prepare')
+  await until('running waiting')
+  end('prepare')
+  await until('done running')
+  await expectHeld(true)
+  end('train')
+  await until('done done')
+  await expectHeld(false)
+  await begin('prepare', 'train: other.py < prepare')
+  await until('done running', 3)
+  await expectHeld(true)
+  end('train', 'failed')
+  await until('done failed')
+  await expectHeld(true)
+  await steps.remove('all')
+  await expectHeld(false)
 })
 
 test('a pipeline warns of what a step does not get of the result that it reads', async (t) => {

@@ -1,6 +1,7 @@
 /** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { JobId } from '../../../protocol/messages/messages.ts'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { packageWarnings } from '../../jobs/package-changes.ts'
@@ -18,6 +19,7 @@ import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.
 import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
+import { storedResults } from './stored-results.ts'
 import { viewOf } from './view.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
@@ -88,10 +90,23 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     })
   }
 
-  /** Forgets the maps of steps. */
+  /** Whether a step has yet to read this job's stored result. Failed and stopped pipelines count, since they can be resumed. */
+  async needsResult(job: JobId): Promise<boolean> {
+    for (const name of await this.folders()) {
+      const folder = this.folder(name)
+      // A damaged pipeline cannot be resumed, and must not block downloads.
+      const setup = this.get(name)?.setup ?? (await folder.read().catch(() => undefined))
+      if (storedResults(setup?.steps ?? []).some((result) => result.job === job && result.isNeeded)) return true
+    }
+    return false
+  }
+
+  /** Forgets the maps of steps, and lets requested deletions of intermediate results go ahead. */
   protected override async clear(name: string): Promise<void> {
     const { steps } = await this.read(name)
     for (const step of steps) if (step.map !== undefined) await this.#maps(name).remove(step)
+    for (const { job, isIntermediate } of storedResults(steps))
+      if (isIntermediate) await this.#options.releaseResult?.(job, true)
   }
 
   #start(setup: StepsSetup): void {

@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
+import type { JobMember } from '../../../jobs/job.ts'
 import { JOB } from '../../http/_samples.ts'
 import { makePlace, serveDouble, swarm } from '../_harness.ts'
 
@@ -20,7 +21,8 @@ exec python3 -I '${PROGRAMS}files.py' "$@"
 async function setUp(t: ExecutionContext) {
   const place = makePlace(t)
   const node = await serveDouble(t, place.dataDir)
-  node.change({ phase: 'running', outcome: undefined })
+  const lead = { peer: 'p1', name: 'one', roles: ['driver'] } as JobMember
+  node.change({ phase: 'running', outcome: undefined, members: [lead] })
   const [sandbox, programs] = [join(place.dir, 'sandbox'), join(place.dir, 'bin')]
   for (const folder of [sandbox, programs]) mkdirSync(folder)
   writeFileSync(join(programs, 'python'), PYTHON)

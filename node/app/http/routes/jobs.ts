@@ -96,9 +96,11 @@ export function jobRoutes(context: ApiContext) {
       await node.replaceProvider(c.req.valid('param').job, provider, now)
       return c.json(await node.findJob(c.req.valid('param').job))
     })
-    .post('/:job/result', job, accept('json', ResultAskSchema), async (c) =>
-      c.json(await node.result(c.req.valid('param').job, c.req.valid('json')))
-    )
+    .post('/:job/result', job, accept('json', ResultAskSchema), async (c) => {
+      const [{ job: id }, asked] = [c.req.valid('param'), c.req.valid('json')]
+      const isStillNeeded = asked.output !== undefined && (await context.steps.needsResult(id))
+      return c.json(await node.result(id, isStillNeeded ? { ...asked, isStillNeeded } : asked))
+    })
     .get('/:job/attach', job, accept('query', AttachQuery), () => {
       // Requests with this header never get here (see `attachments.ts`).
       throw new ApiError(

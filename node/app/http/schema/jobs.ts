@@ -292,7 +292,8 @@ export const ResultSchema: z.ZodType<JobResult> = z.object({
       sizeBytes: Count,
       missing: z.boolean(),
       leftBehind: z.string().optional(),
-      keptUntilAt: z.number().optional()
+      keptUntilAt: z.number().optional(),
+      downloadedTo: z.string().optional()
     })
   )
 })

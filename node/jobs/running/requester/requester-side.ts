@@ -1,10 +1,8 @@
 /** The requester of a running node: its jobs, from their submission to their results. */
-import { isProviderFault, REMEMBERED_MS } from '../../../../protocol/market/past-failures.ts'
 import type { Duplex } from 'node:stream'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
 import type { AudienceRule } from '../../../../protocol/machine.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
-import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult } from '../../node.ts'
@@ -21,7 +19,9 @@ import { attachTo, JobPorts } from './ports.ts'
 import { memberToReplace } from './replacement.ts'
 import { EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
 import { findProviders, type ProviderSearch } from './provider-search.ts'
+import { reportPastFailures } from './past-failures.ts'
 import { jobResult } from './results.ts'
+import { trackStoredResult } from './stored-result.ts'
 import { type FoundJob, jobEventHistory } from './event-history.ts'
 import { packJob } from './submit.ts'
 import { jobView, jobViews } from '../views.ts'
@@ -87,7 +87,7 @@ export class RequesterSide {
     const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
     // The search for providers to measure shows the job's requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
-    await this.#reportFailures()
+    await reportPastFailures(this.parts, this)
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: this.parts.people.contacts })
     this.parts.stopping.signal.throwIfAborted()
@@ -158,28 +158,6 @@ export class RequesterSide {
   /** See `SwarmNode.foundWrong`. */
   foundWrong(provider: PeerId): void {
     this.parts.measured.foundWrong(provider)
-  }
-
-  /** Providers that failed earlier jobs are asked last. The state forgets ended jobs, and the history has them. */
-  async #reportFailures(): Promise<void> {
-    const { interpreter, clock } = this.parts
-    const sinceAt = clock.wallMs() - REMEMBERED_MS
-    const { jobs: failed } = await this.listJobs({ states: ['failed'], sinceAt, limit: 100 })
-    // The list lacks jobs that were submitted earlier. Those that ended in the last minutes are still in the state.
-    const recent = Object.values(this.#state.requester.jobs).flatMap((found) => [
-      { outcome: lastFailure(found), at: found.lostAt },
-      { outcome: found.outcome, at: found.endedAt }
-    ])
-    const ends = [...failed.map(({ outcome, endedAt }) => ({ outcome, at: endedAt })), ...recent]
-    // So are those that leased a unit twice at once, or whose GPUs are not what they say.
-    const { proofs, measured } = this.parts
-    const broken = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
-    const failures: Record<PeerId, number> = Object.fromEntries(broken)
-    for (const { outcome, at = 0 } of ends) {
-      if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause)) continue
-      failures[outcome.peer] = Math.max(failures[outcome.peer] ?? 0, at)
-    }
-    interpreter.report({ type: 'pastFailures', failures })
   }
 
   jobs(): Job.JobView[] {
@@ -276,7 +254,7 @@ export class RequesterSide {
     return reached
   }
 
-  async result(job: JobId, options: { output?: string } = {}): Promise<Job.JobResult> {
+  async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
     const { view, record } = await this.#find(job)
     if (view.phase !== 'ended' || view.outcome === undefined) {
       throw new NodeError(
@@ -287,18 +265,7 @@ export class RequesterSide {
     const result = await jobResult(view, view.outcome, record, this.parts, options.output)
     if (record !== undefined && options.output !== undefined)
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
-    const isDownloaded = result.providers.some(
-      ({ keptUntilAt, folder, missing, reason }) =>
-        keptUntilAt !== undefined && folder !== '' && !missing && reason === ''
-    )
-    if (isDownloaded) await this.parts.audit.releaseResult(job)
-    for (const row of result.providers.filter(({ keptUntilAt }) => keptUntilAt !== undefined)) {
-      const holder = (await this.parts.audit.ofJob(job)).find(({ peer }) => peer === row.peer)
-      if (holder === undefined || holder.deletion === 'not-requested') continue
-      // Later jobs read the download then, so re-runs have to notice edits to it.
-      if (row.folder !== '') delete row.keptUntilAt
-      else if (holder.confirmedAt !== undefined) row.keptUntilAt = holder.confirmedAt
-    }
+    await trackStoredResult(this.parts.trail, result, options)
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }

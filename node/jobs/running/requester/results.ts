@@ -15,8 +15,9 @@ import {
   unpackFresh
 } from '../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../parts.ts'
+import { failedDownload } from './stored-result.ts'
 
-type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping'>
+type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock'>
 
 /** @param elsewhere a folder into which everything is unpacked once more, with a copy of the log */
 export async function jobResult(
@@ -48,7 +49,7 @@ function rowOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['provider
 async function unpackElsewhere(
   job: JobId,
   record: JobRecord | undefined,
-  { files, blobs, bulk, stopping }: ResultParts,
+  { files, blobs, bulk, stopping, trail, clock }: ResultParts,
   parent: string,
   logBefore: string
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
@@ -73,10 +74,10 @@ async function unpackElsewhere(
           .join('; ')
         return await fillFresh(...place, fetch).then(
           ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
-          (error: Error) => ({
+          async (error: Error) => ({
             ...row,
             missing: true,
-            reason: `the download from its provider failed: ${error.message}`
+            reason: await failedDownload({ trail, clock }, job, row, error)
           })
         )
       }

@@ -57,11 +57,12 @@ export function printDifferences(err: Sink, { job, logParts }: JobView, result: 
 
 /** The folders and the log of a result, one line each. */
 export function resultLines({ job, providers, log }: JobResult): string {
-  const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt }) => {
+  const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt, downloadedTo }) => {
     if (missing) return `${plain(name)}: nothing (${plain(reason)})`
     const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
+    const download = downloadedTo === undefined ? undefined : `it was downloaded to ${shortPath(downloadedTo)}`
     if (folder === '' && keptUntilAt !== undefined && keptUntilAt <= Date.now())
-      return `no longer stored on ${plain(name)} since ${dateTime(keptUntilAt)}`
+      return `no longer stored on ${plain(name)} since ${dateTime(keptUntilAt)}; ${download ?? 'run the job again to get its result'}`
     if (folder === '')
       return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
     return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`

@@ -1,0 +1,62 @@
+/** What becomes of a result that its provider stores: it is downloaded, deleted, lost, or it expires. */
+import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
+import { BlobError, BlobErrorCode } from '../../../files/blob/errors.ts'
+import type { TrailEntry } from '../../audit/entry.ts'
+import type { Trail } from '../../audit/trail.ts'
+import type { JobResult, ResultOptions } from '../../job.ts'
+import type { NodeParts } from '../parts.ts'
+
+type Row = JobResult['providers'][number]
+
+/** Records a download in the trail, and adds to `result` what the trail knows. */
+export async function trackStoredResult(
+  trail: Trail,
+  { job, providers }: JobResult,
+  { output, isStillNeeded = false }: ResultOptions
+): Promise<void> {
+  for (const row of providers) {
+    if (row.keptUntilAt === undefined) continue
+    if (output !== undefined && row.folder !== '' && !row.missing && row.reason === '') {
+      await trail.update(job, (entry) => entry && { ...entry, downloadedTo: row.folder, resultGoneAt: undefined })
+      if (!isStillNeeded) await trail.releaseResult(job, true)
+    }
+    await trail.settled()
+    const entry = await trail.get(job)
+    if (entry === undefined) continue
+    if (row.folder === '') {
+      const ends = [row.keptUntilAt, entry.resultGoneAt, deletedAt(entry, row.peer)]
+      row.keptUntilAt = Math.min(...ends.filter((at) => at !== undefined))
+      if (entry.downloadedTo !== undefined) row.downloadedTo = entry.downloadedTo
+    } else if (entry.isDeletionRequested) {
+      // Later jobs read the download then, so re-runs have to notice edits to it.
+      delete row.keptUntilAt
+    }
+  }
+}
+
+/** Records it if the provider no longer has the result. @returns the cause and the next step */
+export async function failedDownload(
+  { trail, clock }: Pick<NodeParts, 'trail' | 'clock'>,
+  job: JobId,
+  { peer, keptUntilAt = Infinity }: Row,
+  error: Error
+): Promise<string> {
+  const entry = await trail.get(job)
+  const rerun = `run the job again, for example with \`swarm job again ${job}\``
+  const next =
+    entry?.downloadedTo === undefined ? rerun : `use your earlier download in ${entry.downloadedTo}, or ${rerun}`
+  const lost = `the provider no longer has the stored result; ${next}`
+  if (deletedAt(entry, peer) !== undefined)
+    return entry?.resultGoneAt !== undefined ? lost : `the stored result was deleted at your request; ${next}`
+  const nowAt = clock.wallMs()
+  if (keptUntilAt <= nowAt) return `the stored result has expired; ${next}`
+  // A provider serves a stored result to anyone who knows its digest, so it refuses only one that it lacks.
+  if (!(error instanceof BlobError) || error.code !== BlobErrorCode.refused)
+    return `the download from its provider failed: ${error.message}; if a later try fails too, ${next}`
+  await trail.update(job, (known) => known && { ...known, resultGoneAt: known.resultGoneAt ?? nowAt })
+  return lost
+}
+
+function deletedAt(entry: TrailEntry | undefined, peer: PeerId): number | undefined {
+  return entry?.holders.find((holder) => holder.peer === peer)?.confirmedAt
+}
