@@ -3,6 +3,7 @@
  * those before it are taken down again. `close` takes all of them down in reverse order.
  */
 import { join } from 'node:path'
+import { ResultPlaces } from '../files/data/result-places.ts'
 import { Audit } from './audit/audit.ts'
 import { OPEN_NETWORK } from '../../protocol/network/names.ts'
 import { connect } from './running/assembly/connection.ts'
@@ -176,7 +177,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   if (lost !== undefined) events.emit({ event: 'provider:withdrawn', reason: lost })
   parts.keepers.onChange(() => node.provider.refreshPeople())
   const alerts = new Alerts({ emit: (event) => events.emit(event), gauge: parts.metrics.alerts })
-  const audit = cleanup.adopt(new Audit({ ...parts, stateOf }), async (one) => await one.stop())
+  const resultPlaces = new ResultPlaces(parts.store.data)
+  const audit = cleanup.adopt(new Audit({ ...parts, stateOf, resultPlaces }), async (one) => await one.stop())
   const teardown = cleanup.move()
   const node = new RunningNode({
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },

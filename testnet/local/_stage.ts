@@ -38,6 +38,7 @@ export interface JobOptions {
   env?: Record<string, string>
   needs?: Record<string, unknown>
   waitMs?: number
+  only?: string
   /** The job waits until its plan is confirmed. Default: false. */
   confirm?: boolean
 }
@@ -165,7 +166,7 @@ export class Stage {
 
   /** Submits a program over the API, and resolves with the job's id. */
   async submit(node: NodePlan, text: string, options: JobOptions = {}): Promise<string> {
-    const { nodes = 1, env = {}, needs = {}, waitMs = 0, confirm = false } = options
+    const { nodes = 1, env = {}, needs = {}, waitMs = 0, confirm = false, only } = options
     const json = {
       name: 'main',
       needs: { ...NEEDS_LITTLE, nodes, ...needs },
@@ -176,6 +177,7 @@ export class Stage {
       waitMs,
       dryRun: false,
       confirm,
+      only,
       times: PATIENT_TIMES
     }
     const { job } = await answer(this.testnet.client(node).jobs.$post({ json }))

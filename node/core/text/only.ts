@@ -27,5 +27,10 @@ export function stricterOf(one: string, other: string): string | undefined {
 }
 
 function wordsOf(rule: string): string[] {
-  return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : word.normalize().toLowerCase()))
+  return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : nameKey(word)))
+}
+
+/** Names match whatever their case and Unicode form. */
+export function nameKey(name: string): string {
+  return name.normalize().toLowerCase()
 }

@@ -53,7 +53,7 @@ export class Recognizer {
 
   /** Stores the fingerprints of a dataset, so that its rule outlasts a move of its files. */
   async remember({ name, path }: Pick<NamedData, 'name' | 'path'>): Promise<void> {
-    await this.#save(name, await this.#printsOf(await filesAt([path])))
+    await this.#add(name, await this.#printsOf(await filesAt([path])))
   }
 
   async recognize({ paths, archive, dirs = [] }: Upload): Promise<Recognized> {
@@ -95,7 +95,7 @@ export class Recognizer {
       const print = await candidate.print()
       if (print === undefined || !prints.has(print)) continue
       // A workload submits the same copy again after the original has changed.
-      if (!set.remembered.includes(print)) await this.#save(set.name, [...(await this.#remembered(set.name)), print])
+      if (!set.remembered.includes(print)) await this.#add(set.name, [print])
       return candidate.file
     }
     return undefined
@@ -110,7 +110,8 @@ export class Recognizer {
     return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as string[])
   }
 
-  async #save(name: string, prints: readonly string[]): Promise<void> {
+  async #add(name: string, added: readonly string[]): Promise<void> {
+    const prints = [...new Set([...(await this.#remembered(name)), ...added])]
     await this.#section.put(`prints ${name}`, Buffer.from(JSON.stringify(prints)), SYNCED)
   }
 

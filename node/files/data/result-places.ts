@@ -33,6 +33,16 @@ export class ResultPlaces {
     return found
   }
 
+  /** The places that derive as a whole from one job. */
+  async byWriter(): Promise<Map<JobId, string[]>> {
+    const found = new Map<JobId, string[]>()
+    for await (const [key, bytes] of this.#section.iterator({ gt: 'result ', lt: 'result!' })) {
+      const { writer } = JSON.parse(Buffer.from(bytes).toString()) as ResultPlace
+      if (writer !== undefined) found.set(writer, [...(found.get(writer) ?? []), key.slice('result '.length)])
+    }
+    return found
+  }
+
   /** Adds to what is known of a place. */
   async add(place: string, { names = [], jobs = [], namesOfJobs = [], ...rest }: ResultPlace): Promise<void> {
     await this.#turns.run(async () => {

@@ -5,7 +5,7 @@ import type { DataLibrary } from '../../files/data/library.ts'
 import { DeletionRequests, type DeletionRequestsOptions } from './deletion-requests.ts'
 import { fromHistory, type TrailEntry, withDatasets } from './entry.ts'
 import type { Holder, HolderView } from './holder.ts'
-import { NamedLater } from './named-later.ts'
+import { dataFlows, derivedFrom, type PastJobs } from './named-later.ts'
 import type { TrailGap } from './trail.ts'
 
 export interface DatasetTrail {
@@ -19,9 +19,7 @@ export interface DatasetTrail {
 
 export type AuditNode = Pick<Audit, 'names' | 'where' | 'forget' | 'ofJob' | 'releaseResult'>
 
-export interface AuditOptions extends DeletionRequestsOptions {
-  library: Pick<DataLibrary, 'names'>
-}
+export type AuditOptions = DeletionRequestsOptions & PastJobs & { library: Pick<DataLibrary, 'names'> }
 
 export class Audit {
   readonly #options: AuditOptions
@@ -87,20 +85,17 @@ export class Audit {
 
   /** Once per process, because an older version may have used the store in between, and after names have changed. */
   async #importHistory(): Promise<void> {
-    const { history, trail, library, files, stateOf } = this.#options
+    const { history, trail, library } = this.#options
     const named = library.names()
     if (this.#importedWith === JSON.stringify(named)) return
-    const later = new NamedLater(named)
-    for (const record of Object.keys(stateOf().requester.jobs).flatMap((job) => files.get(job) ?? [])) later.add(record)
     for await (const slice of history.newestFirst()) {
-      for (const { record } of slice) if (record !== undefined) later.add(record)
       const entries = slice.map(fromHistory).filter(({ datasets }) => datasets.length > 0)
       await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (known) => known ?? entry)))
     }
-    for (const [job, names] of later.namesByJob()) {
-      const datasets = names.map((name) => ({ name }))
-      await trail.update(job, (entry) => entry && withDatasets(entry, datasets))
-    }
+    const flows = named.length === 0 ? [] : await dataFlows(this.#options)
+    for (const set of named)
+      for (const { job } of await derivedFrom(set, flows))
+        await trail.update(job, (entry) => entry && withDatasets(entry, [{ name: set.name }]))
     this.#importedWith = JSON.stringify(named)
   }
 

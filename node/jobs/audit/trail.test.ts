@@ -10,7 +10,7 @@ import { Audit } from './audit.ts'
 import { Trail } from './trail.ts'
 
 const job = 'j-0011223344556677'
-const files = { get: () => undefined }
+const files = { get: () => undefined, jobs: () => [] }
 
 async function storeOf(t: ExecutionContext): Promise<Store> {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-trail-'))
@@ -49,6 +49,7 @@ test('an older job comes from the history, outlives it, and its 0.3.0 provider i
   const asked = Promise.withResolvers<void>()
   const audit = new Audit({
     ...{ history, files, clock, trail: new Trail(store.audit, files, clock), library: { names: () => [] } },
+    resultPlaces: { byWriter: async () => new Map() },
     p2p: { self: 'me', peers: () => [] },
     stateOf: () => ({ requester: { jobs: {} } }) as PeerState,
     client: {

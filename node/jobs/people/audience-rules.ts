@@ -4,15 +4,10 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { audienceOf, describeAudience } from '../../../protocol/requester/audience.ts'
 import { given } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { ANYONE, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { ANYONE, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-
-/** Names match whatever their case and Unicode form. */
-export function nameKey(name: string): string {
-  return name.normalize().toLowerCase()
-}
 
 /** Undefined for `anyone`. */
 export function parseRule(text: string, label: string = `--only ${text}`): AudienceRule | undefined {

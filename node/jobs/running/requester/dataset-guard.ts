@@ -76,6 +76,9 @@ export class DatasetGuard implements DatasetRules {
 
   async apply(name: string): Promise<WiderJob[]> {
     const { parts, node, lineage } = this.#options
+    const set = parts.library.names().find((one) => one.name === name)
+    if (set === undefined) return []
+    await lineage.trackEarlier(set)
     const wider: WiderJob[] = []
     for (const { job, name: jobName } of node.jobs().filter(({ phase }) => phase !== JobPhase.ended)) {
       const record = parts.files.get(job)
@@ -90,9 +93,9 @@ export class DatasetGuard implements DatasetRules {
       if (isStopped) await node.stop(job).catch(() => {})
       wider.push({ job, name: jobName, isStopped })
     }
-    const set = parts.library.names().find((one) => one.name === name)
-    if (set?.only !== undefined) await lineage.recognizer.remember(set)
-    if (set !== undefined) await lineage.trackEarlier(set)
+    if (set.only !== undefined) await lineage.recognizer.remember(set)
+    // Again, for the jobs that have ended meanwhile.
+    await lineage.trackEarlier(set)
     return wider
   }
 

@@ -148,6 +148,39 @@ test('a rule holds for the downloaded result of a job that ended before the data
   for (const path of ['derived', 'again']) t.regex(await rulesOf(clinic, reading(at(path))), RULE, path)
 })
 
+test('a late rule follows links, chains of downloads, and running jobs that read them', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  const run = async (input: string, output: string) =>
+    (await node.wait(await submit(clinic, { ...reading(at(input)), output: at(output) }))).job
+  symlinkSync(at('lab/p'), at('link'))
+  write({ 'first/notes': 'read before any result was here' })
+  await run('first', 'unrelated')
+  const jobs = [await run('link', 'first'), await run('first', 'second')]
+  await node.result(jobs[1]!, { output: at('copy') })
+  jobs.push(await run('copy', 'third'))
+  const running = await submit(clinic, { ...reading(at('third')), env: { STAY: '1' } })
+  await node.wait(running, { until: 'running' })
+  await node.data.add('patients', at('lab/p'), 'mine')
+  t.like(await node.datasetRules.apply('patients'), [{ job: running }])
+  for (const path of ['first', 'second', 'copy', 'third']) t.regex(await rulesOf(clinic, reading(at(path))), RULE, path)
+  t.is(await rulesOf(clinic, reading(at('unrelated'))), '')
+  const { holders } = await node.audit.where('patients')
+  t.deepEqual([...new Set(holders.map(({ job }) => job))].sort(), [...jobs, running].sort())
+})
+
+test('adding a dataset again keeps its rule on files that were moved out of it', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  renameSync(at('lab/p/2025'), at('old'))
+  write({ 'lab/p/2026/a.csv': 'name,diagnosis\ncarl,cold\n' })
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  t.regex(await rulesOf(clinic, reading(at('old'))), RULE)
+})
+
 test("naming an earlier job's dataset does not lift the rule of a later result in the same directory", async (t) => {
   const clinic = await openClinic(t)
   const { node, at, write } = clinic

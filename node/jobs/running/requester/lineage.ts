@@ -11,7 +11,7 @@ import type { NamedData } from '../../../files/data/library.ts'
 import { Recognizer } from '../../../files/data/recognizer.ts'
 import { ResultPlaces } from '../../../files/data/result-places.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
-import { NamedLater } from '../../audit/named-later.ts'
+import { dataFlows, derivedFrom, downloadsOf } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 
@@ -70,16 +70,9 @@ export class Lineage {
 
   /** Stores where the results of the jobs lie that had a dataset before it was named. */
   async trackEarlier(set: NamedData): Promise<void> {
-    const { files, history } = this.#parts
-    const later = new NamedLater([set])
-    for (const record of files.jobs().flatMap((job) => files.get(job) ?? [])) later.add(record)
-    for await (const slice of history.newestFirst())
-      for (const { record } of slice) if (record !== undefined) later.add(record)
-    for (const job of later.namesByJob().keys()) {
-      const record = await this.#recordOf(job)
-      for (const path of record === undefined ? [] : downloadsOf(record))
-        await this.#places.add(await realPathOf(path), { names: [set.name] })
-    }
+    const flows = await derivedFrom(set, await dataFlows({ ...this.#parts, resultPlaces: this.#places }))
+    for (const path of new Set(flows.flatMap(({ results }) => results)))
+      await this.#places.add(path, { names: [set.name] })
   }
 
   /** A workload keeps the image that it has built, whatever becomes of the build context. */
@@ -155,10 +148,6 @@ export class Lineage {
 export function originOf({ origin = {}, source }: Pick<JobSubmission, 'origin' | 'source'>): JobOrigin {
   if ('archive' in source) return { ...origin, archive: source.archive }
   return { ...origin, dirs: source.dir === '' ? [] : [source.dir] }
-}
-
-function downloadsOf({ unpacked, output, logName }: JobRecord): string[] {
-  return [...unpacked.flatMap(({ folder }) => folder || []), ...(logName === undefined ? [] : [join(output, logName)])]
 }
 
 function digestIn(image: string): string {
