@@ -3,6 +3,7 @@
  * All records of a turn form one list, in order, and thus one batch of the journal.
  */
 import { bookRecords, type ReputationBroken, type ReputationRead } from './booked.ts'
+import { apply as applyProvider } from './provider/apply.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider/provider.ts'
 import type { Command, Decision, Effect, Input, Machine, Moment, PeerOptions, Report } from './machine.ts'
 import type { Message, MessageType } from './messages/messages.ts'
@@ -117,7 +118,7 @@ export function createPeer(options: PeerMachineOptions): PeerMachine {
     }
   }
   return {
-    initial: () => ({ requester: requester.initial(), provider: provider.initial(), standing: emptyLedger() }),
+    initial: initialPeer,
     decide(before: PeerState, input: Input, at: Moment): Turn {
       if (input.type === 'report' && input.report.type === 'pastStanding') {
         const read: ReputationRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
@@ -137,14 +138,20 @@ export function createPeer(options: PeerMachineOptions): PeerMachine {
       if (isProviderRecord(record)) return { ...next, provider: provider.apply(state.provider, record) }
       return next
     },
-    // No fold reads the state of another, so each can apply its own records in order.
-    applyAll(state: PeerState, records: readonly PeerRecord[]): PeerState {
-      return {
-        requester: applyAllRequester(state.requester, records.filter(isRequesterRecord)),
-        provider: records.filter(isProviderRecord).reduce(provider.apply, state.provider),
-        standing: withStanding(state, records).standing
-      }
-    }
+    applyAll: applyAllPeer
+  }
+}
+
+export function initialPeer(): PeerState {
+  return { requester: initialRequester(), provider: initialState(), standing: emptyLedger() }
+}
+
+/** No fold reads the state of another, so each can apply its own records in order. */
+export function applyAllPeer(state: PeerState, records: readonly PeerRecord[]): PeerState {
+  return {
+    requester: applyAllRequester(state.requester, records.filter(isRequesterRecord)),
+    provider: records.filter(isProviderRecord).reduce(applyProvider, state.provider),
+    standing: withStanding(state, records).standing
   }
 }
 

@@ -1,9 +1,9 @@
 /** Removes a job's name, command and log lines from the provider's state (README, section 10.4). */
 import type { LeaseKey } from '../machine.ts'
-import type { JobId, PeerId } from '../messages/messages.ts'
+import type { Commit, JobId, Outcome, PeerId, Result } from '../messages/messages.ts'
 import { GangPhase } from './gang-phases.ts'
 import { takesUnits } from './lease-phases.ts'
-import type { LeaseRow, ProviderTable } from './state.ts'
+import type { Gang, LeaseRow, ProviderTable } from './state.ts'
 import type { Turn } from './turn.ts'
 
 /** Requesters choose job ids, so an id alone says nothing about ownership. */
@@ -50,14 +50,52 @@ export function applyErased(table: ProviderTable, lease: LeaseKey, requester: Pe
   return { ...rest, leases: { ...table.leases, [lease]: withoutText(row) } }
 }
 
+/**
+ * The table without the text of other requesters' jobs, for a backup. Unlike in a deletion, gangs and copies stay, because
+ * their requesters may still wait for the outcome.
+ */
+export function withoutHostedText(table: ProviderTable, self: PeerId): ProviderTable {
+  const hosted = <T extends RequestedJob>(all: Record<LeaseKey, T>, redact: (one: T) => T): Record<LeaseKey, T> =>
+    Object.fromEntries(Object.entries(all).map(([key, one]) => [key, one.requester === self ? one : redact(one)]))
+  return {
+    ...table,
+    leases: hosted(table.leases, withoutText),
+    gangs: hosted(table.gangs, redactGang),
+    copies: hosted(table.copies, (copy) => ({ ...copy, result: redactResult(copy.result) }))
+  }
+}
+
+function redactGang({ lastReport: _, ...gang }: Gang): Gang {
+  const { outcome, exits, held, lost, result } = gang
+  return {
+    ...gang,
+    commit: redactCommit(gang.commit),
+    ends: Object.fromEntries(Object.entries(gang.ends).map(([peer, { detail: _detail, ...end }]) => [peer, end])),
+    ...(outcome && redactOutcome({ outcome })),
+    ...(exits && { exits: exits.map(redactOutcome) }),
+    ...(held && { held: redactOutcome(held) }),
+    ...(lost && { lost: lost.map((loss) => ({ ...loss, detail: '' })) }),
+    ...(result && { result: redactResult(result) })
+  }
+}
+
+function redactResult({ lastReport: _, ...result }: Result): Result {
+  return redactOutcome(result)
+}
+
+function redactOutcome<T extends { outcome: Outcome }>(one: T): T {
+  return { ...one, outcome: { ...one.outcome, detail: '', lastLines: [] } }
+}
+
+function redactCommit({ image: _, ...commit }: Commit): Commit {
+  return { ...commit, name: '', command: [], data: [] }
+}
+
 function withoutText({ exited: _exited, ...row }: LeaseRow): LeaseRow {
   const { family: _family, index: _index, extraIndexes: _extra, image: _image, ...needs } = row.needs
   // `copied` keeps a late Result from bringing the log back.
   const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
-  if (row.commit) {
-    const { image: _, ...commit } = row.commit
-    erased.commit = { ...commit, name: '', command: [], data: [] }
-  }
+  if (row.commit) erased.commit = redactCommit(row.commit)
   if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }
   if (row.ending) erased.ending = { ...row.ending, detail: '' }
   if (row.end) erased.end = { ...row.end, detail: '', ...(row.end.lost ? { lost: 'deleted' } : {}) }

@@ -19,6 +19,7 @@ import { loadConfig } from '../../core/config/index.ts'
 import { checkNotRestoring } from '../../core/disk/restored.ts'
 import { createDatabase } from '../../core/store/database.ts'
 import { dumpDatabase } from '../../core/store/dump.ts'
+import { sequenceKey } from '../../core/store/entry.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
 import { backUp, PASSPHRASE, restore, WORK_FACTOR } from './_backups.ts'
 import { encrypt } from './encryption.ts'
@@ -206,4 +207,34 @@ test('a restore that was killed while it moved files blocks the start, and can b
   await restore(file, fresh)
   t.notThrows(() => checkNotRestoring(fresh))
   t.is(loadOrCreateIdentity(join(fresh, 'identity.key')).peer, peer)
+})
+
+test('a backup may lie beside the data directory, but not in it', async (t) => {
+  const { dir, old } = setUp(t)
+  symlinkSync(old, join(dir, 'link'))
+  for (const folder of ['old', 'old/jobs', 'link'])
+    await t.throwsAsync(backUp(old, join(dir, folder, 'node.age')), { message: /inside the data directory/ })
+  mkdirSync(`${old}er`)
+  await t.notThrowsAsync(backUp(old, `${old}er/node.age`))
+})
+
+test('a damaged journal fails the backup, unless only its last entry is incomplete', async (t) => {
+  const { old, file } = setUp(t)
+  await putEntries(old, { [`!journal!${sequenceKey(1)}`]: 'cut' })
+  await backUp(old, `${file}.1`)
+  await putEntries(old, { [`!journal!${sequenceKey(2)}`]: 'cut' })
+  await t.throwsAsync(backUp(old, file), { code: 'ERR_STORE_DAMAGED' })
+  t.false(existsSync(file))
+})
+
+test("event logs keep the text of the node's own jobs only", async (t) => {
+  const { old, file, fresh } = setUp(t)
+  const own = '{"job":"j-1","detail":"mine"}\n'
+  const log = `${own}{"job":"j-2","detail":"theirs"}\n{"t":1,"reason":"j-2: theirs"}\n{"detail":"thei`
+  put(old, { 'events.ndjson.1': log, 'other.1': log, 'config.json': JSON.stringify({ eventLog: join(old, 'other') }) })
+  await putEntries(old, { '!jobs!j-1': '{}' })
+  await backUp(old, file)
+  await restore(file, fresh)
+  t.is(readFileSync(join(fresh, 'events.ndjson.1'), 'utf8'), `${own}{"job":"j-2"}\n{"t":1}\n`)
+  t.false(existsSync(join(fresh, 'other.1')))
 })

@@ -33,11 +33,13 @@ import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../files/archive/select.ts'
 import { BLOCK_BYTES } from '../../files/archive/tar-header.ts'
 import { writeEntries } from '../../files/archive/write-tar.ts'
+import { isBelow } from '../../files/data/library.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
-import { ownBlobOf, selectFiles, unlessGone } from './contents.ts'
+import { EVENT_LOG, ownBlobOf, selectFiles, unlessGone } from './contents.ts'
 import { encrypt } from './encryption.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { BackupError, FORMAT_VERSION, type Manifest, MANIFEST_PATH, type OnProgress, STORE_PREFIX } from './format.ts'
+import { Redaction } from './redaction.ts'
 import { unsavedSettings } from './settings.ts'
 import { type BackupSource, dumpParts } from './source.ts'
 
@@ -70,7 +72,7 @@ export async function checkBackup(dataDir: string, file: string): Promise<void> 
   await access(`${dirname(file)}/`, constants.W_OK).catch((cause: Error) => {
     throw new BackupError('ERR_BACKUP_FILE', `cannot write ${file} (${cause.message}): choose another directory`)
   })
-  if (`${await realpath(dirname(file))}/`.startsWith(`${await realpath(dataDir)}/`))
+  if (isBelow(await realpath(dirname(file)), await realpath(dataDir)))
     throw new BackupError('ERR_BACKUP_FILE', `${file} is inside the data directory: choose a place outside of it`)
 }
 
@@ -144,23 +146,26 @@ async function* archiveOf(
   warnings: string[]
 ): AsyncGenerator<Buffer> {
   yield tarEntry(MANIFEST_PATH, Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`))
+  const { dataDir, peer } = manifest
+  const redaction = new Redaction(peer, dataDir)
   const ownBlobs = new Set<string>()
   let [parts, doneBytes] = [0, 0]
-  for await (const lines of dumpParts(source.dump(signal))) {
+  for await (const lines of redaction.store(dumpParts(source.dump(signal)))) {
     for (const digest of lines.flatMap((line) => ownBlobOf(entryOfLine(line)[0]) ?? [])) ownBlobs.add(digest)
     const content = Buffer.from(`${lines.join('\n')}\n`)
     yield tarEntry(`${STORE_PREFIX}${String(++parts).padStart(6, '0')}.ndjson`, content)
     doneBytes += content.length
     onProgress?.(doneBytes)
   }
-  const { dataDir, peer } = manifest
-  const without = source.settings.filter(({ key }) => key === 'environmentsDir').map(({ value }) => value)
+  const without = source.settings
+    .filter(({ key }) => key === 'environmentsDir' || key === 'eventLog')
+    .map(({ value }) => value)
   const entries = await selectFiles({ dataDir, peer, ownBlobs, without, warnings })
   const programs = await programStamps(dataDir, entries)
   const totalBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, doneBytes)
   for (const entry of entries) {
     const endBytes = doneBytes + entry.sizeBytes
-    for await (const chunk of fileEntry(dataDir, entry)) {
+    for await (const chunk of fileEntry(dataDir, entry, redaction)) {
       yield chunk
       doneBytes = Math.min(endBytes, doneBytes + chunk.length)
       onProgress?.(doneBytes, totalBytes)
@@ -182,8 +187,13 @@ async function programStamps(dataDir: string, entries: readonly SelectedEntry[])
 }
 
 /** The node replaces files as a whole or appends to them, so each is read as a crash could have left it. */
-async function* fileEntry(dataDir: string, entry: SelectedEntry): AsyncGenerator<Buffer> {
+async function* fileEntry(dataDir: string, entry: SelectedEntry, redaction: Redaction): AsyncGenerator<Buffer> {
   const { path, type } = entry
+  if (type === 'file' && EVENT_LOG.test(path)) {
+    const log = await readFile(join(dataDir, path), 'utf8').catch(unlessGone)
+    if (log !== undefined) yield tarEntry(path, Buffer.from(redaction.eventLog(log)))
+    return
+  }
   const info = type === 'file' && isOfNode(path) ? await lstat(join(dataDir, path)).catch(unlessGone) : undefined
   if (info?.isSymbolicLink() === true) yield tarEntry(path, await readFile(join(dataDir, path)))
   else yield* writeEntries(dataDir, [entry], { files: 0, bytes: 0, leftOut: [] }, true)

@@ -15,6 +15,7 @@ const CACHES = /^(?:blob-cache|image-layers|environments|uploads|peers(?:-[^.]+)
 /** What describes the old machine or its processes, and would mislead a node on another one. */
 const OF_MACHINE =
   /^(?:work|host|page|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/
+export const EVENT_LOG: RegExp = /^events\.ndjson(?:\.\d+)?$/
 const UNFINISHED = /\.(?:new|lock)$/
 
 export interface Selection {
@@ -22,7 +23,7 @@ export interface Selection {
   peer: string
   /** Digests of the blobs of this node's own jobs. */
   ownBlobs: ReadonlySet<string>
-  /** Absolute paths of more caches. */
+  /** Absolute paths of more caches and logs. Their rotated files are left out too. */
   without: readonly string[]
   warnings: string[]
 }
@@ -54,7 +55,8 @@ export async function selectFiles(selection: Selection): Promise<SelectedEntry[]
 
 async function isIncluded(path: string, { dataDir, peer, ownBlobs, without }: Selection): Promise<boolean> {
   const [top = '', name, deeper] = path.split('/')
-  if (without.includes(join(dataDir, path))) return false
+  if (EVENT_LOG.test(path)) return true
+  if ([path, path.replace(/\.\d+$/, '')].some((one) => without.includes(join(dataDir, one)))) return false
   if (name === undefined) return top !== 'store' && ![CACHES, OF_MACHINE, UNFINISHED].some((one) => one.test(top))
   if (deeper !== undefined) return true
   // Other people's results and checkpoints must not outlive their deletion in a backup.

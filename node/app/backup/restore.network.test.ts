@@ -1,10 +1,12 @@
-import { renameSync, writeFileSync } from 'node:fs'
+import { globSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { withoutVolatile } from '../../../protocol/peer.ts'
 import { confirmRecoveries } from '../../core/disk/recoveries.ts'
 import { startOld, unpackOld } from '../../jobs/_released.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
+import { forgotten, markers, partsOf, search } from '../../jobs/running/deletion/_markers.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { answer, apiClient, callOperation } from '../http/client.ts'
 import type { ApiContext } from '../http/context.ts'
@@ -94,4 +96,65 @@ test('friends, network, receipts and workloads are restored, and workloads wait 
   t.deepEqual(await get(...workloads), known[1])
   t.not(key, '')
   t.like(await answer(client.services.$get()), { key })
+})
+
+test("a backup has the receipts of other people's jobs, but not their text, even while they run", async (t) => {
+  const planted = markers('name', 'command', 'log')
+  let exit = Promise.resolve(0)
+  const network = await TestNetwork.create(t, { program: async (print) => await print(planted.log).then(() => exit) })
+  const [file, dir, fresh] = [join(network.dir, 'node.age'), join(network.dir, 'old'), join(network.dir, 'new')]
+  const anna = await network.start('anna', 'requester')
+  const old = await network.start('old', 'provider')
+  const runUntil = async (node: SwarmNode, awaited: string): Promise<string> => {
+    const more = { name: planted.name, command: ['python', planted.command], needs: { ...needs, nodes: 1 } }
+    const { job } = await anna.submit(await network.submission(undefined, more))
+    for await (const { event } of node.events({ job, sinceAt: 0, signal: AbortSignal.timeout(60_000) }))
+      if (event === awaited) return job
+    throw new Error(`no ${awaited}`)
+  }
+  const ended = await runUntil(old, 'receipt:countersigned')
+  await anna.wait(ended)
+  const { store, interpreter, events } = partsOf(old)
+  await store.snapshot(withoutVolatile(interpreter.state))
+  exit = new Promise(() => {})
+  const running = await runUntil(anna, 'job:started')
+  events.emit({ event: 'work:unready', job: running, lastLines: [planted.log] })
+  events.flush()
+  await serve(t, old)
+  await backUp(dir, file)
+  await network.crash('old')
+  await restore(file, fresh)
+  t.deepEqual(Object.keys(await search(dir, planted)).sort(), ['command', 'log', 'name'])
+  // The test's stand-ins for working directories lie outside `work`.
+  for (const folder of globSync(join(fresh, 'double-*'))) rmSync(folder, { recursive: true, force: true })
+  t.deepEqual(await search(fresh, planted), {})
+
+  confirmRecoveries(fresh)
+  const node = await network.start('new', 'provider')
+  const { receipts, hosted } = partsOf(node)
+  t.like(await Array.fromAsync(receipts.list({ job: ended })), [{ signed: 'both' }])
+  t.like((await hosted.list(0, Date.now() + 60_000))[0], { job: ended, name: '' })
+  t.regex((await anna.wait(running)).outcome?.cause ?? '', /lost|restarted/)
+  for (const job of [ended, running]) t.deepEqual((await forgotten(anna, node.peer, job)).remaining, [])
+})
+
+test('a requester that was away learns the exit code from the restored provider', async (t) => {
+  const exit = Promise.withResolvers<number>()
+  const network = await TestNetwork.create(t, { program: async () => await exit.promise })
+  const [file, fresh] = [join(network.dir, 'node.age'), join(network.dir, 'new')]
+  await network.start('bootstrap', 'requester')
+  const [old, anna] = [await network.start('old', 'provider'), await network.start('anna', 'requester')]
+  const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
+  const signal = AbortSignal.timeout(60_000)
+  for await (const { event } of anna.events({ sinceAt: 0, signal })) if (event === 'job:started') break
+  await network.crash('anna')
+  exit.resolve(3)
+  for await (const { event } of old.events({ sinceAt: 0, signal })) if (event === 'lease:ended') break
+  await network.crash('old')
+  await backUp(join(network.dir, 'old'), file)
+  await restore(file, fresh)
+  await network.start('new', 'provider')
+  const back = await network.start('anna', 'requester')
+  for await (const event of back.events({ job, sinceAt: 0, signal }))
+    if (event.event === 'job:finishing') return void t.like(event, { cause: 'failed', exitCode: 3 })
 })

@@ -19,13 +19,13 @@ export async function* dumpDatabase(db: Database): AsyncGenerator<Buffer> {
     const entries = await iterator.nextv(SLICE_ENTRIES)
     if (entries.length === 0) break
     stall.refresh()
-    yield Buffer.from(entries.map(lineOf).join(''))
+    yield Buffer.from(`${entries.map(lineOf).join('\n')}\n`)
   }
   yield Buffer.from(`${DUMP_END}\n`)
 }
 
-function lineOf([key, value]: Entry): string {
-  return `${JSON.stringify([key, Buffer.from(value).toString('base64')])}\n`
+export function lineOf([key, value]: Entry): string {
+  return JSON.stringify([key, Buffer.from(value).toString('base64')])
 }
 
 /** The key begins with its section, as `!NAME!`. */

@@ -41,15 +41,21 @@ async function encode(snapshot: Snapshot<unknown>): Promise<Buffer> {
   return bytes
 }
 
+/** Undefined if it is damaged. */
+export function decodeSnapshot<S>(bytes: Uint8Array): Snapshot<S> | undefined {
+  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  const isIntact = view.length > 4 && view.readUInt32BE(0) === crc32(view.subarray(4))
+  return isIntact ? (deserialize(view.subarray(4)) as Snapshot<S>) : undefined
+}
+
 /**
  * The newest valid snapshot. If one is damaged, the one before it is used; the journal still has the entries after
  * that.
  */
 export async function latestSnapshot<S>(section: Section, fold: Fold<S>): Promise<Snapshot<S>> {
   for await (const [, bytes] of section.iterator({ reverse: true })) {
-    const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    if (view.length > 4 && view.readUInt32BE(0) === crc32(view.subarray(4)))
-      return deserialize(view.subarray(4)) as Snapshot<S>
+    const snapshot = decodeSnapshot<S>(bytes)
+    if (snapshot !== undefined) return snapshot
   }
   return { position: { seq: 0, hash: FIRST_HASH }, state: fold.initial() }
 }
@@ -68,7 +74,15 @@ export async function writeSnapshot(
   await journal.forget(previous)
 }
 
-/** Writes a snapshot and deletes all before it. It is written twice, since no older one is left in case it is damaged. */
+/** The entries of a snapshot that replaces all history: two copies, since no older one is left in case it is damaged. */
+export async function soleSnapshot(snapshot: Snapshot<unknown>): Promise<Array<[key: string, value: Buffer]>> {
+  const key = sequenceKey(snapshot.position.seq)
+  const value = await encode(snapshot)
+  // Both keys read as the same number, also for older versions.
+  return [key, `${key}.0`].map((each) => [each, value])
+}
+
+/** Writes a snapshot and deletes all before it. */
 export async function replaceHistory(
   db: Database,
   section: Section,
@@ -76,12 +90,9 @@ export async function replaceHistory(
   snapshot: Snapshot<unknown>
 ): Promise<void> {
   const { seq } = snapshot.position
-  const value = await encode(snapshot)
-  // Both keys read as the same number, also for older versions.
-  const keys = [sequenceKey(seq), `${sequenceKey(seq)}.0`]
   await writeSynced(
     db,
-    keys.map((key) => ({ type: 'put', sublevel: section, key, value }))
+    (await soleSnapshot(snapshot)).map(([key, value]) => ({ type: 'put', sublevel: section, key, value }))
   )
   await section.clear({ lt: sequenceKey(seq) })
   await journal.forget(seq)

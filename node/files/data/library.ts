@@ -249,6 +249,6 @@ function chunkBytesOf(root: string, found: readonly FoundFile[]): number {
   }
 }
 
-function isBelow(file: string, root: string): boolean {
+export function isBelow(file: string, root: string): boolean {
   return file === root || file.startsWith(root.endsWith('/') ? root : `${root}/`)
 }

@@ -29,7 +29,7 @@ const withMounts = spawnSync('unshare', ['--mount', 'true']).status === 0 ? test
 withMounts('a full disk is reported and left empty (needs root)', async (t) => {
   const { dir, dataDir, env } = makePlace(t)
   loadOrCreateIdentity(join(dataDir, 'identity.key'))
-  writeFileSync(join(dataDir, 'events.ndjson'), randomBytes(3_000_000))
+  writeFileSync(join(dataDir, 'large.bin'), randomBytes(3_000_000))
   await backUp(dataDir, join(dir, 'node.age'))
   for (const command of ['backup work/node.age', 'restore node.age --data-dir work']) {
     const script = `mount -t tmpfs -o size=1m none work && ! "$@" ${command} --passphrase-file - && ls -A work`

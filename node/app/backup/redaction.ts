@@ -1,0 +1,90 @@
+/** Keeps the names, commands and log lines of other people's jobs out of a backup, which no later deletion can reach. */
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { applyAllPeer, initialPeer, type PeerRecord, type PeerState, withoutVolatile } from '../../../protocol/peer.ts'
+import { withoutHostedText } from '../../../protocol/provider/erase.ts'
+import { redacted } from '../../core/events/redact.ts'
+import { SectionName } from '../../core/store/database.ts'
+import { entryOfLine, lineOf } from '../../core/store/dump.ts'
+import { checkEntry, decodeEntry, entryHash, FIRST_HASH } from '../../core/store/entry.ts'
+import { damagedStore } from '../../core/store/errors.ts'
+import { decodeSnapshot, type Snapshot, soleSnapshot } from '../../core/store/snapshot.ts'
+import { fieldsIn } from '../../core/text/json.ts'
+
+/** Sections whose keys name only this node's own jobs. */
+const OF_OWN_JOBS: readonly string[] = [SectionName.jobs, SectionName.history, SectionName.audit]
+const JOB_IDS = /\bj-[0-9a-z]+/g
+
+export class Redaction {
+  readonly #self: PeerId
+  readonly #dataDir: string
+  readonly #ownJobs = new Set<string>()
+  readonly #journal: Array<{ seq: number; bytes: Buffer }> = []
+  #snapshot: Snapshot<PeerState> = { position: { seq: 0, hash: FIRST_HASH }, state: initialPeer() }
+
+  constructor(self: PeerId, dataDir: string) {
+    this.#self = self
+    this.#dataDir = dataDir
+  }
+
+  /** Rewrites the parts of a dump. One snapshot replaces the journal and all snapshots, as after a deletion. */
+  async *store(parts: AsyncIterable<string[]>): AsyncGenerator<string[]> {
+    for await (const lines of parts) {
+      const kept = lines.flatMap((line) => this.#take(line) ?? [])
+      if (kept.length > 0) yield kept
+    }
+    const { position, state } = this.#replay()
+    if (position.seq === 0) return
+    const provider = { ...state.provider, table: withoutHostedText(state.provider.table, this.#self) }
+    for (const [key, value] of await soleSnapshot({ position, state: { ...state, provider } }))
+      yield [lineOf([`!${SectionName.snapshots}!${key}`, value])]
+  }
+
+  /** Call it after `store`. A job that the store lacks counts as somebody else's, and incomplete lines are dropped. */
+  eventLog(text: string): string {
+    const lines = text.split('\n').map((line) => {
+      const event = fieldsIn(line)
+      if (event === undefined) return ''
+      const jobs: string[] = typeof event['job'] === 'string' ? [event['job']] : (line.match(JOB_IDS) ?? [])
+      return `${jobs.every((job) => this.#ownJobs.has(job)) ? line : JSON.stringify(redacted(event))}\n`
+    })
+    return lines.join('')
+  }
+
+  /** Returns what the backup gets in place of this line. Keys arrive sorted, so the newest snapshot comes last. */
+  #take(line: string): string | undefined {
+    const [key, bytes] = entryOfLine(line)
+    const [, section = '', name = ''] = key.split('!')
+    if (OF_OWN_JOBS.includes(section)) for (const job of name.match(JOB_IDS) ?? []) this.#ownJobs.add(job)
+    switch (section) {
+      case SectionName.journal:
+        this.#journal.push({ seq: Number(name), bytes })
+        return undefined
+      case SectionName.snapshots:
+        this.#snapshot = decodeSnapshot<PeerState>(bytes) ?? this.#snapshot
+        return undefined
+      case SectionName.hosted: {
+        const hosted = fieldsIn(bytes)
+        if (hosted?.['name'] === undefined || hosted['requester'] === this.#self) return line
+        return lineOf([key, Buffer.from(JSON.stringify({ ...hosted, name: '' }))])
+      }
+      default:
+        return line
+    }
+  }
+
+  /** Accepts what the start of a node accepts: only the last entry may be incomplete. */
+  #replay(): Snapshot<PeerState> {
+    let { position } = this.#snapshot
+    const records: PeerRecord[] = []
+    for (const { seq, bytes } of this.#journal) {
+      if (seq <= position.seq) continue
+      const fault = seq === position.seq + 1 ? checkEntry(seq, bytes, position.hash) : 'gap'
+      if (fault === 'checksum' && seq === this.#journal.at(-1)?.seq) break
+      if (fault !== undefined)
+        throw damagedStore(this.#dataDir, `journal entry ${seq}: ${fault}; no backup was written`)
+      records.push(...(decodeEntry(bytes) as PeerRecord[]))
+      position = { seq, hash: entryHash(bytes) }
+    }
+    return { position, state: withoutVolatile(applyAllPeer(this.#snapshot.state, records)) }
+  }
+}
