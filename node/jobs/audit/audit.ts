@@ -58,7 +58,13 @@ export class Audit {
     for (const { job } of await this.#entriesOf(name))
       await this.#options.trail.update(
         job,
-        (entry) => entry && { ...entry, isDeletionRequested: true, awaitedStudy: undefined }
+        (entry) =>
+          entry && {
+            ...entry,
+            isDeletionRequested: true,
+            awaitedStudy: undefined,
+            holders: entry.holders.map(reopenShared)
+          }
       )
     this.#requests.askNow()
   }
@@ -119,4 +125,9 @@ export class Audit {
     if (reason !== undefined) return { deletion: 'deferred', reason }
     return { deletion: 'open', reason: this.#requests.whyOpen(entry.job, peer) }
   }
+}
+
+/** The other requester may have had the shared content deleted since. The last statement stays until the next arrives. */
+function reopenShared(holder: Holder): Holder {
+  return (holder.remaining ?? []).length === 0 ? holder : { ...holder, confirmedAt: undefined }
 }
