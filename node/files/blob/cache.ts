@@ -223,6 +223,10 @@ export class BlobCache {
 
   /** The other blobs that have a file of this one. */
   async overlapping(digest: Digest): Promise<Digest[]> {
+    // A half-deleted blob can have files but no manifest.
+    await this.#changes.run(async () => {
+      for (const [each, entry] of this.#undeleted) if (!this.#entries.has(each)) await this.#drop(each, entry)
+    })
     const folders = new Map([...this.#entries].map(([each, { diskBytes }]) => [each, this.#folder(each, diskBytes)]))
     return await overlapping(digest, folders)
   }
@@ -233,12 +237,7 @@ export class BlobCache {
       const entry = this.#entries.get(digest) ?? this.#undeleted.get(digest)
       if (entry === undefined) return true
       if (entry.holders.size > 0) return false
-      await this.#drop(digest, entry).catch((error: unknown) => {
-        // The next call must not report it as gone.
-        this.#undeleted.set(digest, entry)
-        throw error
-      })
-      this.#undeleted.delete(digest)
+      await this.#drop(digest, entry)
       return true
     })
   }
@@ -264,8 +263,11 @@ export class BlobCache {
 
   async #drop(digest: Digest, entry: Entry): Promise<void> {
     this.#entries.delete(digest)
+    // If this fails, also in an eviction, the blob must not be reported as gone.
+    this.#undeleted.set(digest, entry)
     await this.#unload(entry)
     await rm(this.#folder(digest, entry.diskBytes), { recursive: true, force: true })
+    this.#undeleted.delete(digest)
   }
 
   async #unload(entry: Entry): Promise<void> {

@@ -20,8 +20,10 @@ async function contentsIn(folder: string, digest: Digest): Promise<string[]> {
   try {
     const manifest = openManifest(await readFile(join(folder, 'manifest')), digest)
     return manifest.files.flatMap(({ sizeBytes }, file) => (sizeBytes > 0 ? [contentOf(manifest, file)] : []))
-  } catch {
-    // It was evicted meanwhile, or is damaged.
-    return []
+  } catch (cause) {
+    // It was evicted meanwhile.
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
+    const why = `cannot read the manifest in ${folder} (${(cause as Error).message})`
+    throw new Error(`${why}: remove that directory and restart the node, so that deletions can finish`, { cause })
   }
 }

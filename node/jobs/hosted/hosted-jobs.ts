@@ -4,6 +4,7 @@
  */
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
+import type { RequestedJob } from '../../../protocol/provider/erase.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
@@ -73,14 +74,15 @@ export class HostedJobs {
     void this.#writing.run(async () => await write().catch(onFailure))
   }
 
-  /** Removes a job's name. Its usage stays, as its receipts do. */
-  async eraseName(job: JobId, requester: PeerId): Promise<void> {
+  /** Removes the names of jobs. Their usage stays, as their receipts do. */
+  async eraseNames(jobs: readonly RequestedJob[]): Promise<void> {
     const { section } = this.#options
     await this.#writing.idle()
     for await (const slice of entrySlices(section, JOBS_PER_SLICE, {}))
-      for (const [key, bytes] of slice.filter(([each]) => each.includes(`/${job}/`))) {
+      for (const [key, bytes] of slice.filter(([each]) => jobs.some(({ job }) => each.includes(`/${job}/`)))) {
         const hosted = JSON.parse(Buffer.from(bytes).toString()) as HostedJob
-        if (hosted.requester === requester) await section.put(key, Buffer.from(JSON.stringify({ ...hosted, name: '' })))
+        if (jobs.some(({ job, requester }) => hosted.job === job && hosted.requester === requester))
+          await section.put(key, Buffer.from(JSON.stringify({ ...hosted, name: '' })))
       }
   }
 

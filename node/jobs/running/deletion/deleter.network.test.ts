@@ -1,5 +1,6 @@
-import { appendFile, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { SwarmNode } from '../../node.ts'
 import { needs, TestNetwork, unit } from '../_network.ts'
@@ -11,6 +12,15 @@ const soon = (): AbortSignal => AbortSignal.timeout(60_000)
 async function happened(node: SwarmNode, name: string): Promise<void> {
   for await (const { event } of node.events({ sinceAt: 0, signal: soon() })) if (event === name) return
   throw new Error(`no ${name}`)
+}
+
+async function cached(node: SwarmNode, dir: string, name: string): Promise<string> {
+  const { bulk, library } = partsOf(node)
+  await writeFile(join(dir, name), name)
+  const { sealed } = await library.hash(join(dir, name))
+  await bulk.openCache()
+  await bulk.cache.keep(sealed, dir, 0)
+  return sealed.digest
 }
 
 test('members and spares delete a job once it has ended, only for its requester, and keep the receipts', async (t) => {
@@ -141,19 +151,85 @@ test('a kept result is deleted only with the job that produced it', async (t) =>
 test('cached data of a job without any record is deleted, or listed if another requester has it too', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const node = await network.start('a', 'provider')
-  const { bulk, claims, library } = partsOf(node)
-  const cached = async (name: string): Promise<string> => {
-    await writeFile(join(network.dir, name), name)
-    const { sealed } = await library.hash(join(network.dir, name))
-    await bulk.openCache()
-    await bulk.cache.keep(sealed, network.dir, 0)
-    return sealed.digest
-  }
-  const [own, shared] = [await cached('own'), await cached('shared')]
+  const { bulk, claims } = partsOf(node)
+  const [own, shared] = [await cached(node, network.dir, 'own'), await cached(node, network.dir, 'shared')]
   await claims.add({ job: 'j-other', requester: 'ben' }, { data: [shared] })
   for (const digests of [[shared], [own, shared]])
     t.deepEqual((await forgotten(node, node.peer, 'j-old', digests)).remaining, [
       { kind: 'data', digest: shared, reason: 'other-requester' }
     ])
   t.deepEqual([bulk.cache.has(own), bulk.cache.has(shared)], [false, true])
+})
+
+test('nothing is signed while a manifest, an environment or the trash cannot be read', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const node = await network.start('a', 'provider')
+  const { bulk, claims, client, config, events } = partsOf(node)
+  const other = await cached(node, network.dir, 'other')
+  const [folder = ''] = await readdir(bulk.cache.dir)
+  const [envs, lock] = [join(network.dir, 'envs'), 'a'.repeat(64)]
+  const claim = { environmentDirs: [envs], locks: [lock], requirements: [lock] }
+  await claims.add({ job: 'j-old', requester: node.peer }, claim)
+  for (const path of [
+    join(bulk.cache.dir, folder, 'manifest'),
+    join(envs, 'locks', lock),
+    join(envs, 'requirements', `${lock}-py.json`),
+    join(config.dataDir, 'host', 'removed')
+  ]) {
+    const digests = [await cached(node, network.dir, 'own')]
+    await mkdir(join(path, '..'), { recursive: true })
+    await rm(path, { force: true })
+    // Unlike a mode, a loop also stops root.
+    await symlink(path, path)
+    const answer = await client.forget(node.peer, { job: 'j-old', digests }, soon())
+    t.is(answer.status, 'not-yet', path)
+    t.false(JSON.stringify(answer).includes(other))
+    t.true(JSON.stringify(events.recent({})).includes(path))
+    await rm(path)
+    t.deepEqual((await forgotten(node, node.peer, 'j-old', digests)).remaining, [])
+  }
+})
+
+test('deletions that arrive together share a compaction, and none is signed if it fails', async (t) => {
+  const planted = markers('first', 'second', 'third')
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const provider = await network.start('a', 'provider')
+  const anna = await network.start('anna', 'requester')
+  const { store, local, config } = partsOf(provider)
+  const jobs: string[] = []
+  for (const name of Object.values(planted)) {
+    const { job } = await anna.submit(await network.submission(undefined, { name, needs: ONE }))
+    for await (const { event } of provider.events({ job, sinceAt: 0, signal: soon() }))
+      if (event === 'gang:closed') break
+    jobs.push(job)
+  }
+  const askAll = () => jobs.map(async (job) => await local.forget?.({ job, digests: [] }, anna.peer))
+  const purge = store.purge.bind(store)
+  store.purge = async () => await Promise.reject(new Error('EIO'))
+  await Promise.all(askAll().map(async (answer) => await t.throwsAsync(answer)))
+  let purges = 0
+  store.purge = async (stateOf) => await purge(stateOf).then(() => void purges++)
+  await Promise.all(askAll())
+  t.is(purges, 1)
+  t.deepEqual(await search(config.dataDir, planted), {})
+})
+
+test('a repeated request settles shared content once its other requester has had it deleted', async (t) => {
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const provider = await network.start('a', 'provider')
+  const [anna, ben] = [await network.start('anna', 'requester'), await network.start('ben', 'requester')]
+  const digest = await cached(provider, network.dir, 'p.csv')
+  const data = [{ name: 'p', path: join(network.dir, 'p.csv') }]
+  for (const node of [anna, ben])
+    await node.wait((await node.submit(await network.submission(undefined, { needs: ONE, data }))).job)
+  const forget = async ({ audit }: SwarmNode): Promise<string | undefined> => {
+    await audit.forget('p')
+    for (const signal = soon(); ; await delay(50, undefined, { signal })) {
+      const deletion = (await audit.where('p')).holders[0]?.deletion
+      if (deletion !== 'open' && deletion !== 'deferred') return deletion
+    }
+  }
+  t.deepEqual([await forget(anna), await forget(anna)], ['shared', 'shared'])
+  t.deepEqual([await forget(ben), await forget(anna)], ['confirmed', 'confirmed'])
+  t.false(partsOf(provider).bulk.cache.has(digest))
 })

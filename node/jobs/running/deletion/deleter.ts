@@ -11,14 +11,16 @@ import {
   signDeletion
 } from '../../../files/transfer/deletion.ts'
 import { isTransient, TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import type { JobClaim } from '../../hosted/claims.ts'
 import { deleteData, deleteEnvironments } from './cached-content.ts'
 import { ClaimRecorder } from './claim-recorder.ts'
-import { confirmOnDisk, deleteFiles, deleteLogLines, deleteText } from './job-content.ts'
+import { confirmOnDisk, deleteFiles, deleteLogLines, purgeStore } from './job-content.ts'
 import { type DeletionParts, notYet } from './parts.ts'
 
 /** Shorter than the silence after which a client gives up. The deletion goes on, and a repeat finds it done. */
 const ANSWER_WITHIN_MS = 10_000
 const SWEEP_EVERY_MS = 60_000
+const SWEPT_AT_ONCE = 16
 const MAX_WAITING_PER_PEER = 16
 const MAX_WAITING = 256
 
@@ -28,6 +30,8 @@ export class Deleter {
   readonly #recorder: ClaimRecorder
   readonly #queue = new Queue()
   readonly #waiting = new Slots(MAX_WAITING_PER_PEER, MAX_WAITING)
+  /** Erased jobs whose text is still in the store's files, by `JOB/REQUESTER`. */
+  readonly #unpurged = new Map<string, RequestedJob>()
   #timer: NodeJS.Timeout | undefined
   #unsubscribe: () => void = () => {}
   #isStopped = false
@@ -63,7 +67,12 @@ export class Deleter {
     const { self: provider, clock, sign } = this.#parts
     const slot = this.#waiting.take(requester)
     if (slot === undefined) throw notYet('too many deletions are waiting')
-    const deleting = this.#queue.run(async () => await this.#delete({ job, requester }, digests))
+    const deleting = this.#delete({ job, requester }, digests).catch((error: Error) => {
+      if (error instanceof TransferError) throw error
+      // Paths in the message can have the digests of other people's data, so only the owner sees it.
+      this.#parts.events.emit({ event: 'housekeeping:failed', reason: error.message })
+      throw notYet('the provider had an error, which is in its event log')
+    })
     const remaining = await within(
       ANSWER_WITHIN_MS,
       deleting.finally(() => slot.free())
@@ -76,21 +85,34 @@ export class Deleter {
   /** Deletes `--forget` jobs whose retention has ended, and finishes earlier deletions. */
   async #sweep(): Promise<void> {
     const { claims, clock } = this.#parts
-    for (const asked of (await claims.due(clock.wallMs()).catch(this.#onError)) ?? [])
-      await this.#queue.run(async () => await this.#delete(asked, [])).catch(this.#onError)
+    const due = (await claims.due(clock.wallMs()).catch(this.#onError)) ?? []
+    while (due.length > 0)
+      await Promise.all(
+        due.splice(0, SWEPT_AT_ONCE).map(async (asked) => await this.#delete(asked, []).catch(this.#onError))
+      )
     if (!this.#isStopped) this.#timer = setTimeout(() => void this.#sweep(), SWEEP_EVERY_MS).unref()
   }
 
+  /** Queues twice, so that deletions that are already waiting catch up and share one compaction. */
   async #delete(asked: RequestedJob, named: readonly Digest[]): Promise<Remaining[]> {
+    const { claim, remaining } = await this.#queue.run(async () => await this.#deleteContent(asked, named))
+    if (claim !== undefined) await this.#queue.run(async () => await this.#finish(asked, claim, remaining))
+    return remaining
+  }
+
+  async #deleteContent(
+    asked: RequestedJob,
+    named: readonly Digest[]
+  ): Promise<{ claim?: JobClaim; remaining: Remaining[] }> {
     const parts = this.#parts
-    const { claims, interpreter, kept, events, config } = parts
+    const { claims, interpreter, kept } = parts
     if (this.#isStopped) throw notYet('the node is stopping')
     const isKnown = (await this.#recorder.find(asked)) !== undefined
     if (!isKnown && (await claims.requestersOf(asked.job)).length > 0)
       throw new TransferError(TransferErrorCode.refused, `${asked.job} is not a job of this peer`)
     const { data, others } = await this.#sort(named, asked, isKnown)
     // Its Award was refused or never arrived.
-    if (!isKnown && data.length === 0) return others
+    if (!isKnown && data.length === 0) return { remaining: others }
     const reason = whyNotErasable(interpreter.state.provider.table, asked)
     if (reason !== undefined) throw notYet(reason)
     if (kept.isKeeping(asked.job)) throw notYet('its result is still being unpacked')
@@ -100,22 +122,33 @@ export class Deleter {
       claims.schedule(asked, () => 0),
       interpreter.written()
     ])
+    if (claim.isErased !== true) this.#unpurged.set(`${asked.job}/${asked.requester}`, asked)
     await deleteFiles(parts, asked, claim)
     const remaining = [
       ...others,
       ...(await deleteData(parts, asked, claim)),
       ...(await deleteEnvironments(parts, asked, claim))
     ]
-    if (claim.isErased !== true) await deleteText(parts, asked)
+    return { claim, remaining }
+  }
+
+  async #finish(asked: RequestedJob, claim: JobClaim, remaining: readonly Remaining[]): Promise<void> {
+    const parts = this.#parts
+    const { claims, interpreter, events, config } = parts
+    if (this.#isStopped) throw notYet('the node is stopping')
+    if (this.#unpurged.has(`${asked.job}/${asked.requester}`)) {
+      await purgeStore(parts, [...this.#unpurged.values()])
+      this.#unpurged.clear()
+    }
+    if (claim.isErased !== true) await deleteLogLines(parts, asked)
     if (unerasedLeases(interpreter.state.provider.table, asked).length > 0) throw notYet('another attempt has begun')
     await claims.add(asked, { isErased: true })
     await confirmOnDisk(config.dataDir)
-    if (remaining.some((content) => content.reason === 'in-use')) return remaining
+    if (remaining.some((content) => content.reason === 'in-use')) return
     // A build that outlived its lease may have logged more.
     if (claim.isErased === true && claim.locks.length > 0) await deleteLogLines(parts, asked)
     await claims.schedule(asked, () => undefined)
     events.emit({ event: 'deletion:done', job: asked.job, peer: asked.requester, remaining: remaining.length })
-    return remaining
   }
 
   /**

@@ -1,9 +1,9 @@
 /** Deletes what belongs to one job alone: its files, and its text in the store and the logs. */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { withoutVolatile } from '../../../../protocol/peer.ts'
 import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
+import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
 import { redactFile } from '../../../core/events/redact.ts'
 import { jobName } from '../../../lease/work/names.ts'
@@ -25,7 +25,7 @@ export async function deleteFiles(
     const attempt = Number(lease.split('/')[1])
     const name = jobName(self, job, attempt)
     const folders = [join(workFolder(config.dataDir), name), join(config.dataDir, 'host', 'jobs', name)]
-    if (hosting.work.lease(job, attempt) !== undefined || folders.some((folder) => existsSync(folder)))
+    if (hosting.work.lease(job, attempt) !== undefined || folders.some(isPresent))
       throw notYet('its sandbox has not been removed')
     await keeper.drop(job, attempt)
     if (keeper.isFetching(job, attempt)) throw notYet('its result is still being copied')
@@ -35,11 +35,11 @@ export async function deleteFiles(
     if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
 }
 
-export async function deleteText(parts: DeletionParts, { job, requester }: RequestedJob): Promise<void> {
+/** Takes several jobs, because it reads all hosted jobs and compacts the store. */
+export async function purgeStore(parts: DeletionParts, jobs: readonly RequestedJob[]): Promise<void> {
   const { interpreter, hosted, store } = parts
-  await hosted.eraseName(job, requester)
+  await hosted.eraseNames(jobs)
   await store.purge(() => withoutVolatile(interpreter.state))
-  await deleteLogLines(parts, { job, requester })
 }
 
 export async function deleteLogLines(parts: DeletionParts, { job, requester }: RequestedJob): Promise<void> {
@@ -54,7 +54,7 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   const withTrash = [workFolder(dataDir), join(dataDir, 'host'), join(dataDir, 'image-layers')]
   for (const trash of withTrash.map((folder) => join(folder, 'removed'))) {
-    if ((await readdir(trash).catch(() => [])).length === 0) continue
+    if (((await readdir(trash).catch(unlessMissing)) ?? []).length === 0) continue
     await emptyTrash(trash)
     throw notYet('files are still being removed')
   }

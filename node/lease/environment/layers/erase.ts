@@ -1,24 +1,28 @@
 /** Deletes the environments of a lock for all Python versions. `layer-index.ts` describes the files. */
-import { existsSync } from 'node:fs'
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
+import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
-import { readJson } from '../../../core/text/json.ts'
+import { valueIn } from '../../../core/text/json.ts'
 import { type KnownLock, LayerIndex } from './layer-index.ts'
 
 const LOCK_WAIT_MS = 60_000
 
 async function namesIn(dir: string): Promise<string[]> {
-  return existsSync(dir) ? await readdir(dir) : []
+  return (await readdir(dir).catch(unlessMissing)) ?? []
+}
+
+async function textOf(file: string): Promise<string> {
+  return (await readFile(file, 'utf8').catch(unlessMissing)) ?? ''
 }
 
 async function knownLocks(dir: string, prefix = ''): Promise<Array<{ file: string; lock: Digest }>> {
   const found: Array<{ file: string; lock: Digest }> = []
   for (const name of await namesIn(join(dir, 'requirements'))) {
     const file = join(dir, 'requirements', name)
-    const known = name.startsWith(prefix) ? await readJson<KnownLock>(file) : undefined
+    const known = name.startsWith(prefix) ? (valueIn(await textOf(file)) as KnownLock | undefined) : undefined
     if (known !== undefined) found.push({ file, lock: known.lock })
   }
   return found
@@ -32,12 +36,12 @@ export async function locksOf(dir: string, requirements: Digest): Promise<Digest
 /** Whether pip works on this lock or requirements file. It goes on for a moment after its lease has ended. */
 export async function isBuilding(dir: string, digest: Digest): Promise<boolean> {
   // Removes what dead processes have left.
-  if (existsSync(dir)) await new LayerIndex(dir, '').open()
+  if (isPresent(dir)) await new LayerIndex(dir, '').open()
   return (await namesIn(dir)).some((name) => /^\.(building|queued|removing)-/.test(name) && name.includes(digest))
 }
 
 export async function hasEnvironment(dir: string, lock: Digest): Promise<boolean> {
-  return existsSync(join(dir, 'locks', lock)) || (await namesIn(dir)).some((name) => name.includes(lock))
+  return isPresent(join(dir, 'locks', lock)) || (await namesIn(dir)).some((name) => name.includes(lock))
 }
 
 /** Also deletes the lock, and the wheels that no other lock names. Resolves with false if the environment is in use. */
@@ -46,8 +50,11 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
   const index = new LayerIndex(dir, '')
   const erase = async (): Promise<boolean> => {
     if ([...(await index.inUse())].some((key) => key.startsWith(lock))) return false
-    for (const name of await namesIn(dir))
-      if (name.startsWith(lock) && !name.endsWith('.lock')) await index.remove(name.replace(/\.json$/, ''))
+    const isOfLock = (name: string): boolean => name.startsWith(lock) && !name.endsWith('.lock')
+    for (const name of (await namesIn(dir)).filter(isOfLock)) await index.remove(name.replace(/\.json$/, ''))
+    // `remove` ignores a directory that it cannot move.
+    const left = (await namesIn(dir)).find(isOfLock)
+    if (left !== undefined) throw new Error(`cannot delete ${join(dir, left)}: remove it, so that deletions can finish`)
     await eraseWheels(index, lock)
     for (const known of await knownLocks(dir)) if (known.lock === lock) await rm(known.file, { force: true })
     await rm(join(dir, 'locks', lock), { force: true })
@@ -61,7 +68,7 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
 }
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {
-  const own = (await index.lockText(lock)) ?? ''
+  const own = await textOf(join(index.dir, 'locks', lock))
   let wheels = (await namesIn(join(index.dir, 'wheels'))).filter((sha256) => own.includes(sha256))
   for (const other of await namesIn(join(index.dir, 'locks'))) {
     if (other === lock || wheels.length === 0) continue
