@@ -1,6 +1,7 @@
 /** Lists files by where they really are, so that no link hides that two paths are the same file. */
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { bytesOf, nameOf } from '../archive/byte-names.ts'
 import { type FileStamp, stampOf } from './scan.ts'
 
 export interface DiskFile {
@@ -29,17 +30,17 @@ export async function filesAt(paths: readonly string[]): Promise<DiskFile[]> {
   const queue: Array<{ file: string; real?: string }> = paths.map((file) => ({ file }))
   while (queue.length > 0) {
     const visits = queue.splice(-AT_ONCE).map(async ({ file, real: known }) => {
-      const info = await stat(file, { bigint: true }).catch(skipUnreachable)
+      const info = await stat(bytesOf(file), { bigint: true }).catch(skipUnreachable)
       if (info === undefined) return
       const real = known ?? (await realPathOf(file))
       if (info.isFile()) files.push({ file, real, id: `${info.dev}:${info.ino}`, stamp: stampOf(info) })
       if (!info.isDirectory() || folders.has(real)) return
       folders.add(real)
-      for (const entry of (await readdir(file, { withFileTypes: true }).catch(skipUnreachable)) ?? [])
-        queue.push({
-          file: join(file, entry.name),
-          ...(entry.isSymbolicLink() ? {} : { real: join(real, entry.name) })
-        })
+      const entries = await readdir(bytesOf(file), { withFileTypes: true, encoding: 'buffer' }).catch(skipUnreachable)
+      for (const entry of entries ?? []) {
+        const name = nameOf(entry.name)
+        queue.push({ file: join(file, name), ...(entry.isSymbolicLink() ? {} : { real: join(real, name) }) })
+      }
     })
     await Promise.all(visits)
   }
@@ -49,7 +50,7 @@ export async function filesAt(paths: readonly string[]): Promise<DiskFile[]> {
 /** Like `realpath`, also for a path that does not exist. */
 export async function realPathOf(path: string): Promise<string> {
   const parent = dirname(path)
-  return await realpath(path).catch(async () =>
+  return await realpath(bytesOf(path), 'buffer').then(nameOf, async () =>
     parent === path ? path : join(await realPathOf(parent), basename(path))
   )
 }

@@ -4,6 +4,7 @@ import { createReadStream } from 'node:fs'
 import { basename, join } from 'node:path'
 import { RecentMap } from '../../core/recent-map.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
+import { bytesOf } from '../archive/byte-names.ts'
 import { CHUNK_BYTES } from '../blob/manifest.ts'
 import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from './disk-files.ts'
 import type { DataLibrary, NamedData } from './library.ts'
@@ -126,7 +127,9 @@ export class Recognizer {
     let digest = this.#digests.get(key)
     if (digest === undefined) {
       const known = await this.#library.known({ file, stamp }, CHUNK_BYTES)
-      digest = known ? hash('sha256', known) : await digestOfChunks(createReadStream(file)).catch(skipUnreachable)
+      digest = known
+        ? hash('sha256', known)
+        : await digestOfChunks(createReadStream(bytesOf(file))).catch(skipUnreachable)
       if (digest === undefined) return undefined
       this.#digests.set(key, digest)
     }

@@ -169,6 +169,15 @@ test('a late rule follows links, chains of downloads, and running jobs that read
   t.deepEqual([...new Set(holders.map(({ job }) => job))].sort(), [...jobs, running].sort())
 })
 
+test('a rule holds for the copy of a later file whose name is not UTF-8', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  await node.data.add('patients', at('lab/p'), 'mine')
+  write({ later: 'a record from an old archive', 'code/copy': 'a record from an old archive' })
+  renameSync(at('later'), Buffer.from(at('lab/p/m\xfcller.csv'), 'latin1'))
+  t.regex(await rulesOf(clinic, { source: { dir: at('code') } }), RULE)
+})
+
 test('adding a dataset again keeps its rule on files that were moved out of it', async (t) => {
   const clinic = await openClinic(t)
   const { node, at, write } = clinic

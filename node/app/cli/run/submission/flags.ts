@@ -1,5 +1,5 @@
 /** The flags of `swarm run`, which are also accepted after a job file. */
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { isRepeated } from '../../../../jobs/fields/parts.ts'
 import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { flagLabel } from './needs.ts'
@@ -7,6 +7,12 @@ import { flagLabel } from './needs.ts'
 /** Collects the values of a flag that can be repeated. */
 export function several(value: string, before?: string[]): string[] {
   return [...(before ?? []), value]
+}
+
+/** The last value of a flag usually wins, which here could widen a rule unnoticed. */
+function onlyOnce(value: string, before?: string): string {
+  if (before === undefined || before === value) return value
+  throw new InvalidArgumentError('Pass --only once, and separate names with commas.')
 }
 
 /** Adds a flag for each field, under the heading of its topic. */
@@ -19,6 +25,7 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const option = isRepeated(field)
       ? new Option(flags, `${meaning}; can be repeated`).argParser(several)
       : new Option(flags, meaning)
+    if (name === 'only') option.argParser(onlyOnce)
     command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
