@@ -67,13 +67,7 @@ export class Recognizer {
     const onDisk = [...loose, ...(await filesAt(sources))]
     const places = withParents([...sources, ...onDisk.map(({ real }) => real)])
     const inodes = new Map(onDisk.map(({ id, file }) => [id, file]))
-    const candidates = packed.concat(
-      loose.map((one) => ({
-        file: one.file,
-        sizeBytes: one.stamp.sizeBytes,
-        print: async () => await this.#print(one)
-      }))
-    )
+    const candidates = packed.concat(this.#candidates(loose))
     const found = new Map<string, string>()
     for (const set of sets) {
       const file =
@@ -83,6 +77,23 @@ export class Recognizer {
       if (file !== undefined) found.set(set.name, file)
     }
     return { found, places }
+  }
+
+  /** Those of these files and directories that hold a copy of one of the dataset's files, or a link to one. */
+  async holdersOf(named: NamedData, paths: Iterable<string>): Promise<string[]> {
+    const set = await this.#list(named)
+    const holders: string[] = []
+    for (const path of paths)
+      if ((await this.#findCopy(set, this.#candidates(await filesAt([path])))) !== undefined) holders.push(path)
+    return holders
+  }
+
+  #candidates(files: readonly DiskFile[]): Candidate[] {
+    return files.map((one) => ({
+      file: one.file,
+      sizeBytes: one.stamp.sizeBytes,
+      print: async () => await this.#print(one)
+    }))
   }
 
   /** Reads only files whose size occurs on both sides. */

@@ -1,4 +1,4 @@
-/** Finds the jobs that had a dataset before it got its name. Only paths are compared: the files may have changed since. */
+/** Finds the jobs that had a dataset before it got its name. */
 import { isAbsolute, join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { jobInAddress } from '../../files/data/address.ts'
@@ -34,11 +34,18 @@ export async function dataFlows({ files, history, resultPlaces }: PastJobs): Pro
   return [...flows.values()]
 }
 
-/** The jobs that read a dataset, or the result of an earlier one of them. */
-export async function derivedFrom({ path }: NamedData, flows: readonly DataFlow[]): Promise<DataFlow[]> {
+/**
+ * The jobs that read a dataset, or the result of an earlier one of them.
+ * @param holders inputs that are known to have files of the dataset
+ */
+export async function derivedFrom(
+  { path }: NamedData,
+  flows: readonly DataFlow[],
+  holders: readonly string[] = []
+): Promise<DataFlow[]> {
   const derived = new Map<JobId, DataFlow>()
   const places = new Set([await realPathOf(path)])
-  const containing = new Set(withParents(places).keys())
+  const containing = new Set([...withParents(places).keys(), ...holders])
   for (const flow of flows) {
     const isDerived =
       flow.inputJobs.some((job) => derived.has(job)) ||

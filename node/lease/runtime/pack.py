@@ -193,7 +193,7 @@ def pack_work(out, folder, aside, tops):
     """
     free = (f"{aside}{number}" for number in ["", *range(2, 9999)])
     aside = next(name for name in free if name not in tops and name not in out.names)
-    taken = set(out.names)
+    taken = dict(out.names)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
         files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
         left = Left()
@@ -215,7 +215,11 @@ def changes_meaning(folder, path, taken):
     """Whether a link would lead to another file in the result, where the output has `taken` the name of its target."""
     source = os.path.join(folder, path)
     first = os.path.normpath(os.path.join(os.path.dirname(path), os.readlink(source)))
-    return first in taken or os.path.relpath(real_path(source), os.path.realpath(folder)) in taken
+    last = os.path.relpath(real_path(source), os.path.realpath(folder))
+    # Folders of the same name are merged. Anything else on the way is the output's own.
+    parents = [target[:at] for target in (first, last) for at, letter in enumerate(target) if letter == "/"]
+    is_diverted = any(name in taken and (not taken[name] or os.path.islink(os.path.join(folder, name))) for name in parents)
+    return first in taken or last in taken or is_diverted
 
 
 def pack_changed(out, folder, path, aside, taken):

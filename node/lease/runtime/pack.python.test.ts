@@ -175,12 +175,15 @@ test("a link in the working directory reads its own target, also if the output h
     t,
     `
 for name in "model.pt", "run/loss", "last": write(name, "of the output")
+os.symlink("run", "epoch")
 os.chdir(work)
 for name in "model.pt", "run/loss", "ck": write(name, name)
 os.symlink("model.pt", "best"); os.symlink("run", "latest"); os.symlink("ck", "last"); os.symlink("last", "chain")
+write("e2/loss", "e2"); os.symlink("e2", "epoch"); os.symlink("epoch/loss", "through")
 `
   )
   t.deepEqual(['best', 'latest/loss', 'work/last', 'chain'].map(read), ['model.pt', 'run/loss', 'ck', 'ck'])
+  t.is(read('through'), 'e2')
 })
 
 test('a program that writes only to its output gets no more than that', async (t) => {

@@ -1,4 +1,6 @@
 /** Jobs that another one waits for, or whose results it reads as a data set: `--data prep=job:prepare`. */
+import { readdir } from 'node:fs/promises'
+import { basename } from 'node:path'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { JOB_PATTERN } from '../../../../protocol/messages/shape.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
@@ -6,7 +8,7 @@ import { jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
-import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { type JobRecord, LOG_NAME } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 
@@ -81,11 +83,13 @@ export class EarlierJobs {
     const job = await this.#untilDone(word, signal)
     const { view, record } = await this.#options.find(job)
     const [first, ...others] = record?.unpacked ?? []
-    if (first === undefined || first.missing) {
-      const why = first === undefined ? '' : ` (${first.reason})`
+    const absent = record?.unpacked.find(({ missing }) => missing)
+    if (record === undefined || first === undefined || absent !== undefined) {
+      const why = absent === undefined ? '' : ` (${absent.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)
     }
     const { peer, folder } = first
+    if (others.length > 0) await checkOwnsOutput(record)
     // Once a result is downloaded, a requested deletion can remove the provider's copy at any moment.
     const isDownloaded = folder !== '' && first.reason === ''
     const kept = isDownloaded && this.#options.isDeletionPending?.(job) === true ? undefined : first.kept
@@ -95,4 +99,17 @@ export class EarlierJobs {
       ...(kept === undefined ? {} : { kept: { ...kept, peer } })
     }
   }
+}
+
+/** The result of a multi-node job is its whole output directory, which must not hold another run. @throws DataError */
+async function checkOwnsOutput({ job, output, unpacked, logName = LOG_NAME }: JobRecord): Promise<void> {
+  const own = [logName, ...unpacked.map(({ folder }) => basename(folder))]
+  // Reading the dataset reports a missing directory.
+  const names = await readdir(output).catch(() => [])
+  const other = names.find((name) => !name.startsWith('.') && !own.includes(name))
+  if (other === undefined) return
+  throw new DataError(
+    DataErrorCode.changed,
+    `${output} has files that are not results of ${job}, such as ${other}: run \`swarm job result ${job} --output NEW-DIR\` and pass that directory with --data`
+  )
 }

@@ -178,6 +178,21 @@ test('a rule holds for the copy of a later file whose name is not UTF-8', async 
   t.regex(await rulesOf(clinic, { source: { dir: at('code') } }), RULE)
 })
 
+test('a late rule finds jobs that read a copy of its files, or a link that has changed since', async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at, write } = clinic
+  write({ 'split/train.csv': RECORDS })
+  symlinkSync(at('lab/p'), at('current'))
+  const jobs: string[] = []
+  for (const input of ['split', 'current'])
+    jobs.push((await node.wait(await submit(clinic, { ...reading(at(input)), output: at(`of-${input}`) }))).job)
+  rmSync(at('current'))
+  await node.data.add('patients', at('lab/p'), 'mine')
+  await node.datasetRules.apply('patients')
+  for (const path of ['of-split', 'of-current']) t.regex(await rulesOf(clinic, reading(at(path))), RULE, path)
+  t.deepEqual(new Set((await node.audit.where('patients')).holders.map(({ job }) => job)), new Set(jobs))
+})
+
 test('adding a dataset again keeps its rule on files that were moved out of it', async (t) => {
   const clinic = await openClinic(t)
   const { node, at, write } = clinic

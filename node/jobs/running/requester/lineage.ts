@@ -11,6 +11,7 @@ import type { NamedData } from '../../../files/data/library.ts'
 import { Recognizer } from '../../../files/data/recognizer.ts'
 import { ResultPlaces } from '../../../files/data/result-places.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { withDatasets } from '../../audit/entry.ts'
 import { dataFlows, derivedFrom, downloadsOf } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
@@ -27,7 +28,7 @@ export interface Carried {
 
 /** Dataset names, each with a file or job that brings the dataset in, if that is not obvious. */
 type Found = Map<string, string | undefined>
-type LineageParts = Pick<NodeParts, 'library' | 'store' | 'files' | 'history' | 'blobs'>
+type LineageParts = Pick<NodeParts, 'library' | 'store' | 'files' | 'history' | 'blobs' | 'trail'>
 
 export class Lineage {
   readonly recognizer: Recognizer
@@ -68,9 +69,13 @@ export class Lineage {
     if (names.length > 0) await this.trackImage(image)
   }
 
-  /** Stores where the results of the jobs lie that had a dataset before it was named. */
+  /** Marks the jobs that had a dataset before it was named, and their results. */
   async trackEarlier(set: NamedData): Promise<void> {
-    const flows = await derivedFrom(set, await dataFlows({ ...this.#parts, resultPlaces: this.#places }))
+    const all = await dataFlows({ ...this.#parts, resultPlaces: this.#places })
+    const holders = await this.recognizer.holdersOf(set, new Set(all.flatMap(({ inputs }) => inputs)))
+    const flows = await derivedFrom(set, all, holders)
+    for (const { job } of flows)
+      await this.#parts.trail.update(job, (entry) => entry && withDatasets(entry, [{ name: set.name }]))
     for (const path of new Set(flows.flatMap(({ results }) => results)))
       await this.#places.add(path, { names: [set.name] })
   }
@@ -145,7 +150,14 @@ export class Lineage {
 }
 
 /** The origin that its workload has given a job, with what the submission itself shows. */
-export function originOf({ origin = {}, source }: Pick<JobSubmission, 'origin' | 'source'>): JobOrigin {
+export async function originOf(
+  { origin: known = {}, source }: Pick<JobSubmission, 'origin' | 'source'>,
+  data: NonNullable<Carried['data']>
+): Promise<JobOrigin> {
+  // A link may lead elsewhere by the time that a dataset is named.
+  const roots = data.map(({ root }) => root).filter(isPlace)
+  const targets = (await Promise.all(roots.map(realPathOf))).filter((path) => !roots.includes(path))
+  const origin = targets.length === 0 ? known : { ...known, paths: [...(known.paths ?? []), ...targets] }
   if ('archive' in source) return { ...origin, archive: source.archive }
   return { ...origin, dirs: source.dir === '' ? [] : [source.dir] }
 }

@@ -1,4 +1,5 @@
 /** The result of an ended job: which outputs came back, and where they are. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { EndCause, type JobId, type Outcome } from '../../../../protocol/messages/messages.ts'
 import { makeResultFolder } from '../../../core/disk/folder.ts'
@@ -64,7 +65,8 @@ async function unpackElsewhere(
       const { sha256, kept } = unpackedRow
       const row = rowOf(unpackedRow)
       const place = [parent, folders[index] ?? row.peer, numberOf(placed)] as const
-      if (kept !== undefined && row.folder === '') {
+      const hasArchive = blobs.sizeOf(sha256, resultOwner(job)) !== undefined
+      if (kept !== undefined && (row.folder === '' || (!hasArchive && !existsSync(row.folder)))) {
         const fetch = async (partial: string): Promise<object> => {
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
@@ -81,10 +83,17 @@ async function unpackElsewhere(
           })
         )
       }
-      if (blobs.sizeOf(sha256, resultOwner(job)) === undefined) {
+      if (!hasArchive) {
         // Large archives are deleted once they are unpacked.
-        const folder = row.missing ? undefined : await copyFresh(row.folder, ...place).catch(() => undefined)
-        return folder === undefined ? row : { ...row, folder }
+        if (row.missing) return row
+        return await copyFresh(row.folder, ...place).then(
+          (folder) => ({ ...row, folder }),
+          ({ message }: Error) => ({
+            ...row,
+            missing: true,
+            reason: `its download in ${row.folder} cannot be copied: ${message}`
+          })
+        )
       }
       // An output that could not be unpacked for lack of space or permission may fit into the new folder.
       const fresh = await unpackFresh(blobs.path(sha256), ...place)
