@@ -701,6 +701,9 @@ export namespace swarm {
         /** Requirements relayCommit. */
         relayCommit?: (boolean|null);
 
+        /** Requirements features. */
+        features: string[];
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -810,6 +813,9 @@ export namespace swarm {
 
             /** Requirements relayCommit */
             relayCommit?: (boolean|null);
+
+            /** Requirements features */
+            features?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1049,6 +1055,9 @@ export namespace swarm {
         /** Versions relayCommit. */
         relayCommit?: (boolean|null);
 
+        /** Versions features. */
+        features: string[];
+
         /**
          * Encodes the specified Versions message. Does not implicitly {@link swarm.Versions.verify|verify} messages.
          * @param message Versions message or plain object to encode
@@ -1131,6 +1140,9 @@ export namespace swarm {
 
             /** Versions relayCommit */
             relayCommit?: (boolean|null);
+
+            /** Versions features */
+            features?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1162,6 +1162,7 @@ swarm.Requirements = (function() {
 
 const Requirements = function (properties) {
 this.extraIndexes = [];
+this.features = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1192,6 +1193,7 @@ Requirements.prototype.family = "";
 Requirements.prototype.image = null;
 Requirements.prototype.forget = null;
 Requirements.prototype.relayCommit = null;
+Requirements.prototype.features = $util.emptyArray;
 
 let $oneOfFields;
 
@@ -1263,6 +1265,9 @@ if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 writer.uint32(184).bool(message.forget);
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 writer.uint32(192).bool(message.relayCommit);
+if (message.features != null && message.features.length)
+for (let i = 0; i < message.features.length; ++i)
+writer.uint32(202).string(message.features[i]);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1501,6 +1506,14 @@ message.relayCommit = reader.bool();
 message._relayCommit = "relayCommit";
 continue;
 }
+case 25: {
+if (wireType !== 2)
+break;
+if (!(message.features && message.features.length))
+message.features = [];
+message.features.push(reader.stringVerify());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1526,8 +1539,10 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults)
+if (options.arrays || options.defaults) {
 object.extraIndexes = [];
+object.features = [];
+}
 if (options.defaults) {
 object.nodes = 0;
 object.gpus = null;
@@ -1656,6 +1671,11 @@ if (message.forget != null && $Object.hasOwnProperty.call(message, "forget"))
 object.forget = message.forget;
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 object.relayCommit = message.relayCommit;
+if (message.features && message.features.length) {
+object.features = $Array(message.features.length);
+for (let j = 0; j < message.features.length; ++j)
+object.features[j] = message.features[j];
+}
 return object;
 };
 
@@ -1949,6 +1969,7 @@ swarm.Versions = (function() {
 
 const Versions = function (properties) {
 this.pythons = [];
+this.features = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1970,6 +1991,7 @@ Versions.prototype.libc = "";
 Versions.prototype.pythons = $util.emptyArray;
 Versions.prototype.forgets = null;
 Versions.prototype.relayCommit = null;
+Versions.prototype.features = $util.emptyArray;
 
 let $oneOfFields;
 
@@ -2023,6 +2045,9 @@ if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
 writer.uint32(112).bool(message.forgets);
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 writer.uint32(120).bool(message.relayCommit);
+if (message.features != null && message.features.length)
+for (let i = 0; i < message.features.length; ++i)
+writer.uint32(130).string(message.features[i]);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2186,6 +2211,14 @@ message.relayCommit = reader.bool();
 message._relayCommit = "relayCommit";
 continue;
 }
+case 16: {
+if (wireType !== 2)
+break;
+if (!(message.features && message.features.length))
+message.features = [];
+message.features.push(reader.stringVerify());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2211,8 +2244,10 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults)
+if (options.arrays || options.defaults) {
 object.pythons = [];
+object.features = [];
+}
 if (options.defaults) {
 object.swarm = "";
 object.ray = "";
@@ -2260,6 +2295,11 @@ if (message.forgets != null && $Object.hasOwnProperty.call(message, "forgets"))
 object.forgets = message.forgets;
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 object.relayCommit = message.relayCommit;
+if (message.features && message.features.length) {
+object.features = $Array(message.features.length);
+for (let j = 0; j < message.features.length; ++j)
+object.features[j] = message.features[j];
+}
 return object;
 };
 

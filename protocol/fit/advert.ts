@@ -1,4 +1,5 @@
 /** Whether a provider's advert fits a job. */
+import { featureMismatch } from './features.ts'
 import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
 import { unreadIndex } from './indexes.ts'
@@ -56,6 +57,7 @@ export function advertMismatch(needs: Requirements, advert: ResourceAdvert): Mis
     unreadIndex(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
     forgetMismatch(needs, advert.versions) ??
+    featureMismatch(needs, advert.versions) ??
     imageMismatch(needs, advert.versions) ??
     noteMismatch(needs, advert.notes)
   )

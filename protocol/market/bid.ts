@@ -2,6 +2,7 @@
 import { unitMismatch } from '../fit/units.ts'
 import { type Mismatch, mismatch } from '../fit/mismatch.ts'
 import { type Bid, type PeerId, type Requirements, RefusalCode } from '../messages/messages.ts'
+import { featureMismatch } from '../fit/features.ts'
 import { forgetMismatch } from '../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../fit/image.ts'
 import { unreadIndex } from '../fit/indexes.ts'
@@ -47,6 +48,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     unreadIndex(needs, versions) ??
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
+    featureMismatch(needs, versions) ??
     relayCommitMismatch(needs, versions) ??
     imageMismatch(needs, versions)
   if (hardware !== undefined) return hardware

@@ -38,7 +38,8 @@ const versions: Versions = {
   dataFiles: 'waits',
   images: true,
   libc: '2.36',
-  pythons: []
+  pythons: [],
+  features: []
 }
 const unit: UnitOffer = {
   unit: 'GPU-5f0c',
@@ -82,6 +83,7 @@ const needs: Requirements = {
   minNodes: 1,
   index: 'https://download.pytorch.org/whl/cu130',
   extraIndexes: ['https://pypi.example/simple'],
+  features: [],
   family: 'resnet50',
   hub: false,
   image: { list: sha256, sizeBytes: 3_500_000_000, diskBytes: 8_000_000_000, host: 'docker.io', arch: 'x64', libc: '' }

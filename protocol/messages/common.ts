@@ -148,6 +148,8 @@ export interface Requirements {
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */
   forget?: boolean
+  /** What providers have to support, see `Feature`. */
+  features?: string[]
   /** Members have to show relays `Commit.relayCommit` in place of the Commit. */
   relayCommit?: boolean
   /** What is run, so that speeds of runs can be compared. Absent or empty: it cannot be compared with anything. */
@@ -219,6 +221,8 @@ export interface Versions {
   hub?: boolean
   /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
   forgets?: boolean
+  /** What it supports, see `Feature`. */
+  features?: string[]
   /** Whether it knows `Commit.relayCommit`. Providers of older versions do not. */
   relayCommit?: boolean
   /** Whether it runs programs in container images. Providers of older versions do not. */

@@ -84,6 +84,7 @@ export const RefusalCode = {
   environment: 'environment',
   hub: 'hub',
   forget: 'forget',
+  feature: 'feature',
   only: 'only',
   image: 'image',
   packages: 'packages',

@@ -740,6 +740,7 @@ export interface ProviderState {
       libc?: string | undefined
       dataFiles?: string | undefined
       pythons?: Array<string> | undefined
+      features?: Array<string> | undefined
       indexes?: boolean | undefined
       mixedArch?: boolean | undefined
       hub?: boolean | undefined
@@ -1106,6 +1107,7 @@ export interface Operations {
             libc?: string | undefined
             dataFiles?: string | undefined
             pythons?: Array<string> | undefined
+            features?: Array<string> | undefined
             indexes?: boolean | undefined
             mixedArch?: boolean | undefined
             hub?: boolean | undefined

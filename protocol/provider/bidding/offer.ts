@@ -4,6 +4,7 @@ import type { ProviderSettings } from '../../machine.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
+import { featureMismatch } from '../../fit/features.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { mismatch } from '../../fit/mismatch.ts'
@@ -180,6 +181,7 @@ export function needsProblem(settings: ProviderSettings, needs: Requirements): R
     dataProblem(settings, needs) ??
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
+    featureMismatch(needs, versions) ??
     imageMismatch(needs, versions) ??
     imageProblem(settings, needs)
   )

@@ -50,6 +50,7 @@ export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles'),
   pythons: z.array(z.string()).optional(),
+  features: z.array(z.string()).optional(),
   ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')
 })
 

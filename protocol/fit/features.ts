@@ -1,0 +1,23 @@
+/** Features that a job needs and that not every provider has, such as a setup command. */
+import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { type Mismatch, mismatch } from './mismatch.ts'
+
+export const Feature = {
+  conda: 'conda',
+  mpi: 'mpi',
+  setup: 'setup',
+  sourceBuilds: 'builds',
+  venv: 'venv'
+} as const
+export type Feature = (typeof Feature)[keyof typeof Feature]
+
+/** Older providers ignore `needs.features`, so an advert, bid or grant has to confirm each one. */
+export function featureMismatch(
+  needs: Pick<Requirements, 'features'>,
+  { features = [] }: Pick<Versions, 'features'>
+): Mismatch | undefined {
+  const missing = needs.features?.find((feature) => !features.includes(feature))
+  return missing === undefined
+    ? undefined
+    : mismatch(RefusalCode.feature, 'features', missing, features.join() || 'none')
+}
