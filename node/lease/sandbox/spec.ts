@@ -28,11 +28,15 @@ export const Inside = {
   output: '/ray/output',
   /** The token of the Ray cluster, which the launcher writes with mode 0600. */
   token: '/ray/token',
-  /**
-   * The packages of the job's requirements, read-only. They are attached while the sandbox runs. Empty for a job
-   * without any.
-   */
+  /** The job's writable venv, under a name that is the same on every member. */
   environment: LAYER_INSIDE,
+  /**
+   * What the job has changed in its venv, read-only, in the format of `changes`. Where the host has no overlays, it is
+   * empty and no mount point.
+   */
+  environmentChanges: '/env-changes',
+  /** The managed environment, read-only, for Swarm's own programs. Nothing that the job installs changes it. */
+  runtime: '/runtime',
   /** `$SWARM_DATA`: the job's data sets, read-only. Opening a file waits until it has arrived. Empty for a job without any. */
   data: '/data',
   /** The Python package `swarm`, read-only. */
@@ -95,6 +99,7 @@ export function sandboxSpec(parts: SandboxParts): SandboxSpec {
     readOnly: readOnlyPaths(environment),
     binds: [
       { hostDir: SWARM_PACKAGE, inside: Inside.swarm },
+      { hostDir: environment.path, inside: Inside.runtime },
       ...(dataDir === undefined ? [] : [{ hostDir: dataDir, inside: Inside.data }]),
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],

@@ -1,6 +1,7 @@
 /** Gets a member ready for its job's program: starts Ray, and lets the program start before Ray is up where that is safe. */
 import type { Effect } from '../../../protocol/machine.ts'
 import { canWaitForRay } from '../runtime/driver.ts'
+import { preparingCause } from './parts/environment.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 import { whileSaying } from './parts/reports.ts'
 
@@ -55,13 +56,15 @@ export class LeaseStart {
     this.#isAheadOfRay = this.#mayStartAhead(env)
     let waitsOnlyForRay = false
     const others = (): Array<Promise<void>> => {
-      void this.#startProgramAhead(steps.work).catch(() => {})
       const door = this.#openDoor(token)
       const image = parts.image.settings().then(() => {})
       // An image can bring a new /work, and saved files can belong in its WORKDIR.
-      const saved = Promise.all([steps.work, door, image]).then(async () => await parts.saving.restore())
-      const system = [image, parts.image.packages()]
-      const all = [steps.work, parts.environment.ready, ...system, door, saved, this.#dataReady()]
+      const files = Promise.all([steps.work, door, image, parts.environment.ready])
+      const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
+      const prepared = files.then(async () => await this.#prepare(env, inputs))
+      void this.#startProgramAhead(prepared).catch(() => {})
+      // What an earlier attempt saved is newer than what the preparation writes.
+      const all = [...inputs, prepared.then(async () => await parts.saving.restore())]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#opened.promise, ...all]).then(
@@ -71,7 +74,7 @@ export class LeaseStart {
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
-    const workerAhead = !parts.environment.mayReplaceRayPackages
+    const workerAhead = !parts.environment.mayReplaceRayPackages && !parts.preparation.isWanted(env)
     const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
     // Without Ray there is nothing that has to wait for the image, but for the program.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
@@ -86,6 +89,16 @@ export class LeaseStart {
       async () => await whileSaying(say, async () => await parts.ray.start(start, others))
     )
     this.#ready()
+  }
+
+  async #prepare(env: Record<string, string>, inputs: Array<Promise<void>>): Promise<void> {
+    const { preparation, reports } = this.#options.parts
+    if (!preparation.isWanted(env)) return
+    await Promise.all(inputs)
+    await preparation.runSteps(env).catch((error: Error) => {
+      reports.fail(preparingCause(error), error)
+      throw error
+    })
   }
 
   /** The program can start. Another call changes nothing. */
@@ -110,14 +123,14 @@ export class LeaseStart {
 
   /**
    * Lets a program from the job's requirements, such as torchrun, do its imports while Ray starts. It would not see a
-   * working directory that comes later.
+   * working directory or packages that come later.
    */
-  async #startProgramAhead(work: Promise<void>): Promise<void> {
+  async #startProgramAhead(prepared: Promise<void>): Promise<void> {
     const { lease, parts } = this.#options
     const { command = [], isPerNode = false, driver } = lease.info() ?? {}
     const [program = ''] = command
     if ((!isPerNode && driver !== lease.self) || !(await parts.environment.hasProgram(program))) return
-    await work
+    await prepared
     parts.program.startAhead(command, isPerNode)
   }
 

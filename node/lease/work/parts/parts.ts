@@ -19,6 +19,7 @@ import { LeaseFiles } from './files.ts'
 import { LeaseImage } from './image.ts'
 import { LeaseNetwork } from './network.ts'
 import { LeasePorts } from './ports.ts'
+import { LeasePreparation } from './preparation.ts'
 import { LeaseProgram } from './program.ts'
 import { leasePython, type OtherPython } from './python.ts'
 import { LeaseRay } from './ray.ts'
@@ -44,6 +45,7 @@ export interface LeaseParts extends LocalLease {
   ray: LeaseRay
   egress: LeaseEgress
   program: LeaseProgram
+  preparation: LeasePreparation
   attachments: LeaseAttachments
   ports: LeasePorts
   cards: LeaseGpus
@@ -127,6 +129,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...{ ...context, image, files, network },
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
+  const preparation = new LeasePreparation({ ...context, program, files })
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   // The program and the other members get data sets through the door.
   const data =
@@ -138,7 +141,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   return {
-    ...{ reports, files, network, paths, program, image, door, saving, data, python },
+    ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
     attachments: new LeaseAttachments({ ...context, variables: async () => await program.surroundings() }),

@@ -1,0 +1,135 @@
+/**
+ * Runs the requester's code that has to run before her program, on every member: in the job's sandbox, as the job's
+ * user. The working directory, shared wheels, system packages, data sets and job API are there by then.
+ */
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
+import { AwakeTimer } from '../../../machine/privileged/host/awake.ts'
+import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
+import type { DriverExit } from '../../runtime/driver.ts'
+import type { RayNode } from '../../runtime/lease.ts'
+import { Inside } from '../../sandbox/spec.ts'
+import type { LeaseFiles } from './files.ts'
+import type { LeaseContext } from './parts.ts'
+import type { LeaseProgram } from './program.ts'
+import { whileSaying } from './reports.ts'
+
+const STAGES = ['conda', 'sources', 'project', 'setup'] as const
+export type PreparationStage = (typeof STAGES)[number]
+
+/** Ends before the attempt's own deadline, whose error would not name the command. */
+const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
+
+type Variables = Readonly<Record<string, string>>
+
+/** Both functions get the job's variables. */
+export interface PreparationStep {
+  /** Asked when Ray starts, and again once the shared wheels are there. */
+  isWanted: (env: Variables) => boolean
+  /** An error with `isFinal` fails the job. After any other, it may go to another provider. */
+  run: (env: Variables) => Promise<void>
+}
+
+export interface PreparationCommand {
+  /** For the progress line and for errors, such as `installing the project`. */
+  doing: string
+  argv: string[]
+  /** Overrides the program's variables, which the command gets too. */
+  env?: Variables
+  /** Default `/work`. */
+  cwd?: string
+  timeoutMs?: number
+  /** Whether the job's log begins with the command's output. Default false. */
+  isLogged?: boolean
+}
+
+export interface CommandResult extends Pick<DriverExit, 'code' | 'summary' | 'lastLines'> {
+  /** Host file with stdout and stderr. It is removed with the lease. */
+  logFile: string
+}
+
+export interface LeasePreparationOptions extends Pick<LeaseContext, 'signal' | 'timeStep' | 'onPreparing'> {
+  ray: Pick<RayNode, 'startDriver'>
+  program: Pick<LeaseProgram, 'surroundings'>
+  files: Pick<LeaseFiles, 'logDir' | 'notes'>
+}
+
+/** The command that installs into the job's venv: `uv pip install ARGS`. Pass the index's variables with it. */
+export function uvInstall(...args: string[]): string[] {
+  return [`${Inside.runtime}/bin/uv`, 'pip', 'install', '--python', `${Inside.environment}/bin/python`, ...args]
+}
+
+export class LeasePreparation {
+  readonly #options: LeasePreparationOptions
+  readonly #steps = new Map<PreparationStage, PreparationStep>()
+  #doing = 'preparing the environment'
+  #commands = 0
+
+  constructor(options: LeasePreparationOptions) {
+    this.#options = options
+  }
+
+  /** Call it in `connectLeaseParts`. Steps run in the order of `STAGES`. */
+  add(stage: PreparationStage, step: PreparationStep): void {
+    this.#steps.set(stage, step)
+  }
+
+  isWanted(env: Variables): boolean {
+    return [...this.#steps.values()].some((step) => step.isWanted(env))
+  }
+
+  async runSteps(env: Variables): Promise<void> {
+    const { signal, timeStep } = this.#options
+    const say = (): void => this.progress(this.#doing)
+    for (const stage of STAGES) {
+      const step = this.#steps.get(stage)
+      if (step?.isWanted(env) !== true) continue
+      signal.throwIfAborted()
+      await timeStep(stage, async () => await whileSaying(say, async () => await step.run(env)))
+    }
+  }
+
+  /** Tells the requester what a step is doing. The line is repeated until the next one, so that the attempt waits. */
+  progress(doing: string): void {
+    this.#doing = doing
+    this.#options.onPreparing(doing)
+  }
+
+  /** Adds a line to the top of the job's log. */
+  note(line: string): void {
+    this.#options.files.notes.push(line)
+  }
+
+  /** Runs a command. If it fails, so does the job, with the command's last lines. */
+  async run(command: PreparationCommand): Promise<CommandResult> {
+    const result = await this.tryRun(command)
+    if (result.code === 0) return result
+    const message = [`${command.doing} failed: ${result.summary}`, ...result.lastLines].join('\n')
+    throw new LayerError(LayerErrorCode.failed, message, { isFinal: true })
+  }
+
+  /** Runs a command, and leaves its failure to the caller. Rejects if the lease stops. */
+  async tryRun(command: PreparationCommand): Promise<CommandResult> {
+    const { ray, program, files, signal } = this.#options
+    const { doing, argv, cwd, timeoutMs = TIMEOUT_MS } = command
+    signal.throwIfAborted()
+    this.progress(doing)
+    const logFile = join(files.logDir, `preparation-${++this.#commands}.log`)
+    await writeFile(logFile, '', { mode: 0o600 })
+    const surroundings = await program.surroundings()
+    const env = { ...surroundings.env, ...command.env }
+    // The lease's stop ends it, as it ends every driver.
+    const running = await ray.startDriver({ ...surroundings, argv, env, logFile, ...(cwd && { cwd }) })
+    let late: Pick<CommandResult, 'code' | 'summary'> | undefined
+    using _ = new AwakeTimer(() => {
+      late = { code: null, summary: `it did not end within ${timeoutMs / 1000} s` }
+      void running.stop()
+    }, timeoutMs)
+    const { code, summary, lastLines, logLimitHit } = await running.exited
+    signal.throwIfAborted()
+    const output = command.isLogged === true && !logLimitHit ? await readFile(logFile, 'utf8') : ''
+    if (output !== '') this.note(output.replace(/\n$/, ''))
+    return { code, summary, lastLines, logFile, ...late }
+  }
+}
