@@ -89,6 +89,8 @@ export interface WebOptions {
   spoolDir?: string
   /** Certificates that are trusted instead of the usual ones. */
   ca?: string[]
+  /** Replaces `ca` where a client certificate is needed, or some hosts are not verified. */
+  tls?: (url: URL) => { secureContext: SecureContext; rejectUnauthorized: boolean }
   /** Variables that name proxies. A proxy finds the hosts itself. */
   proxyEnv?: NodeJS.ProcessEnv
   /** Called with a text for people when a busy server has to be waited for. */
@@ -111,6 +113,7 @@ export class WebClient {
   readonly spoolDir: string
   readonly #chosen: string | undefined
   readonly #lookup: LookupFunction | undefined
+  readonly #tls: WebOptions['tls']
   readonly #silentMs: number
   readonly #agents: { 'http:': http.Agent; 'https:': https.Agent }
   /** Whether the chosen server is not on the internet. Known after its first answer. */
@@ -119,11 +122,12 @@ export class WebClient {
 
   constructor(
     name: string,
-    { chosen, silentMs = SILENT_MS, spoolDir = tmpdir(), ca, proxyEnv, onWait }: WebOptions = {}
+    { chosen, silentMs = SILENT_MS, spoolDir = tmpdir(), ca, tls, proxyEnv, onWait }: WebOptions = {}
   ) {
     this.name = name
     this.spoolDir = spoolDir
     this.#chosen = chosen
+    this.#tls = tls
     this.#busy = new BusyServers(onWait)
     this.#lookup = proxyEnv === undefined ? publicLookup() : undefined
     this.#silentMs = silentMs
@@ -190,6 +194,7 @@ export class WebClient {
         ...(authorization === undefined ? {} : { authorization }),
         ...(range === undefined ? {} : { range: `bytes=${range.start}-${range.end - 1}` })
       },
+      ...(protocol === 'https:' ? this.#tls?.(url) : {}),
       ...(isElsewhere && this.#lookup !== undefined ? { lookup: this.#lookup } : {})
     }
     for (;;) {

@@ -7,6 +7,8 @@
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { type Base, entriesBeyondBase, entriesForPython, isInBase, readBase } from '../packages/base.ts'
+import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
+import type { IndexAccess } from '../package-index/route.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
@@ -93,6 +95,11 @@ export class Layers {
   async close(): Promise<void> {
     this.#stopping.abort(new Error('this node is stopping'))
     await Promise.all([this.#building.settle(), this.locks.settle()])
+  }
+
+  /** What a job with these indexes may download through the job API. */
+  indexAccess(needs: IndexNeeds = {}): IndexAccess {
+    return withIndexes(this.#options, needs, this.#options.indexes ?? [])
   }
 
   /** For bids: the requirements files whose environment is here, and how long another build will take, with those before it. */

@@ -9,6 +9,7 @@ import type { JobName } from '../../../machine/privileged/names.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LocalLease } from '../../../files/transfer/local.ts'
 import { PairFeed } from '../../../files/transfer/pair-feed.ts'
+import { PackageIndex } from '../../environment/package-index/route.ts'
 import { LeaseAttachments } from './attachments.ts'
 import { LeaseGpus } from './gpus.ts'
 import { dataCause, LeaseData } from './data.ts'
@@ -131,6 +132,13 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   })
   const preparation = new LeasePreparation({ ...context, program, files })
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
+  door.own.add(
+    new PackageIndex({
+      access: () => options.layers?.indexAccess(options.info()?.indexes),
+      signal: signals.ended,
+      onError: (reason) => emit('door:failed', { path: '/pypi', reason })
+    })
+  )
   // The program and the other members get data sets through the door.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })

@@ -1,0 +1,18 @@
+import { JOB_API_URL } from './spec.ts'
+
+/** The provider's read-only package index. It answers once the job API is open. */
+export const PACKAGE_INDEX_URL: string = `${JOB_API_URL}/pypi/simple/`
+
+/** A download can wait behind others on a slow line. The node itself gives up an index that is silent. */
+const TIMEOUT_S = '120'
+
+/** The variables with which pip and uv in a sandbox use that index. */
+export function indexVariables(url: string = PACKAGE_INDEX_URL): Record<string, string> {
+  return {
+    PIP_INDEX_URL: url,
+    PIP_DEFAULT_TIMEOUT: TIMEOUT_S,
+    PIP_DISABLE_PIP_VERSION_CHECK: '1',
+    UV_DEFAULT_INDEX: url,
+    UV_HTTP_TIMEOUT: TIMEOUT_S
+  }
+}
