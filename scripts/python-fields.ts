@@ -20,6 +20,7 @@ class Fields(TypedDict, total=False):
 
 /** \`maxPrice\` is \`max_price\` in Python. */
 function pythonName(name: string): string {
+  if (name === 'with') return 'with_'
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 }
 

@@ -42,6 +42,8 @@ export interface JobFields {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
+  /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
+  with?: string | Array<string> | undefined
   /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
@@ -139,6 +141,8 @@ export interface TrialJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
+  /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
+  with?: string | Array<string> | undefined
   /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
@@ -226,6 +230,8 @@ export interface ReplicaJob {
   apt?: string | undefined
   /** file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory) */
   requirements?: string | undefined
+  /** package to install in addition to the project's, like tqdm or numpy==2.1.0 */
+  with?: string | Array<string> | undefined
   /** extra of pyproject.toml to install (default: the smallest one that covers the imports) */
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
@@ -1537,6 +1543,7 @@ export interface Operations {
         | {
             flags: Record<string, string | boolean | Array<string>>
             jobFile?: string | undefined
+            command?: Array<string> | undefined
           }
         | undefined
       notify?: Array<string> | undefined
@@ -1603,8 +1610,8 @@ export interface Operations {
     answer: {
       flags: Record<string, string | boolean | Array<string>>
       jobFile?: string | undefined
-      job: string
       command: Array<string>
+      job: string
       variables: Array<string>
       archive: string
     }

@@ -22,6 +22,8 @@ export interface JobRecipe {
   flags: Record<string, string | boolean | string[]>
   /** Absolute path of the job file, whose variables are read from it again. */
   jobFile?: string | undefined
+  /** The command as typed, if it begins with a runner such as `uv run`, which decides about the packages. */
+  command?: string[] | undefined
 }
 
 /** One provider's output, and the folder that it was unpacked into. */

@@ -263,6 +263,11 @@ export const jobs = other<Several>('the name or id of a job, or a list of them',
 })
 /** Extras or dependency groups of a project. */
 export const packageSets = other<Several>('a name or a list of names', 'NAME', { type: 'list', of: TEXT, least: 0 })
+export const packages = other<Several>('a requirement or a list of them', 'PACKAGE', {
+  type: 'list',
+  of: TEXT,
+  least: 0
+})
 export const files = other(
   'a path or a list of paths',
   'FILE',

@@ -152,6 +152,10 @@ export const PROGRAM_FIELDS = {
     'file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
     { topic: 'environment', page: 'environments.md' }
   ),
+  with: field(kinds.packages, "package to install in addition to the project's, like tqdm or numpy==2.1.0", {
+    topic: 'environment',
+    page: 'environments.md#add-a-package'
+  }),
   extra: field(
     kinds.packageSets,
     'extra of pyproject.toml to install (default: the smallest one that covers the imports)',

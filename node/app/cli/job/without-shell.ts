@@ -91,5 +91,5 @@ export async function jobOf(
   const seen = code === undefined ? read : { ...read, command: ['python', '-c', code] }
   const found = await withProject(seen, 'dir' in read.source ? read.source.dir : undefined)
   const job = code === undefined ? found.job : { ...found.job, command: read.command }
-  return { body: { ...job, recipe: recipeOf(flags, read, given.jobFile) }, notes: found.notes }
+  return { body: { ...job, recipe: recipeOf(flags, command, read, given.jobFile) }, notes: found.notes }
 }

@@ -100,7 +100,12 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
   const outgoing = { job: asked, variables: Object.keys(read.env).filter((name) => !own.includes(name)) }
   const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
-  const submission = { ...asked, ...marks, ...chosen, recipe: recipeOf({ ...flags, ...chosen }, read, given.jobFile) }
+  const submission = {
+    ...asked,
+    ...marks,
+    ...chosen,
+    recipe: recipeOf({ ...flags, ...chosen }, args, read, given.jobFile)
+  }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)

@@ -76,7 +76,8 @@ const RecipeSchema = z.object({
   flags: z
     .record(z.string().max(64), z.union([z.string().max(4096), z.boolean(), z.array(z.string().max(4096)).max(256)]))
     .refine((flags) => Object.keys(flags).length <= 64, 'must have at most 64 flags'),
-  jobFile: AbsolutePath.optional()
+  jobFile: AbsolutePath.optional(),
+  command: z.array(z.string()).max(1024).optional()
 })
 
 const SubmitFields = z.object({

@@ -196,7 +196,7 @@ export class RequesterSide {
         NodeErrorCode.jobUnknown,
         `this node does not know the flags of ${job}: it is from an older version, or was not submitted by \`swarm run\``
       )
-    return { ...recipe, job, command: view.command, variables, archive: archive.sha256 }
+    return { ...recipe, job, command: recipe.command ?? view.command, variables, archive: archive.sha256 }
   }
 
   async story(job: JobId): Promise<Job.JobEventHistory> {

@@ -25,6 +25,8 @@ export interface Declared {
   isMention?: true
   /** Set if its name is only that of its repository or folder. The package itself can have any other. */
   isGuess?: true
+  /** Set if the user asked for it, so that it is needed whatever the program imports. */
+  isRequested?: true
   /** The names of its dependencies, if a lock says them. */
   needs?: string[]
 }

@@ -48,7 +48,9 @@ export function jobPackages(
     among.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
   // A package that brings back a module may not install on a Python that still has it, and is then skipped.
   const firmUses = uses.filter((use) => !REMOVED_MODULES.has(use))
-  const used = declared.filter((each) => (needs.importsByName && each.isMention !== true) || isUsed(each, firmUses))
+  const used = declared.filter(
+    (each) => each.isRequested === true || (needs.importsByName && each.isMention !== true) || isUsed(each, firmUses)
+  )
   const needed = withDependencies(namesOf(used), declared)
   refuse(foreign.filter(({ name }) => needed.has(name)))
   // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.

@@ -7,6 +7,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import type { Additions } from './added-packages.ts'
 import type { Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
@@ -23,6 +24,7 @@ export interface ProjectPackages {
   count: number
   /** The extras and groups that are among them, like `extra plots`. */
   chosen?: string[]
+  downloadBytes?: number
   /** The minor version of Python that the project asks for, unless any will do. */
   python?: string
 }
@@ -41,6 +43,8 @@ export interface FoundProject {
   unused?: { from: string; why: string }
   /** Why the job does not get the Python that a file asks for. */
   unmetPython?: { from: string; why: string }
+  /** The requirements with which a job without GPUs avoids the download of CUDA. */
+  cpuBuilds?: string[]
 }
 
 /** The files, the exact ones first. A reader is only loaded for its file, so that programs without any start no later. */
@@ -52,6 +56,9 @@ const READERS: ReadonlyArray<readonly [name: string, load: () => Promise<Reader>
   ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject]
 ]
+
+/** Takes the place of a project's file if only added packages are installed. */
+const NO_FILE: (typeof READERS)[number] = ['', async () => async () => ({ packages: [], options: [] })]
 
 /** Files that can declare packages and have no reader, each with the text that does so. */
 const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
@@ -70,7 +77,7 @@ const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
 const HAS_SETS = /\.(lock|toml)$/
 
 /** How `findProject` looks. */
-export interface ProjectOptions extends Partial<Pick<Wanted, 'extras' | 'groups'>> {
+export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups'>> {
   /** False if the user has said which ones, or none. */
   wantsPackages?: boolean
   /** Whether the program may import anything that is there, as a notebook does. */
@@ -127,14 +134,19 @@ export async function findProject(
   const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
   if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
   const unread = wantsPackages ? await unreadFile(dir, names) : undefined
-  if (there.length === 0 && unread === undefined && !names.has('src') && !names.has('pyproject.toml'))
+  if (
+    there.length + originsOf(options).length === 0 &&
+    unread === undefined &&
+    !names.has('src') &&
+    !names.has('pyproject.toml')
+  )
     return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(given[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, given) : undefined
   const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
   const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
-  const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups })
+  const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups }, options)
   const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
   // What a test runner imports cannot be seen from its command. An image or the program itself may install the project.
   const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage
@@ -177,18 +189,21 @@ async function findPackages(
   dir: string,
   there: typeof READERS,
   needs: ProgramNeeds,
-  asked: Pick<Wanted, 'extras' | 'groups'>
+  asked: Pick<Wanted, 'extras' | 'groups'>,
+  additions: Additions
 ): Promise<FoundProject> {
-  const [first] = there
+  const origins = originsOf(additions)
+  const readers = origins.length === 0 ? there : [...there, NO_FILE]
+  const [first] = readers
   if (first === undefined) return { leftOut: [] }
-  const asksSets = asked.extras.length + asked.groups.length > 0
+  const asksSets = asked.extras.length + asked.groups.length + origins.length > 0
   if (needs.installs && !asksSets)
     return { leftOut: [], unused: { from: first[0], why: 'the program installs its own packages' } }
   const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName || needs.startsUnseen
   const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
   if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
   const { jobPackages } = await import('./job-packages.ts')
-  for (const [from, load] of there) {
+  for (const [from, load] of readers) {
     const read = await load()
     // Only a lock tells whether the main dependencies bring a package such as NumPy along.
     const isLock = from.endsWith('.lock')
@@ -201,8 +216,10 @@ async function findPackages(
       if (wantsAll || needs.imports.size > 0) throw refusal(`${from} cannot be used: ${file}`)
       return { leftOut: [], unused: { from, why: file } }
     }
-    if (file.packages.every(({ folder }) => folder === '.')) continue
-    const found = jobPackages(file, dir, needs, wantsAll)
+    if (from !== '' && file.packages.every(({ folder }) => folder === '.')) continue
+    const all =
+      origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, additions)
+    const found = jobPackages(all, dir, needs, wantsAll)
     const [setting] = file.ignored ?? []
     const ignored = setting === undefined ? {} : { unused: { from: `uv's ${setting}`, why: IGNORED_WHY } }
     if (found === undefined) return { ...notNeeded(from), ...(needs.imports.size > 0 ? ignored : {}) }
@@ -210,13 +227,19 @@ async function findPackages(
     if (count === 0) return { leftOut }
     if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
       throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
-    const python = (await pinnedPython(dir)) ?? (await pinnedPython(dirname(join(dir, from)))) ?? file.python
-    const { chosen = [] } = file
+    const python =
+      from === ''
+        ? undefined
+        : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(join(dir, from)))) ?? file.python)
+    const chosen = [...(file.chosen ?? []), ...(from === '' ? origins.slice(1) : origins)]
+    const isSized = from.endsWith('uv.lock') && origins.length === 0
+    const downloadBytes = isSized ? (await import('./download-size.ts')).lockedBytes(join(dir, from), text) : undefined
     return {
       packages: {
-        from,
+        from: from || String(origins[0]),
         text,
         count,
+        ...(downloadBytes === undefined ? {} : { downloadBytes }),
         ...(chosen.length === 0 ? {} : { chosen }),
         ...(python === undefined ? {} : { python })
       },
@@ -225,6 +248,11 @@ async function findPackages(
     }
   }
   return { leftOut: [] }
+}
+
+/** Where packages come from besides the project's files. */
+function originsOf({ added = [], script }: Additions): string[] {
+  return [...(script?.dependencies.length ? [script.name] : []), ...(added.length > 0 ? ['--with'] : [])]
 }
 
 function refusal(message: string): LayerError {

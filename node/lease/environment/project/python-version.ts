@@ -89,6 +89,13 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
   return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }
 }
 
+/** What the inline metadata of a script asks for. */
+export function scriptPython(from: string, range: string): ProjectPython {
+  const [python, ...others] = LOCKED_PYTHONS.filter((minor) => acceptsPython(range, minor))
+  if (python === undefined) return { unmet: { from, why: whyUnmet(range) } }
+  return pythonWithin(range) === undefined ? {} : { python, others }
+}
+
 function whyUnmet(range: string | undefined): string {
   const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
   return `it asks for Python ${range}, and providers run ${have}; use --image for another version`

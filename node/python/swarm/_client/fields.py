@@ -54,6 +54,8 @@ class Fields(TypedDict, total=False):
     # file that lists the packages to install in addition to Ray and numpy; none installs nothing (default: the lock
     # file, requirements.txt, … in the working directory)
     requirements: Text
+    # package to install in addition to the project's, like tqdm or numpy==2.1.0
+    with_: Union[Text, Sequence[Text]]
     # extra of pyproject.toml to install (default: the smallest one that covers the imports)
     extra: Union[Text, Sequence[Text]]
     # project dependency group to install, like dev (default: the smallest one that covers the imports)

@@ -15,10 +15,19 @@ import { readAs } from './values.ts'
 /** A part of the submission to the node. Paths are absolute. */
 export interface Extras extends PartOf<'job'> {
   requirements?: string
-  /** Set, and empty, if nothing is to be installed. With `sets`, `withProject` fills it from the project. */
-  packages?: { text: ''; sets?: PackageSets }
+  /** Set, and empty, if nothing is to be installed. `withProject` fills it as the other fields say. */
+  packages?: { text: '' } & PackageChoice
   data: Array<{ name: string; path?: string; hub?: string }>
   times: JobTimes
+}
+
+export interface PackageChoice {
+  /** Set if the project's files are read. */
+  sets?: PackageSets | undefined
+  /** The lines of `--with`. */
+  added?: string[] | undefined
+  /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
+  prefersScript?: true | undefined
 }
 
 /** The extras and dependency groups that the user asks for. */
@@ -30,9 +39,13 @@ export interface PackageSets {
 const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
-export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extras {
+export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, prefersScript = false): Extras {
   const { requirements } = flags
-  const sets = readSets(flags, label)
+  const added = readAdded(flags, label('with'))
+  const choice = { ...(added.length > 0 && { added }), ...(prefersScript && { prefersScript }) }
+  const hasChoice = added.length > 0 || prefersScript
+  const detects = hasChoice && !isNone(requirements ?? '')
+  const sets = readSets(flags, label) ?? (detects ? { extras: [], groups: [] } : undefined)
   return {
     ...readPart('job', flags, label),
     ...(requirements === undefined
@@ -40,10 +53,21 @@ export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel): Extra
       : isNone(requirements)
         ? { packages: { text: '' } }
         : { requirements: existing(label('requirements'), requirements, 'file') }),
-    ...(sets && { packages: { text: '', sets } }),
+    ...((sets !== undefined || hasChoice) && { packages: { text: '', ...(sets && { sets }), ...choice } }),
     data: readData(flags.data ?? [], label('data')),
     times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
   }
+}
+
+/** As for uv, a comma separates packages unless it is part of extras or of a version range. */
+function readAdded({ with: given = [] }: FieldFlags, flag: string): string[] {
+  const lines = [given].flat().flatMap((text) => text.split(/,(?![^[]*\]|\s*[<>=!~])/).map((line) => line.trim()))
+  if (lines.some((line) => !/^[\w./][^\r\n]*$/.test(line)))
+    throw new UsageError(
+      `${flag} takes a package, like tqdm or numpy==2.1.0`,
+      'put options of pip into a requirements file'
+    )
+  return lines
 }
 
 function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {

@@ -20,6 +20,8 @@ export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
       'an image has its own packages',
       'install them in the Dockerfile with `RUN pip install …` and build with --image .'
     )
+  if (flags.with !== undefined)
+    refused('with', 'an image has its own packages', "install them with --setup 'pip install …', or in the Dockerfile")
   if (apt !== undefined)
     refused(
       'apt',

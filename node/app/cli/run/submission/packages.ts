@@ -1,11 +1,13 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
+import { resolve } from 'node:path'
 import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
+import { readScriptMetadata, type ScriptMetadata } from '../../../../lease/environment/project/script-metadata.ts'
 import { isPlace } from '../../../../files/data/address.ts'
 import { given } from '../../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
-import { count, listed } from '../../format/units.ts'
+import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
 import type { Extras } from './extras.ts'
 import type { Submission } from './submission.ts'
@@ -37,25 +39,27 @@ export async function withProject<T extends ProjectFields>(
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
   const { findProject, NOT_NEEDED } = await import('../../../../lease/environment/project/packages.ts')
-  const { sets } = (job.packages as Extras['packages']) ?? {}
+  const { sets, added, prefersScript } = (job.packages as Extras['packages']) ?? {}
   const isReplaced = job.image !== undefined || (job.requirements !== undefined && !isOpen)
-  if (isReplaced && sets !== undefined)
+  if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
     throw new UsageError(
       "--extra and --group select from the project's packages, so they cannot be combined with a requirements file or an image",
       'remove one of them'
     )
-  const wantsPackages = !isReplaced && (job.packages === undefined || sets !== undefined)
+  const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
+  const script = detects && !isReplaced ? await scriptOf(dir, job.command).catch(asUsageError) : undefined
+  const isScriptAlone = prefersScript === true && (script?.dependencies.length ?? 0) > 0
+  const wantsPackages = detects && !isReplaced && !isScriptAlone
   const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
-  const project = await findProject(dir, job.command, options).catch((cause: unknown) => {
-    throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
-  })
+  const project = await findProject(dir, job.command, { ...options, added, script }).catch(asUsageError)
   const { packages, usesSrc, command, unused } = project
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
-  const { projectPython } = await import('../../../../lease/environment/project/python-version.ts')
-  const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
-  const asked = detects ? await projectPython(dir) : undefined
+  const { projectPython, scriptPython } = await import('../../../../lease/environment/project/python-version.ts')
+  const ofProject = detects ? await projectPython(dir) : undefined
+  const isOwnPython = prefersScript === true || ofProject?.python === undefined
+  const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
   const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
   // A lock file can exclude the oldest versions, or all of them.
   const [python = packages?.python, ...others] = allowed.filter((minor) => minor >= (packages?.python ?? ''))
@@ -64,24 +68,51 @@ export async function withProject<T extends ProjectFields>(
   const unmetPython = isNamed ? undefined : asked?.unmet
   if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
   const found = given({
-    packages: (packages ?? sets ?? python) === undefined ? undefined : { text: packages?.text ?? '', ...versions },
+    packages:
+      (packages ?? job.packages ?? python) === undefined
+        ? undefined
+        : { text: packages?.text ?? job.packages?.text ?? '', ...versions },
     modulesIn: usesSrc && ['src'],
     command
   })
-  return { job: { ...job, ...found }, project: { ...project, ...given({ unmetPython }) }, notes }
+  const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
+  return { job: { ...job, ...found }, project: { ...project, ...given({ unmetPython, cpuBuilds }) }, notes }
+}
+
+function asUsageError(cause: unknown): never {
+  throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
+}
+
+/** The metadata of the first Python file that the command names. `uv run` that stays in a command reads it itself. */
+async function scriptOf(dir: string, command: readonly string[]): Promise<ScriptMetadata | undefined> {
+  const file = command.find((word) => word.endsWith('.py') && !word.includes('\n'))
+  if (file === undefined || !/^(python[\d.]*|torchrun|accelerate)$/.test(command[0] ?? '')) return undefined
+  return await readScriptMetadata(resolve(dir, file.replace(/^\/work\//, '')))
+}
+
+async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promise<string[] | undefined> {
+  if ('gpus' in needs && needs.gpus !== undefined) return undefined
+  return (await import('../../../../lease/environment/project/download-size.ts')).cpuBuilds(text)
 }
 
 /** What a person should know of them, line by line. */
-export function packageLines({ packages, leftOut, unused, unmetPython }: FoundProject): string[] {
+export function packageLines({ packages, leftOut, unused, unmetPython, cpuBuilds = [] }: FoundProject): string[] {
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
   ])
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
+  const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
+  const skip = packages?.from === '--with' ? '' : '; --requirements none skips them'
   return [
     ...(packages === undefined
       ? []
-      : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}; --requirements none skips them`]),
+      : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}${size}${skip}`]),
+    ...(cpuBuilds.length === 0
+      ? []
+      : [
+          `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
+        ]),
     ...(leftOut.length === 0 ? [] : [`skipped, because providers install only wheels from their index: ${names}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
     ...(unmetPython === undefined

@@ -24,7 +24,7 @@ export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
  * The flags with absolute paths, so that they mean the same in another folder. Of `--env K=V` nothing is kept, because V may
  * be secret. `--env K` takes its value from the shell, so it can be used again.
  */
-export function recipeOf(flags: RunFlags, submission: Submission, jobFile?: string): JobRecipe {
+export function recipeOf(flags: RunFlags, typed: string[], submission: Submission, jobFile?: string): JobRecipe {
   const kept = ALL_FIELDS.map(([name]) => {
     const value = flags[name]
     return [name, typeof value === 'number' ? String(value) : value]
@@ -41,5 +41,9 @@ export function recipeOf(flags: RunFlags, submission: Submission, jobFile?: stri
     notify: notify?.map((how) => (parseTarget(how)?.type === 'webhook' ? LOST_WEBHOOK : how)),
     envFile: (flags.envFile ?? []).map((file) => resolve(file))
   }
-  return { flags: given({ ...Object.fromEntries(kept), ...given(paths) }) as JobRecipe['flags'], ...given({ jobFile }) }
+  const command = typed[1] === 'run' ? typed : undefined
+  return {
+    flags: given({ ...Object.fromEntries(kept), ...given(paths) }) as JobRecipe['flags'],
+    ...given({ jobFile, command })
+  }
 }

@@ -15,8 +15,9 @@ import { type Extras, readExtras } from './extras.ts'
 import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
 import { outputFolder } from './result-folder.ts'
+import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, jobName, workingFolder } from './source.ts'
-import { typedCommand } from './typed-command.ts'
+import { readsScriptMetadata, typedCommand } from './typed-command.ts'
 import { readAs } from './values.ts'
 
 /** The flags as commander returns them. */
@@ -39,8 +40,8 @@ export type Submission = InferRequestType<ApiClient['jobs']['$post']>['json']
  * @throws UsageError
  */
 export function readSubmission(
-  flags: RunFlags,
-  typed: string[],
+  given: RunFlags,
+  words: string[],
   env: NodeJS.ProcessEnv,
   asks: boolean,
   {
@@ -49,6 +50,7 @@ export function readSubmission(
     secretFiles = []
   }: { label?: LabelOf; variables?: Record<string, string>; secretFiles?: string[] } = {}
 ): Submission {
+  const { flags, typed } = liftUvOptions(given, words)
   const { image } = flags
   if (typed.length === 0 && image === undefined)
     throw new UsageError(
@@ -70,9 +72,7 @@ export function readSubmission(
   const isAlone = typed.length === 0 && flags.workingDir === undefined
   const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
   const command =
-    image === undefined
-      ? typedCommand(typed, dir, flags.egress === 'internet', flags.requirements !== undefined)
-      : commandInImage(typed, dir)
+    image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
   const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined)
   const name =
     flags.name === undefined
@@ -89,7 +89,7 @@ export function readSubmission(
     confirm: asks,
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),
     ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
-    ...withHub(readExtras(flags, label), env)
+    ...withHub(readExtras(flags, label, image === undefined && readsScriptMetadata(typed)), env)
   }
 }
 

@@ -40,10 +40,10 @@ test('tools that only choose an environment are left out', (t) => {
   t.deepEqual(typedCommand(['poetry', 'run', 'python', 'train.py'], folder), ['python', 'train.py'])
   t.deepEqual(typedCommand(['conda', 'run', '-n', 'ml', 'torchrun', 'train.py'], folder), ['torchrun', 'train.py'])
   t.deepEqual(typedCommand(['uv', 'run', '--', 'pytest'], folder), ['pytest'])
-  const error = t.throws(() => typedCommand(['uv', 'run', '--with', 'rich', 'train.py'], folder), {
+  const error = t.throws(() => typedCommand(['uv', 'run', '--project', '..', 'train.py'], folder), {
     instanceOf: UsageError
   })
-  t.regex(error.message, /its option --with has no meaning there/)
+  t.regex(error.message, /its option --project has no meaning there/)
   t.deepEqual(typedCommand(['uv', 'pip', 'list'], folder), ['uv', 'pip', 'list'])
   t.deepEqual(typedCommand(['uv', 'run', '--frozen', '--no-sync', 'train.py'], folder), ['python', 'train.py'])
   const conda = ['conda', 'run', '--no-capture-output', '-n', 'ml', 'python', 'train.py']
@@ -57,19 +57,4 @@ test('with the internet, uv itself installs what only it knows of', (t) => {
   writeFileSync(join(folder, 'own.py'), '# /// script\n# dependencies = ["rich"]\n# ///\nimport rich\n')
   t.deepEqual(typedCommand(['uv', 'run', 'own.py'], folder, true), ['uv', 'run', 'own.py'])
   t.deepEqual(typedCommand(['uv', 'run', 'train.py'], folder, true), ['python', 'train.py'])
-})
-
-test("without the internet, a script's own packages are not replaced by others", (t) => {
-  const folder = project(t)
-  const typed = ['uv', 'run', 'own.py']
-  for (const list of ['["numpy==1.26.4"]', '[\r\n#   "numpy==1.26.4",\r\n# ]']) {
-    writeFileSync(
-      join(folder, 'own.py'),
-      `# /// script\n# requires-python = ">=3.9"\n# dependencies = ${list}\n# ///\n`
-    )
-    t.throws(() => typedCommand(typed, folder), { message: /^own\.py lists its own packages/ })
-    t.deepEqual(typedCommand(typed, folder, false, true), ['python', 'own.py'])
-  }
-  writeFileSync(join(folder, 'own.py'), '# /// script\n# dependencies = []\n# ///\n')
-  t.deepEqual(typedCommand(typed, folder), ['python', 'own.py'])
 })

@@ -17,35 +17,30 @@ const SWITCHES =
 /** How a script begins the list of its own packages, which only uv and a few others read. */
 const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
 
-/** Such a list that is not empty. */
-const SOME_PACKAGES = /^# \/\/\/ script\s*$[^]*?^#\s*dependencies\s*=\s*\[[\s#]*["']/m
-
 /**
  * Returns the command for the providers:
  * - without `uv run`, `poetry run` and the like in front, unless uv can install there what it is asked for;
  * - with `bash -c` before a whole shell line that was typed as one word;
  * - with the places that the files of the working directory have there, where they were named by their path on this machine.
  * @param hasInternet whether the program can reach the internet
- * @param namesPackages whether the user has said which packages to install, or none
- * @throws UsageError for options of a runner that mean something only on this machine, and for a script's own packages
+ * @throws UsageError for options of a runner that mean something only on this machine
  */
-export function typedCommand(
-  command: readonly string[],
-  folder: string,
-  hasInternet = false,
-  namesPackages = false
-): string[] {
+export function typedCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
   const [line = '', ...others] = command
   if (others.length === 0 && /\s/.test(line.trim()) && !existsSync(resolve(folder, line))) return ['bash', '-c', line]
-  return withoutRunner(command, folder, hasInternet, namesPackages).map((word) => placeInside(word, folder))
+  return withoutRunner(command, folder, hasInternet).map((word) => placeInside(word, folder))
 }
 
-function withoutRunner(
-  command: readonly string[],
-  folder: string,
-  hasInternet: boolean,
-  namesPackages: boolean
-): string[] {
+/** Whether the command's runner gives a script with inline metadata its own environment. */
+export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[]): boolean {
+  return (
+    /^(uv|pdm|hatch)$/.test(tool) &&
+    verb === 'run' &&
+    rest.find((word) => !word.startsWith('-'))?.endsWith('.py') === true
+  )
+}
+
+function withoutRunner(command: readonly string[], folder: string, hasInternet: boolean): string[] {
   const [tool = '', run] = command
   if (run !== 'run' || !RUNNERS.test(tool)) return [...command]
   let rest = command.slice(2)
@@ -58,22 +53,18 @@ function withoutRunner(
   const mayInstall = tool === 'uv' && hasInternet
   if (mayInstall && program !== undefined && (program.startsWith('-') || hasOwnPackages(resolve(folder, program))))
     return [...command]
+  if (tool === 'uv' && program === '-m') return ['python', ...rest]
+  if (tool === 'uv' && program === '--script') return ['python', ...rest.slice(1)]
   if (program === undefined || program.startsWith('-'))
     throw new UsageError(
       `\`${tool} run\` is removed from the command on providers, and ${program === undefined ? 'no program follows it' : `its option ${program} has no meaning there`}`,
       `specify only the program: swarm run … -- python train.py; its packages come from the project's own files, or from --requirements${tool === 'uv' ? '. With --egress internet, uv can install them itself' : ''}`
     )
-  // These tools ignore the project's packages for such a script, so the job would run with other ones.
-  if (/^(uv|pdm|hatch)$/.test(tool) && !namesPackages && hasOwnPackages(resolve(folder, program), SOME_PACKAGES))
-    throw new UsageError(
-      `${program} lists its own packages in \`# /// script\`, which would not be installed for the job`,
-      `write them to a file with \`uv export --script ${program} -o FILE\` and add --requirements FILE, or let \`uv run\` install them with --egress internet`
-    )
   return program.endsWith('.py') ? ['python', ...rest] : rest
 }
 
-function hasOwnPackages(file: string, list = OWN_PACKAGES): boolean {
-  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && list.test(readFileSync(file, 'latin1'))
+function hasOwnPackages(file: string): boolean {
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(readFileSync(file, 'latin1'))
 }
 
 /** `/home/ann/project/train.py` is `/work/train.py` at a provider. */

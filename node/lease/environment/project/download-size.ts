@@ -1,0 +1,42 @@
+/** What a job's packages cost to download, as far as that is known before a provider resolves them. */
+import { parse as parseToml } from 'smol-toml'
+import * as z from 'zod'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+
+/** The packages that make up most of a CUDA build of torch. */
+export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/
+
+const File = z.looseObject({ url: z.string().default(''), hash: z.string().default(''), size: z.number().optional() })
+const Lock = z.looseObject({
+  package: z
+    .array(z.looseObject({ name: z.string(), wheels: z.array(File).default([]), sdist: File.optional() }))
+    .default([])
+})
+
+/**
+ * The size of one file of each package of a `uv.lock` that the job installs. Undefined if the lock lacks a size.
+ * @param requirements the job's lines, with hashes
+ */
+export function lockedBytes(path: string, requirements: string): number | undefined {
+  const hashes = new Set(requirements.match(/sha256:[0-9a-f]{64}/g))
+  const sizes = new Map<string, number>()
+  for (const { name, wheels, sdist } of Lock.parse(parseToml(readTextFile(path))).package) {
+    const files = [...wheels, sdist].filter((file) => hashes.has(file?.hash ?? ''))
+    const file = files.find((each) => each?.url.includes('x86_64')) ?? files[0]
+    if (file === undefined) continue
+    if (file.size === undefined) return undefined
+    sizes.set(name, file.size)
+  }
+  return sizes.size === 0 ? undefined : [...sizes.values()].reduce((sum, size) => sum + size)
+}
+
+/** The requirements that replace CUDA builds of PyTorch with CPU builds. Empty if these lines ask for no CUDA build. */
+export function cpuBuilds(requirements: string): string[] {
+  if (/^torch\s*==\S+\+cpu\b|^-.*\/whl\/cpu\b/m.test(requirements)) return []
+  const lines = requirements.matchAll(/^(torch(?:vision|audio)?)(?![\w.-])(?:\s*==\s*(\d+(?:\.\d+)+)(?![\d.*]))?/gm)
+  const versions = new Map([...lines].map(([, name, version]) => [name, version]))
+  if (versions.size === 0) return []
+  return [...new Map([['torch', undefined], ...versions])].map(
+    ([name, version = 'VERSION']) => `${name}==${version}+cpu`
+  )
+}

@@ -1,0 +1,39 @@
+/** Reads the inline metadata of a script (PEP 723). */
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { basename } from 'node:path'
+import * as z from 'zod'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+
+const BLOCK = /^\uFEFF?# \/\/\/ script\r?\n((?:#(?: .*)?\r?\n)*)# \/\/\/$/m
+
+const Metadata = z.looseObject({
+  dependencies: z.array(z.string()).default([]),
+  'requires-python': z.string().optional(),
+  tool: z.looseObject({ uv: z.looseObject({}).prefault({}) }).prefault({})
+})
+
+export interface ScriptMetadata {
+  name: string
+  dependencies: string[]
+  python: string | undefined
+  /** Why `dependencies` alone would give other packages than uv installs. */
+  problem: string | undefined
+}
+
+/** Undefined if the file has no metadata. @throws LayerError requirements */
+export async function readScriptMetadata(path: string): Promise<ScriptMetadata | undefined> {
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return undefined
+  const block = BLOCK.exec(readFileSync(path, 'utf8'))?.[1]
+  if (block === undefined) return undefined
+  const { parse } = await import('smol-toml')
+  const name = basename(path)
+  try {
+    const { dependencies, 'requires-python': python, tool } = Metadata.parse(parse(block.replaceAll(/^# ?/gm, '')))
+    const [setting] = Object.keys(tool.uv)
+    const unread = existsSync(`${path}.lock`) ? `${name}.lock` : setting && `tool.uv.${setting} in ${name}`
+    const problem = unread && `Swarm does not read ${unread}; export it with \`uv export --script ${name} -o FILE\``
+    return { name, dependencies, python, problem }
+  } catch (cause) {
+    throw new LayerError(LayerErrorCode.requirements, `the \`# /// script\` block of ${name} is not valid`, { cause })
+  }
+}
