@@ -29,4 +29,6 @@ export interface JobOrigin {
   study?: string
   /** The `DataLibrary.version` with which its datasets were found. */
   checkedWith?: string
+  /** The datasets that had a name by then, each with its `addedAt`. */
+  checkedFor?: Record<string, number>
 }

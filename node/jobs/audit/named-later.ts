@@ -20,6 +20,8 @@ export interface DataFlow {
   inputJobs: JobId[]
   inputs: string[]
   results: string[]
+  /** See `JobOrigin`. */
+  checkedFor: Record<string, number>
 }
 
 /** All jobs, the oldest first. */
@@ -39,7 +41,7 @@ export async function dataFlows({ files, history, resultPlaces }: PastJobs): Pro
  * @param holders inputs that are known to have files of the dataset
  */
 export async function derivedFrom(
-  { path }: NamedData,
+  { name, path, addedAt }: NamedData,
   flows: readonly DataFlow[],
   holders: readonly string[] = []
 ): Promise<DataFlow[]> {
@@ -47,6 +49,8 @@ export async function derivedFrom(
   const places = new Set([await realPathOf(path)])
   const containing = new Set([...withParents(places).keys(), ...holders])
   for (const flow of flows) {
+    // Its submission saw the files themselves, whereas a path may have had other content since.
+    if (flow.checkedFor[name] === addedAt) continue
     const isDerived =
       flow.inputJobs.some((job) => derived.has(job)) ||
       flow.inputs.some((input) => containing.has(input)) ||
@@ -70,6 +74,7 @@ async function flowOf(record: JobRecord, copies: ReadonlyMap<JobId, string[]>): 
   const results = [...downloadsOf(record), ...(origin.results ?? []), ...(copies.get(job) ?? [])]
   return {
     job,
+    checkedFor: origin.checkedFor ?? {},
     inputJobs: [...(origin.jobs ?? []), ...roots.flatMap((root) => jobInAddress(root) ?? [])],
     inputs: await Promise.all(roots.filter(isAbsolute).map(realPathOf)),
     results: await Promise.all(results.map(realPathOf))

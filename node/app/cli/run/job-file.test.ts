@@ -110,7 +110,7 @@ test('numbers of a file may stand in quotes, and what is kept to run the job aga
   const made = readSubmission(flags, command, {}, false)
   t.like(made.needs, { nodes: 2, cpus: 1.5, maxPriceMicroPerGpuHour: 500_000 })
   t.is(made.name, 'модель')
-  t.like(recipeOf(flags, made).flags, { nodes: '2', cpus: '1.5', maxPrice: '0.5' })
+  t.like(recipeOf(flags, [], made).flags, { nodes: '2', cpus: '1.5', maxPrice: '0.5' })
 })
 
 test('each flag takes precedence over the same field of the file', (t) => {

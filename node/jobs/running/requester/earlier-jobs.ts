@@ -11,8 +11,11 @@ import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
+import type { History } from '../../history/history.ts'
+import { replacedBy } from './replaced-download.ts'
 
 export interface EarlierJobsOptions {
+  history: Pick<History, 'newestFirst'>
   listJobs: (query: JobQuery) => Promise<JobPage>
   /** @throws NodeError unknown */
   find: (job: JobId) => Promise<{ view: JobView; record: JobRecord | undefined }>
@@ -88,7 +91,15 @@ export class EarlierJobs {
       const why = absent === undefined ? '' : ` (${absent.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${word}${why}: run it again`)
     }
-    const { peer, folder } = first
+    const later = await replacedBy(
+      this.#options.history,
+      job,
+      record.unpacked.map((each) => each.folder)
+    )
+    if (later !== undefined && first.kept === undefined)
+      throw new DataError(DataErrorCode.changed, `${view.output} now has the result of ${later}: ${downloadAgain(job)}`)
+    const { peer } = first
+    const folder = later === undefined ? first.folder : ''
     if (others.length > 0) await checkOwnsOutput(record)
     // Once a result is downloaded, a requested deletion can remove the provider's copy at any moment.
     const isDownloaded = folder !== '' && first.reason === ''
@@ -101,6 +112,10 @@ export class EarlierJobs {
   }
 }
 
+function downloadAgain(job: JobId): string {
+  return `run \`swarm job result ${job} --output NEW-DIR\` and pass that directory with --data`
+}
+
 /** The result of a multi-node job is its whole output directory, which must not hold another run. @throws DataError */
 async function checkOwnsOutput({ job, output, unpacked, logName = LOG_NAME }: JobRecord): Promise<void> {
   const own = [logName, ...unpacked.map(({ folder }) => basename(folder))]
@@ -110,6 +125,6 @@ async function checkOwnsOutput({ job, output, unpacked, logName = LOG_NAME }: Jo
   if (other === undefined) return
   throw new DataError(
     DataErrorCode.changed,
-    `${output} has files that are not results of ${job}, such as ${other}: run \`swarm job result ${job} --output NEW-DIR\` and pass that directory with --data`
+    `${output} has files that are not results of ${job}, such as ${other}: ${downloadAgain(job)}`
   )
 }

@@ -58,6 +58,7 @@ export class RequesterSide {
       emit: (event) => parts.events.emit(event)
     })
     this.#earlier = new EarlierJobs({
+      history: parts.history,
       isDeletionPending: (job) => this.parts.trail.pending.has(job),
       listJobs: async (query) => await this.listJobs(query),
       find: async (job) => await this.#find(job),

@@ -31,3 +31,22 @@ test('a result that cannot be copied to another directory is reported as missing
   rmSync(at('out'), { recursive: true })
   t.like((await node.result(job, { output: at('again') })).providers, [{ missing: true }])
 })
+
+test("a later result in the same directory is taken neither for an earlier job's, nor for its dataset", async (t) => {
+  const clinic = await openClinic(t)
+  const { node, at } = clinic
+  await node.data.add('patients', at('lab/p'))
+  const same = { output: at('out'), only: 'mine' }
+  const { job } = await run(clinic, 1, { ...same, data: [{ name: 'patients' }] })
+  const { blobs, files } = partsOf(node)
+  await blobs.release(files.get(job)!.unpacked[0]!.sha256, resultOwner(job))
+  rmSync(at('out'), { recursive: true })
+  await run(clinic, 1, same)
+  await run(clinic, 1, { data: [{ name: 'later', path: at('out') }] })
+  t.like((await node.result(job, { output: at('copy') })).providers, [{ missing: true }])
+  await t.throwsAsync(run(clinic, 1, { data: [{ name: 'x', path: `job:${job}` }] }), { message: /now has the result/ })
+  t.deepEqual(
+    (await node.audit.where('patients')).holders.map((holder) => holder.job),
+    [job]
+  )
+})

@@ -16,9 +16,10 @@ import {
   unpackFresh
 } from '../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../parts.ts'
+import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'
 
-type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock'>
+type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock' | 'history'>
 
 /** @param elsewhere a folder into which everything is unpacked once more, with a copy of the log */
 export async function jobResult(
@@ -50,7 +51,7 @@ function rowOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['provider
 async function unpackElsewhere(
   job: JobId,
   record: JobRecord | undefined,
-  { files, blobs, bulk, stopping, trail, clock }: ResultParts,
+  { files, blobs, bulk, stopping, trail, clock, history }: ResultParts,
   parent: string,
   logBefore: string
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
@@ -66,7 +67,9 @@ async function unpackElsewhere(
       const row = rowOf(unpackedRow)
       const place = [parent, folders[index] ?? row.peer, numberOf(placed)] as const
       const hasArchive = blobs.sizeOf(sha256, resultOwner(job)) !== undefined
-      if (kept !== undefined && (row.folder === '' || (!hasArchive && !existsSync(row.folder)))) {
+      const later = hasArchive ? undefined : await replacedBy(history, job, [row.folder])
+      const isHere = row.folder !== '' && (hasArchive || (later === undefined && existsSync(row.folder)))
+      if (kept !== undefined && !isHere) {
         const fetch = async (partial: string): Promise<object> => {
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
@@ -86,6 +89,8 @@ async function unpackElsewhere(
       if (!hasArchive) {
         // Large archives are deleted once they are unpacked.
         if (row.missing) return row
+        if (later !== undefined)
+          return { ...row, missing: true, reason: `${row.folder} now has the result of ${later}` }
         return await copyFresh(row.folder, ...place).then(
           (folder) => ({ ...row, folder }),
           ({ message }: Error) => ({

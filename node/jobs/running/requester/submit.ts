@@ -90,7 +90,8 @@ async function packAndKeep(
     const data = await ownSets.resolve(submission.data ?? [], submission.command)
     const { file, blob, count, leftOut } = await packSource(submission, data, into, config.maxArchiveMib * MIB)
     const system = systemOf(image, packages)
-    const origin = { ...(await originOf(submission, data)), checkedWith: library.version }
+    const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
+    const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
     const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, file)
     const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets, origin })
