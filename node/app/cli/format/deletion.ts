@@ -10,7 +10,7 @@ export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: T
     ({ fromAt, untilAt }) =>
       ` This node was restored from a backup, so it has no records from ${dateTime(fromAt)} to ${dateTime(untilAt)}.`
   )
-  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they used --data with this name or path.${lost.join('')}`
+  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they got its files, or results derived from them, through --data.${lost.join('')}`
 }
 
 /** It can contain a provider's text. */

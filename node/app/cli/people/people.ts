@@ -176,7 +176,9 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
   if (isEnded && flags.endJobs !== true) await answer(client.people.bans.$post({ json: { who, endJobs: true } }))
   await warnOfRunningJobs(client, output.err)
   if (output.json) return printJson(output, { ...asked, ended: isEnded ? running : [] })
-  output.err.line(`${name} can no longer run jobs here, even after a restart; to undo: swarm unban ${name}`)
+  output.err.line(
+    `${name} can no longer run jobs here and gets none of your new jobs, even after a restart; to undo: swarm unban ${name}`
+  )
   if (running.length > 0)
     output.err.line(
       isEnded

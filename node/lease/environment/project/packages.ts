@@ -284,7 +284,7 @@ function refuseHidden(dir: string, { files, roots }: ProgramNeeds): void {
     throw refusal(`the program needs src/${hidden}, and providers have another ${hidden}: add -e PYTHONPATH=src`)
 }
 
-async function filesOf(dir: string, without: readonly string[]): Promise<string[]> {
+export async function filesOf(dir: string, without: readonly string[]): Promise<string[]> {
   const { selectEntries } = await import('../../../files/archive/select.ts')
   const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
   return entries.filter(({ type }) => type === 'file').map(({ path }) => path)

@@ -3,7 +3,7 @@ import { programAdvice } from './program-advice.ts'
 
 test('the error that a program ended with decides, and not what it printed before', (t) => {
   const lines = ["ModuleNotFoundError: No module named 'yaml'", 'going on without it', 'ValueError: 3']
-  t.regex(programAdvice(lines.slice(0, 2)) ?? '', /`yaml` is not installed on the providers: .* the line `pyyaml`/)
+  t.regex(programAdvice(lines.slice(0, 2)) ?? '', /`yaml` is not installed on the providers: add `--with pyyaml`/)
   t.is(programAdvice(['ValueError: 3']), undefined)
   const storage =
     'Check that all nodes in the cluster have read/write access to the configured storage path. `RunConfig(storage_path)` should be set'
@@ -12,14 +12,18 @@ test('the error that a program ended with decides, and not what it printed befor
 
 test('programs that providers do not have, and questions that nobody answers, are named', (t) => {
   const cases: Array<[line: string, advice: RegExp]> = [
-    ["ModuleNotFoundError: No module named 'git'", /the line `gitpython`/i],
-    ["ModuleNotFoundError: No module named 'Crypto'", /the line `pycryptodome`/],
+    ["ModuleNotFoundError: No module named 'git'", /`--with gitpython`/i],
+    ["ModuleNotFoundError: No module named 'Crypto'", /`--with pycryptodome`/],
     [
       "FileNotFoundError: [Errno 2] No such file or directory: 'ffmpeg'",
       /^providers have no `ffmpeg`: add `--apt ffmpeg`$/
     ],
     ["FileNotFoundError: [Errno 2] No such file or directory: 'corpus.txt'", /it was not uploaded/],
     ['exec: python3.12: not found', /add `--python 3.12`$/],
+    ['urllib.error.URLError: <urlopen error [Errno -3] Temporary failure in name resolution>', /`--egress internet`/],
+    ['RuntimeError: unable to write to file </torch_18_1_0>: No space left on device (28)', /shm.*`--memory`/],
+    ['MemoryError', /`--memory`/],
+    ["KeyError: 'LOCAL_RANK'", /`--per-node`/],
     ['exec: FOO=1: not found', /`--env FOO=…`$/],
     ['sh: 1: exec: nvtop: not found', /^providers have no `nvtop`/],
     ['run.sh: line 3: tesseract: command not found', /^providers have no `tesseract`: add `--apt tesseract-ocr`/],

@@ -20,7 +20,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     /^ModuleNotFoundError: No module named '(\w+)/,
     (module) =>
-      `\`${module}\` is not installed on the providers: add \`--requirements FILE\` with the line \`${packageOf(module)}\`. If it is one of your files, it was not uploaded: check \`.gitignore\` and \`--working-dir\``,
+      `\`${module}\` is not installed on the providers: add \`--with ${packageOf(module)}\`. If it is one of your files, it was not uploaded: check \`.gitignore\` and \`--working-dir\``,
     (module) => `the image has no \`${module}\`: ${IN_DOCKERFILE}`
   ],
   [
@@ -52,6 +52,27 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     `the image lacks a package with the program's plugins or dictionaries: ${IN_DOCKERFILE}`
   ],
   [
+    /Temporary failure in name resolution|Name or service not known|NameResolutionError|Could not resolve host|unable to resolve host address|Network is unreachable/,
+    'the program tried to reach the internet, which jobs can do only with `--egress internet`. Or download the files yourself and pass them with `--data`'
+  ],
+  [
+    /insufficient shared memory|out of shared memory|unable to (?:write to file <\/torch_|allocate shared memory)|No space left on device: '\/(?:dev\/shm|tmp)\/|^Bus error/,
+    "/dev/shm and /tmp are shares of the job's memory, and one is full: raise `--memory`"
+  ],
+  [
+    /^(?:[\w.]+\._Array)?MemoryError\b|DefaultCPUAllocator: (?:can't allocate|not enough) memory|std::bad_alloc/,
+    'the program ran out of memory: raise `--memory`'
+  ],
+  [
+    /^KeyError: '(?:(?:LOCAL_)?RANK|WORLD_SIZE|MASTER_ADDR)'|environment variable (?:RANK|WORLD_SIZE|MASTER_ADDR) expected/,
+    'the program expects the variables of a launcher: add `--per-node`'
+  ],
+  [/Found no NVIDIA driver|No CUDA GPUs are available/, 'the program needs a GPU: add `--gpus 1`'],
+  [
+    /not a git repository|InvalidGitRepositoryError/,
+    '`.git` is never uploaded: pass what the program reads from it with `--env`, such as `--env COMMIT=$(git rev-parse HEAD)`'
+  ],
+  [
     /^EOFError: EOF when reading a line/,
     'the program prompted for input, but jobs are not interactive: pass the value as an argument or with `--env`. For an interactive shell, use `swarm job exec JOB`'
   ],
@@ -64,10 +85,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     /No module named jupyterlab$/,
     `a notebook runs the JupyterLab of its image, and this one has none: use another image, such as \`quay.io/jupyter/pytorch-notebook\`, or ${IN_DOCKERFILE}`
   ],
-  [
-    /^ImportError: Can't import ray\.(\w+) as some dependencies are missing/,
-    (part) => `add \`--requirements FILE\` with the line \`ray[${part}]\``
-  ],
+  [/^ImportError: Can't import ray\.(\w+) as some dependencies are missing/, (part) => `add \`--with 'ray[${part}]'\``],
   [
     /^ValueError: When connecting to an existing cluster, .*must not be provided/,
     'Ray is already running with all leased resources: call `ray.init()` without resources, and request them with `--cpus`, `--gpus` and `--memory`'

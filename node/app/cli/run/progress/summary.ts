@@ -128,7 +128,7 @@ export async function printJobFailure(
     (await regionAdvice(client, view, needs)) ||
     (await gpuAdvice(client, view, needs)) ||
     slowSearchAdvice(view, connectedPeers)
-  for (const line of failureLines(err, view, peer, elsewhere)) err.line(line)
+  for (const line of failureLines(err, view, peer, elsewhere, await adviceFromHere(client, view))) err.line(line)
   const { cause } = view.outcome ?? {}
   if (clock !== undefined && cause !== undefined && BY_WRONG_CLOCK.includes(cause))
     for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
@@ -140,6 +140,16 @@ export async function printJobFailure(
     err.line(
       `${err.colors.dim('→')} other nodes may be unable to reach this one: ${plain(reach.text)}. Run \`swarm doctor\` for advice`
     )
+}
+
+/** Advice is optional: a job from the API has no stored flags, and its directory may be gone. */
+async function adviceFromHere(client: ApiClient, view: JobView): Promise<string | undefined> {
+  if (view.outcome?.cause !== EndCause.failed) return undefined
+  const { localAdviceFor } = await import('./local-advice.ts')
+  return await localAdviceFor(client, view).then(
+    (advice) => advice && plain(advice),
+    () => undefined
+  )
 }
 
 /** How a wrong clock can end a job. Older versions drop the messages of a running job for their time too. */
@@ -165,8 +175,15 @@ const LONELY: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachK
  * Why a job failed, and what the user can do. Empty for a success.
  * @param who this requester's peer id
  * @param elsewhere advice about other regions, for a job without providers
+ * @param local advice that replaces the general one about the program's error
  */
-export function failureLines({ colors }: Pick<Sink, 'colors'>, view: JobView, who: string, elsewhere = ''): string[] {
+export function failureLines(
+  { colors }: Pick<Sink, 'colors'>,
+  view: JobView,
+  who: string,
+  elsewhere = '',
+  local?: string
+): string[] {
   const { outcome, funnel } = view
   if (outcome === undefined || outcome.cause === EndCause.succeeded || outcome.cause === EndCause.stopped) return []
   const lines: string[] = []
@@ -184,7 +201,7 @@ export function failureLines({ colors }: Pick<Sink, 'colors'>, view: JobView, wh
     lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
   }
   const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [outcome.detail] }
-  const advice = programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
+  const advice = local ?? programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
   return lines
 }

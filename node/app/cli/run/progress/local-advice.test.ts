@@ -1,0 +1,58 @@
+import { truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { selectEntries } from '../../../../files/archive/select.ts'
+import { projectFolder } from '../../../../lease/environment/project/_project.ts'
+import { localAdvice } from './local-advice.ts'
+
+function desk(t: ExecutionContext, files: Record<string, string>) {
+  const root = projectFolder(t, { 'p/a.py': '', ...files })
+  const dir = join(root, 'p')
+  const earlier = [{ job: 'j-1', output: join(root, 'results') }]
+  const local = {
+    dir,
+    earlier,
+    datasets: ['corpus'],
+    command: ['python', 'a.py'],
+    unsent: ['API_KEY'],
+    hasImage: false
+  }
+  return { root, dir, advice: async (error: string) => (await localAdvice(error, local)) ?? '' }
+}
+
+const notFound = (path: string) => `FileNotFoundError: [Errno 2] No such file or directory: '${path}'`
+
+test('the lines suggested for .swarmignore get an ignored file and its siblings uploaded', async (t) => {
+  for (const ignored of ['*.bin', 'data/', 'data/*', 'data\n*.bin']) {
+    const { dir, advice } = desk(t, { 'p/.gitignore': ignored, 'p/data/x/train.bin': '1', 'p/data/x/val.bin': '1' })
+    writeFileSync(
+      join(dir, '.swarmignore'),
+      (await advice(notFound('/work/data/x/train.bin'))).match(/![^`]+/g)!.join('\n')
+    )
+    const { entries } = await selectEntries(dir, { maxEntries: 100 })
+    t.is(entries.filter(({ path }) => path.endsWith('.bin')).length, 2, ignored)
+    t.is(await advice(notFound('data/x/train.bin')), '')
+  }
+})
+
+test('each way in which a job lacks a file or variable has its own fix', async (t) => {
+  const files = { 'p/.gitignore': '*.pt', 'p/big.pt': '', 'table.csv': '', 'results/fox/out/ckpt.pt': '' }
+  const { root, dir, advice } = desk(t, files)
+  truncateSync(join(dir, 'big.pt'), 2 ** 30)
+  t.regex(await advice(notFound('big.pt')), /too large.*--data input=/)
+  t.true((await advice('cat: ../table.csv: No such file or directory')).includes(`--data input=${root}/table.csv`))
+  t.regex(await advice(notFound('out/ckpt.pt')), /--data earlier=job:j-1 --setup 'cp .*earlier\/out \.'/)
+  t.regex(await advice(notFound(join(dir, 'a.py'))), /a path of this machine.*use `a\.py`/)
+  for (const path of ['/corpus/a.txt', '$SWARM_DATA/corpus']) t.regex(await advice(notFound(path)), /single quotes/)
+  t.regex(await advice("KeyError: 'API_KEY'"), /--env API_KEY/)
+  for (const error of [notFound('typo.txt'), "KeyError: 'LOSS'", '/bin/sh: 1: x: not found'])
+    t.is(await advice(error), '')
+})
+
+test('a missing module is answered with its requirements file, or with all imports at once', async (t) => {
+  const error = "ModuleNotFoundError: No module named 'torch'"
+  const program = { 'p/a.py': 'import os, numpy, torch\nimport model', 'p/model.py': 'import yaml' }
+  t.regex(await desk(t, program).advice(error), /no requirements file: add `--with torch,pyyaml`/)
+  const listed = desk(t, { ...program, 'p/requirements/train.txt': 'torch>=2' })
+  t.regex(await listed.advice(error), /--requirements \S+requirements\/train\.txt/)
+})

@@ -1,0 +1,84 @@
+/** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import { reasonIn } from '../../../../core/text/last-words.ts'
+import type { JobView } from '../../../../jobs/job.ts'
+import { normalName } from '../../../../lease/environment/packages/requirements.ts'
+import { programNeeds } from '../../../../lease/environment/project/imports.ts'
+import { filesOf } from '../../../../lease/environment/project/packages.ts'
+import { KNOWN_MODULES, packageOf, provides } from '../../../../lease/environment/project/python-modules.ts'
+import { answer, type ApiClient } from '../../../http/client.ts'
+import { shellWord } from '../../format/text.ts'
+import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
+
+const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
+const PROJECT_FILES = ['requirements.txt', 'pyproject.toml', 'setup.py', 'environment.yml', 'environment.yaml']
+
+export interface LocalRun extends LocalFiles {
+  command: readonly string[]
+  /** The variables of this shell that the job did not get. */
+  unsent: readonly string[]
+  hasImage: boolean
+}
+
+export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
+  const { job, command, outcome } = view
+  const { flags, variables } = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+  const { workingDir: dir, data } = flags
+  if (typeof dir !== 'string') return undefined
+  const { jobs } = await answer(client.jobs.$get({ query: { limit: '50' } }))
+  return await localAdvice(reasonIn(outcome?.lastLines ?? []) ?? '', {
+    dir,
+    command,
+    datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
+    earlier: jobs.filter((each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1),
+    unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
+    hasImage: view.image !== undefined
+  })
+}
+
+/** @param error the line with which the program ended */
+export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
+  const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
+  if (module !== undefined) return await missingModuleAdvice(module, local)
+  const words = UNSET.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
+  const variable = words?.find((word) => local.unsent.includes(word) && !/^(PATH|HOME|USER)$/.test(word))
+  if (variable === undefined) return await missingFileAdvice(error, local)
+  return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`--env ${variable}\` if the provider may see it`
+}
+
+async function missingModuleAdvice(module: string, local: LocalRun): Promise<string | undefined> {
+  const { dir, command, hasImage } = local
+  const folders = [dirname(command.find((word) => word.endsWith('.py')) ?? ''), '.']
+  const places = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
+  const own = places.find((path) => existsSync(join(dir, path)))
+  const leftOut = own && (await missingFileAdvice(`No such file: '${own}'`, local))
+  // A directory such as wandb/ has a package's name without being one.
+  if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
+    return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
+  if (hasImage) return undefined
+  const file = [...folders, 'requirements']
+    .flatMap((folder) => requirementFiles(dir, folder))
+    .find((path) => lists(join(dir, path), module))
+  if (file !== undefined)
+    return `\`${module}\` is listed in ${file}, which was not installed: add \`--requirements ${shellWord(join(dir, file))}\``
+  const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
+  const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
+  const packages = [...new Set([module, ...others].map(packageOf))].join()
+  const why = PROJECT_FILES.some((name) => existsSync(join(dir, name)))
+    ? `the project's files do not list \`${module}\``
+    : 'the project has no requirements file'
+  return `${why}: add \`--with ${packages}\` if these are the packages that the program imports`
+}
+
+function requirementFiles(dir: string, folder: string): string[] {
+  const paths = existsSync(`${join(dir, folder)}/`)
+    ? readdirSync(join(dir, folder)).map((name) => join(folder, name))
+    : []
+  return paths.filter((path) => /requirements.*\.txt$/.test(path))
+}
+
+function lists(file: string, module: string): boolean {
+  return (readFileSync(file, 'utf8').match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
+}

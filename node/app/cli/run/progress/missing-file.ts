@@ -1,0 +1,90 @@
+/** Explains why a job lacked a file, by looking for it on this machine. */
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { isAbsolute, join, relative, resolve } from 'node:path'
+import { isCredentialFile } from '../../../../files/archive/credential-files.ts'
+import { readRules } from '../../../../files/archive/select.ts'
+import { Inside } from '../../../../lease/sandbox/spec.ts'
+import { shellWord } from '../../format/text.ts'
+
+const MISSING =
+  /no such file|NotFound|not found|(?:not|n't) exist|(?:not|n't|unable to) (?:open|find)|non-existent|read-only file system|permission denied/i
+const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
+/** Files of the operating system come from packages, not from datasets. */
+const SYSTEM = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
+/** What providers accept by default. */
+const MAX_UPLOAD_BYTES = 512 * 2 ** 20
+
+export interface LocalFiles {
+  /** The working directory. */
+  dir: string
+  /** The names of the job's datasets. */
+  datasets: readonly string[]
+  /** Recent jobs that succeeded, the newest first. */
+  earlier: ReadonlyArray<{ job: string; output: string }>
+}
+
+/** Undefined unless the error names a file whose absence can be explained. */
+export async function missingFileAdvice(error: string, local: LocalFiles): Promise<string | undefined> {
+  if (!MISSING.test(error)) return undefined
+  for (const [, single, double, bare] of error.matchAll(PATHS)) {
+    const advice = await adviceFor(single ?? double ?? bare ?? '', local)
+    if (advice !== undefined) return advice
+  }
+  return undefined
+}
+
+async function adviceFor(named: string, { dir, datasets, earlier }: LocalFiles): Promise<string | undefined> {
+  if (/\$\{?SWARM_/.test(named) || datasets.some((name) => `${named}/`.startsWith(`/${name}/`) && !existsSync(named)))
+    return "only a shell in the job can expand $SWARM_DATA and $SWARM_OUTPUT: put the whole command in single quotes, as in `-- 'python train.py $SWARM_DATA/NAME'`"
+  const path = localPath(named, dir)
+  const inside = relative(dir, path)
+  if (/^\.\.(\/|$)/.test(inside))
+    return existsSync(path) && !SYSTEM.test(path)
+      ? `${path} is outside the working directory, so it was not uploaded: ${asDataset(path)}`
+      : undefined
+  if (isAbsolute(named) && path === resolve(named) && dir !== Inside.work)
+    return `${named} is a path of this machine, and the job runs in ${Inside.work}: use \`${inside || '.'}\``
+  return existsSync(path) ? await whyLeftOut(dir, inside) : fromEarlierJob(inside, earlier)
+}
+
+/** Where a path of the job would be in a local run. */
+function localPath(named: string, dir: string): string {
+  if (named.startsWith(`${dir}/`)) return resolve(named)
+  if (named.startsWith(`${Inside.work}/`)) return join(dir, named.slice(Inside.work.length))
+  if (named.startsWith(`${Inside.ray}/`)) return join(homedir(), named.slice(Inside.ray.length))
+  return resolve(dir, named)
+}
+
+function asDataset(path: string): string {
+  return `add \`--data ${shellWord(`input=${path}`)}\`, and read it from \`$SWARM_DATA/input\``
+}
+
+async function whyLeftOut(dir: string, inside: string): Promise<string | undefined> {
+  const info = statSync(join(dir, inside))
+  if (info.isFile() && (await isCredentialFile(join(dir, inside))))
+    return `${inside} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inside}\` to .swarmignore`
+  const lines: string[] = []
+  let rules = await readRules(dir)
+  let path = ''
+  for (const name of inside.split('/')) {
+    if (name === '' || name === '.git') return undefined
+    path = join(path, name)
+    if (rules.ignores(name, path !== inside || info.isDirectory())) lines.push(`\`!/${path}\``)
+    rules = await readRules(join(dir, path), { rules, name })
+  }
+  if (lines.length === 0) return undefined
+  const why = `${inside} was not uploaded, because .gitignore or .swarmignore excludes it`
+  if (info.size > MAX_UPLOAD_BYTES) return `${why}, and it is too large for an upload: ${asDataset(join(dir, inside))}`
+  // A program that reads train.bin reads val.bin next.
+  return `${why}: add ${lines.join(' and ').replace(/[^/]+(\.\w+`)$/, info.isFile() ? '*$1' : '$&')} to .swarmignore`
+}
+
+function fromEarlierJob(inside: string, earlier: LocalFiles['earlier']): string | undefined {
+  const hasFile = (output: string): boolean =>
+    existsSync(output) && readdirSync(output).some((provider) => existsSync(join(output, provider, inside)))
+  const job = earlier.find(({ output }) => hasFile(output))?.job
+  if (job === undefined) return undefined
+  const copy = `cp -r --no-preserve=mode $SWARM_DATA/earlier/${shellWord(inside.split('/')[0] ?? '')} .`
+  return `${inside} is a result of an earlier job, and not in the working directory: add \`--data earlier=job:${job} --setup ${shellWord(copy)}\``
+}
