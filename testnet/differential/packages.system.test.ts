@@ -62,7 +62,10 @@ async function swarmInstall(root: string, dir: string, sets: Sets, env: Record<s
     const used = await layers.use({ lock, requirements: digest, text, lease: 'a', isForeign: false }, () => {}, never)
     await used.release()
     const changed = (await layers.locks.changes(digest)).map((change) => change.replace(/^no /, '').split(' ')[0] ?? '')
-    return { installed: installedIn(used.path), named: [...leftOut, ...changed] }
+    return {
+      installed: installedIn(used.path && join(used.path, `lib/python${environment!.pythonMinor}/site-packages`)),
+      named: [...leftOut, ...changed]
+    }
   } finally {
     await layers.close()
   }

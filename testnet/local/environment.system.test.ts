@@ -62,7 +62,7 @@ for node in ray.nodes():
     where = NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)
     print("member", *ray.get(there.options(scheduling_strategy=where).remote()), flush=True)
 try:
-    open("/env/evil", "w")
+    open("/layer/evil", "w")
 except OSError as error:
     print("env is", error.strerror)
 `
@@ -104,10 +104,10 @@ it(`${NEEDS} packages and their scripts are available in the program and in acto
   const first = await run(requirements)
   t.is(first.code, 0, first.stderr)
   const log = readFileSync(join(first.view?.output ?? '', 'log.txt'), 'utf8')
-  t.regex(log, /^driver 42 \/env\/tiny_top\.py 2\.4\.6$/m)
+  t.regex(log, /^driver 42 \S+\/site-packages\/tiny_top\.py 2\.4\.6$/m)
   t.regex(log, /^compiled True$/m)
   t.regex(log, /^script says 42$/m)
-  t.is(log.match(/^member 42 \/env\/tiny_top\.py$/gm)?.length, 2)
+  t.is(log.match(/^member 42 \S+\/site-packages\/tiny_top\.py$/gm)?.length, 2)
   t.regex(log, /^env is Read-only file system$/m)
   t.is(eventsOf(first.job, 'environment:resolving').length, 1, 'resolved once, by the lead')
   t.is(eventsOf(first.job, 'environment:building').length, 1, 'built once, for all nodes of this user')

@@ -4,8 +4,10 @@ import { dirname, join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import type { PythonEnvironment } from './python.ts'
 
-/** Where a sandbox has its job's environment. Scripts and compiled files in the environment contain this path. */
-export const LAYER_INSIDE = '/env'
+/** Where a venv or a layer has its modules. */
+export function sitePackages({ pythonMinor }: Pick<PythonEnvironment, 'pythonMinor'>): string {
+  return `lib/python${pythonMinor}/site-packages`
+}
 
 /** Begins the line of a job's log that says how its packages differ from those of its project. */
 export const CHANGES_NOTE = 'swarm: packages of the folder: '
@@ -17,11 +19,11 @@ export function layersFolder(environment: PythonEnvironment): string {
 
 /**
  * What an environment depends on besides its lock: the managed environment against which it was resolved, and whose
- * Python its scripts name in their first lines, and the fact that it is byte-compiled. An example is
- * `ray-2.60.0-numpy-2.4.6-py3.11-x86_64-pyc`.
+ * Python its scripts name in their first lines, and its layout, which is that of a venv. An example is
+ * `ray-2.60.0-numpy-2.4.6-py3.11-x86_64-venv`.
  */
 export function layerTag({ key }: PythonEnvironment): string {
-  return `${key}-pyc`
+  return `${key}-venv`
 }
 
 const ALONE = '-alone'

@@ -1,6 +1,6 @@
-/** A job's packages on top of the managed environment behave as if all were installed in one venv. */
+/** What Swarm adds to the start of a job's Pythons. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { sandboxEnvironment } from '../sandbox/spec.ts'
@@ -10,6 +10,7 @@ import { addStartupFiles, MANAGED_ONLY } from './startup-files.ts'
 
 const { executable, minor: pythonMinor, basePrefix } = await findPython()
 
+const SITE = `lib/python${pythonMinor}/site-packages`
 const SOURCES = [
   '_swarm_site.py',
   '_swarm_startup/__init__.py',
@@ -20,6 +21,7 @@ const SOURCES = [
 const FILES = {
   'base/shared.py': 'origin = "base"',
   'base/space/of_base.py': 'origin = "base"',
+  [`layer/${SITE}/shared.py`]: 'origin = "layer"',
   'env/shared.py': 'origin = "job"',
   'env/colorsys.py': 'origin = "job"',
   'env/space/of_job.py': 'origin = "job"',
@@ -48,39 +50,42 @@ async function setUp(t: ExecutionContext) {
     return (args: string[], env: Record<string, string> = {}): string =>
       execFileSync(join(root, name, 'bin', 'python'), args, { env, encoding: 'utf8' })
   }
-  const [job, local] = [venv('managed', ['base']), venv('local', ['base', 'env'])]
+  const [job, local] = [venv('managed', ['base', 'env']), venv('local', ['base', 'env'])]
+  rmSync(join(root, 'env'), { recursive: true })
+  symlinkSync(join(root, 'managed'), join(root, 'env'))
   await addStartupFiles({ path: join(root, 'managed'), pythonMinor, basePrefix }, join(root, 'swarm'))
-  const { PYTHONPATH: inside } = sandboxEnvironment({ path: join(root, 'managed') } as PythonEnvironment)
+  const { PYTHONPATH: inside } = sandboxEnvironment({ path: join(root, 'managed'), pythonMinor } as PythonEnvironment)
   const PYTHONPATH = `${inside}:/swarm/_swarm_ray/program`.replace(/(?<=^|:)\//g, `${root}/`)
   return { root, job, local, venv, PYTHONPATH }
 }
 
 test('packages and their .pth files work as in a venv, whatever the variables and options are', async (t) => {
-  const { root, job, local } = await setUp(t)
+  const { root, job, local, PYTHONPATH } = await setUp(t)
   const expected = 'job True\njob job False\n'
   t.is(local(['-c', LOOK]), expected)
   t.is(job(['-c', LOOK]), expected)
   t.is(job(['-I', '-c', LOOK]), expected)
-  t.is(job(['-c', LOOK], { PYTHONPATH: `${root}/env:${root}/swarm` }), expected)
+  t.is(job(['-c', LOOK], { PYTHONPATH }), expected)
   const own = { PYTHONPATH: `${root}/own` }
   t.is(job(['-c', LOOK], own), local(['-c', LOOK], own))
   t.notThrows(() => job(['-I', '-c', 'import sdk']))
 })
 
-test("Swarm's own programs, and Python outside of a sandbox, have only the managed environment", async (t) => {
-  const { root, job } = await setUp(t)
-  const look = ['-c', 'import sys, shared; print(shared.origin, hasattr(sys, "hooked"), sys.path)']
-  const own = job([...MANAGED_ONLY, ...look])
-  t.regex(own, /^base False /)
-  t.regex(job(look, { PYTHONPATH: '/tmp/pip-build-env-x1/site' }), /^base False /, 'nor does a build of pip')
+test("Ray's agents start the job's Python, and Swarm's own programs do not", async (t) => {
+  const { root, venv, PYTHONPATH } = await setUp(t)
+  const runtime = venv('runtime', ['base'])
+  await addStartupFiles({ path: join(root, 'runtime'), pythonMinor, basePrefix }, join(root, 'swarm'))
+  const look = ['-c', 'import sys, shared; print(shared.origin, sys.executable)']
+  t.is(runtime(look, { PYTHONPATH }), `base ${root}/managed/bin/python\n`)
+  t.is(runtime([...MANAGED_ONLY, ...look]), `base ${root}/runtime/bin/python\n`)
   rmSync(join(root, 'swarm'), { recursive: true })
-  t.is(job(['-I', ...look]), own)
+  t.is(runtime(look), `base ${root}/runtime/bin/python\n`, 'outside of a sandbox')
 })
 
 test("the sitecustomize that would run without Swarm's runs once", async (t) => {
   const { root, job, local, venv, PYTHONPATH } = await setUp(t)
   const look = ['-c', 'import sys; print(getattr(sys.modules.get("sitecustomize"), "origin", None))']
-  for (const folder of ['env', `local/lib/python${pythonMinor}/site-packages`])
+  for (const folder of [`env/${SITE}`, `local/lib/python${pythonMinor}/site-packages`])
     writeFileSync(join(root, folder, 'sitecustomize.py'), 'origin = "job"; print("ran")')
   t.is(job(look, { PYTHONPATH }), local(look))
   writeFileSync(join(root, 'own/sitecustomize.py'), 'origin = "user"; print("ran")')
@@ -110,9 +115,9 @@ print(shared.origin, hasattr(colorsys, "origin"), u.find_spec("space") is not No
   t.is(own(look, { PYTHONPATH }), 'user False True\n')
   const unwritable = venv('unwritable', ['base'])
   writeFileSync(join(root, 'unwritable/swarm-environment.json'), '{}')
-  t.regex(unwritable(look, { PYTHONPATH }), /^job /)
+  t.regex(unwritable(look, { PYTHONPATH }), /^base /)
   const system = join(basePrefix, 'bin', `python${pythonMinor}`)
-  t.regex(execFileSync(system, look, { env: { PYTHONPATH }, encoding: 'utf8' }), /^job /)
+  t.regex(execFileSync(system, look, { env: { PYTHONPATH }, encoding: 'utf8' }), /^layer /)
 })
 
 test("python3-config is that of the environment's Python, called by its own path", async (t) => {

@@ -16,7 +16,7 @@ export async function addStartupFiles(
   swarm: string
 ): Promise<void> {
   const { path, pythonMinor, basePrefix } = environment
-  // Python reads these files by name. That of the venv's own setuptools would import its modules ahead of the job's.
+  // Python reads these files by name. Those of packages may import modules, so the path has to be right by then.
   await ensureFile(
     join(path, 'lib', `python${pythonMinor}`, 'site-packages', '00-swarm.pth'),
     `import os, sys; "_swarm_site" in sys.modules or os.path.isfile("${swarm}/_swarm_site.py") and (sys.path.append("${swarm}"), __import__("_swarm_site"))\n`,

@@ -12,6 +12,7 @@ import {
   Inside,
   NO_WORKER_AHEAD,
   RANKS_ENVIRONMENT,
+  RUNTIME_PYTHON,
   gpuEnvironment,
   sandboxEnvironment,
   sandboxSpec
@@ -153,14 +154,18 @@ export class RayLease {
   async startAttachment(options: AttachmentOptions): Promise<SandboxProcess> {
     const { image, program, ...surroundings } = options
     return await this.#exec(({ environment }) => {
-      const spec = this.#programSpec({ ...surroundings, image, ...attachmentProgram(program, environment) })
+      const spec = this.#programSpec({
+        ...surroundings,
+        image,
+        ...attachmentProgram(program, { python: RUNTIME_PYTHON })
+      })
       return image === undefined ? spec : imageAttachmentSpec(image, program, environment, spec.env)
     })
   }
 
   /** Starts the program that saves what the job writes. Its standard output is a pipe. */
   async startSaver(): Promise<SandboxProcess> {
-    return await this.#exec(({ environment }) => saverSpec(environment.python, this.#logFile))
+    return await this.#exec(() => saverSpec(RUNTIME_PYTHON, this.#logFile))
   }
 
   /**
@@ -168,7 +173,7 @@ export class RayLease {
    * after the program has failed.
    */
   async packOutput(options: PackOutputOptions): Promise<PackedOutput> {
-    const packer = await this.#exec(({ environment }) => packerSpec(environment.python, options))
+    const packer = await this.#exec(() => packerSpec(RUNTIME_PYTHON, options))
     return await receiveOutput(packer, options)
   }
 

@@ -52,7 +52,7 @@ test('a sandbox has the managed environment and its Python, and no secret in its
     source: 'pass'
   })
   t.deepEqual(spec.readOnly, ['/opt/python', '/data/env'])
-  t.deepEqual(spec.argv, ['/data/env/bin/python', '-I', '-X', 'swarm-managed-only', '-c', 'pass'])
+  t.deepEqual(spec.argv, ['/runtime/bin/python', '-I', '-X', 'swarm-managed-only', '-c', 'pass'])
   t.like(spec.env, {
     RAY_AUTH_MODE: 'token',
     RAY_AUTH_TOKEN_PATH: '/ray/token',

@@ -1,7 +1,7 @@
 /** Decides what the sandbox of a lease contains. `node/machine/privileged` makes the sandbox. */
 import { fileURLToPath } from 'node:url'
 import type { PythonEnvironment } from '../environment/python.ts'
-import { LAYER_INSIDE } from '../environment/layer-names.ts'
+import { sitePackages } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
 import { MANAGED_ONLY } from '../environment/startup-files.ts'
 import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
@@ -28,11 +28,13 @@ export const Inside = {
   output: '/ray/output',
   /** The token of the Ray cluster, which the launcher writes with mode 0600. */
   token: '/ray/token',
-  /** The job's writable venv, under a name that is the same on every member. */
-  environment: LAYER_INSIDE,
+  /** A link to the job's writable venv. That is mounted over the managed environment, whose path scripts contain. */
+  environment: '/env',
+  /** The shared wheels of the job's requirements, read-only. The venv has them too. */
+  layer: '/layer',
   /**
    * What the job has changed in its venv, read-only, in the format of `changes`. Where the host has no overlays, it is
-   * empty and no mount point.
+   * empty and no mount point, and the unchanged files of the venv are links to `layer` and `runtime`.
    */
   environmentChanges: '/env-changes',
   /** The managed environment, read-only, for Swarm's own programs. Nothing that the job installs changes it. */
@@ -48,6 +50,9 @@ export const Inside = {
    */
   temp: '/ray/t'
 } as const
+
+/** Runs Swarm's own programs in a sandbox, whatever the job does to its venv. */
+export const RUNTIME_PYTHON = `${Inside.runtime}/bin/python`
 
 /** The folder with the Python package `swarm`. */
 const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
@@ -97,14 +102,14 @@ export function sandboxSpec(parts: SandboxParts): SandboxSpec {
     limits,
     gpus,
     readOnly: readOnlyPaths(environment),
+    venv: environment.path,
     binds: [
       { hostDir: SWARM_PACKAGE, inside: Inside.swarm },
-      { hostDir: environment.path, inside: Inside.runtime },
       ...(dataDir === undefined ? [] : [{ hostDir: dataDir, inside: Inside.data }]),
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],
     workDir,
-    argv: [environment.python, ...MANAGED_ONLY, '-c', source],
+    argv: [RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source],
     env: { ...sandboxEnvironment(environment), ...launcherEnvironment(limits), ...gpuEnvironment(gpus, gpuCount) },
     logFile
   }
@@ -134,8 +139,10 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
     TMPDIR: '/tmp',
-    PATH: `${Inside.environment}/bin:${environment.path}/bin:/usr/local/bin:/usr/bin:/bin`,
+    PATH: `${environment.path}/bin:${Inside.environment}/bin:/usr/local/bin:/usr/bin:/bin`,
     PYTHONUNBUFFERED: '1',
+    // uv's cache and the venv are different mounts, so it would warn that it cannot link.
+    UV_LINK_MODE: 'copy',
     // Always set, because its default differs between Ray 2.58 and 2.61.
     RAY_AUTH_MODE: 'token',
     // A file, because a variable would show up in every job's environment.
@@ -175,9 +182,9 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     RAY_ROTATION_BACKUP_COUNT: '1',
     GLOO_SOCKET_IFNAME: TUNNEL_LINK,
     NCCL_SOCKET_IFNAME: TUNNEL_LINK,
-    // For the job's other Pythons. The managed one finds both folders without it, see `_swarm_site.py`.
+    // For the job's other Pythons. Its venv needs neither folder here, see `_swarm_site.py`.
     // `_swarm_startup` keeps the packages out of the job's own venvs.
-    PYTHONPATH: `${Inside.swarm}/_swarm_startup:${Inside.environment}:${Inside.swarm}`,
+    PYTHONPATH: `${Inside.swarm}/_swarm_startup:${Inside.layer}/${sitePackages(environment)}:${Inside.swarm}`,
     ...SERVICES
   }
 }

@@ -27,7 +27,7 @@ import type { JobRecord, Records } from './record.ts'
 import type { Queue } from './turns.ts'
 import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
-import type { ExecSpec, ImageSpec, PackagesSpec, SandboxProcess, SandboxSpec } from './verbs.ts'
+import type { ExecSpec, ImageSpec, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
 
 /** What all jobs of a node share. */
@@ -136,6 +136,19 @@ export class Job {
     if (!hostDir.startsWith('/') || statSync(hostDir, { throwIfNoEntry: false })?.isDirectory() !== true)
       throw new PrivilegedError('bad-argument', `${JSON.stringify(hostDir)} is not the absolute path of a directory`)
     await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, hostDir, inside))
+  }
+
+  async attachVenv(layer?: VenvLayer): Promise<void> {
+    const { attacher } = this.#host
+    const replaced = layer?.replaced ?? []
+    if (replaced.some((path) => path.split('/').includes('..')))
+      throw new PrivilegedError('bad-argument', 'a replaced path leads out of the venv')
+    if (layer !== undefined) await this.attach(layer.path, '/layer')
+    await this.#once('/env', async ({ init, spec: { venv } }) => {
+      if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
+      const args = [this.names.folder, venv, layer?.path ?? '', replaced, this.record.uid]
+      await attacher.call('attach_venv', init, ...args).catch(() => attacher.call('attach_linked_venv', init, ...args))
+    })
   }
 
   /** Makes what holds programs of the sandbox when they open certain files. */

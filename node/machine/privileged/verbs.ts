@@ -154,6 +154,8 @@ export interface SandboxSpec {
    * `/data`.
    */
   binds?: Array<{ hostDir: string; inside: string }>
+  /** The one of `readOnly` that `attachVenv` makes writable. `/env` links to it, and `/runtime` shows it unchanged. */
+  venv?: string
   /**
    * Host folder with the job's files, bound read-only at `/sent`. Owned by the node, never writable by the job. It may be
    * filled until `attachWork` is called, and must not change from then on.
@@ -228,6 +230,14 @@ export interface ImageSpec {
 export interface PackagesSpec {
   store: string
   layer: string
+}
+
+/** Packages for the venv of a sandbox. */
+export interface VenvLayer {
+  /** Host folder with the layout of a venv. The sandbox also has it at `/layer`, read-only. */
+  path: string
+  /** Paths below the venv whose own files the layer replaces. */
+  replaced: readonly string[]
 }
 
 /** A process in a sandbox. */
@@ -327,10 +337,15 @@ export interface Privileged {
   listen(name: JobName, host: string, port: number): Promise<Server>
 
   /**
-   * Mounts a host folder, read-only, at `inside` of a running sandbox. That is `/env`, which is empty until then.
+   * Mounts a host folder, read-only, at `inside` of a running sandbox. That is `/layer`, which is empty until then.
    * Programs that run already see the folder too. It disappears with the sandbox.
    */
   attach?(name: JobName, hostDir: string, inside: string): Promise<void>
+  /**
+   * Makes the sandbox's `venv` the job's own, once, before any code of the job runs. The host's files stay as they are:
+   * changes go to the job's folder, and `/env-changes` shows them if the host has overlays.
+   */
+  attachVenv?(name: JobName, layer?: VenvLayer): Promise<void>
   /**
    * Makes programs of a sandbox wait when they open files that the caller names. Rejects with `gate-failed` where the
    * kernel cannot do that.

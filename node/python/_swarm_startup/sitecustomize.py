@@ -10,7 +10,8 @@ import sys
 from _swarm_startup import run_next_sitecustomize
 
 SWARM = os.path.dirname(os.path.dirname(__file__))
-PACKAGES = os.path.join(os.path.dirname(SWARM), "env")
+VENV = os.path.join(os.path.dirname(SWARM), "env")
+LAYER = os.path.join(os.path.dirname(SWARM), "layer", "")
 
 
 def _is_managed(prefix: str) -> bool:
@@ -20,23 +21,22 @@ def _is_managed(prefix: str) -> bool:
 
 def _is_own_venv() -> bool:
     # `uv run --with` extends the managed environment, and so runs its `.pth`.
-    return sys.prefix != sys.base_prefix and not _is_managed(sys.prefix) and "_swarm_site" not in sys.modules
+    return sys.prefix != sys.base_prefix and "_swarm_site" not in sys.modules
 
 
 def _isolate() -> None:
     # The job's packages count as those of the system. Swarm's modules stay, since Ray's processes import them.
-    sees_system = sys.base_prefix in site.PREFIXES
-    inherited = [path for path in ((PACKAGES, SWARM) if sees_system else (SWARM,)) if path in sys.path]
-    if sees_system:
-        # Some of them, such as NumPy, are in the managed environment.
-        managed = filter(_is_managed, map(os.path.dirname, os.get_exec_path()))
-        inherited += filter(os.path.isdir, site.getsitepackages(list(managed)))
-    sys.path[:] = [path for path in sys.path if path not in (PACKAGES, SWARM)]
+    system = site.getsitepackages([VENV]) if sys.base_prefix in site.PREFIXES else []
+    inherited = [*filter(os.path.isdir, system), SWARM]
+    sys.path[:] = [path for path in sys.path if path != SWARM and not path.startswith(LAYER)]
     own = [at for at, path in enumerate(sys.path) if path.startswith(sys.prefix + os.sep)]
     at = own[-1] + 1 if own else len(sys.path)
     sys.path[at:at] = inherited
 
 
-if _is_own_venv():
+if _is_managed(sys.prefix):
+    # A managed environment that the node cannot write to has no `.pth` file for this.
+    __import__("_swarm_site")
+elif _is_own_venv():
     _isolate()
 run_next_sitecustomize(__file__)

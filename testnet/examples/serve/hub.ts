@@ -39,10 +39,12 @@ export async function pythonWith(
   const environment = await findEnvironment()
   if (environment === undefined) throw new Error('Ray is not installed: run `npm run setup`')
   // What Ray's own environment has is not installed again.
-  const shared = globSync(join(environment.path, 'lib', 'python*', 'site-packages'))
+  const sites = [packages || [], environment.path]
+    .flat()
+    .flatMap((path) => globSync(join(path, 'lib', 'python*', 'site-packages')))
   return {
     executable: environment.python,
-    env: { PYTHONPATH: [packages, ...shared].join(delimiter), TQDM_DISABLE: '1' }
+    env: { PYTHONPATH: sites.join(delimiter), TQDM_DISABLE: '1' }
   }
 }
 

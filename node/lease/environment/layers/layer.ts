@@ -12,7 +12,6 @@ import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Base, entriesBeyondBase, entriesForPython } from '../packages/base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from '../packages/explain.ts'
-import { LAYER_INSIDE } from '../layer-names.ts'
 import { buildPhase, PIP, type PipHost, quoted, runPip, withFolder } from '../packages/pip.ts'
 import { pipProblem } from '../packages/pip-problem.ts'
 import { formatLock, type LockEntry, type Requirement } from '../packages/requirements.ts'
@@ -34,8 +33,10 @@ const STANDSTILL_MS = 5 * 60_000
 const MEASURE_TRIES = 4
 const MEASURE_PAUSE_MS = 250
 
-const WHEELS = '--require-hashes --only-binary=:all: --no-deps --target /build/layer'
-const PIP_INSTALL = `mkdir /build/layer && ${PIP} install --no-compile --progress-bar off ${WHEELS} -r /build/lock.txt`
+const WHEELS = '--require-hashes --only-binary=:all: --no-deps --prefix /build/layer'
+/** As in a venv, so that Pythons that install to `lib64` have one site directory. */
+const MAKE_PREFIX = 'mkdir -p /build/layer/lib && ln -s lib /build/layer/lib64'
+const PIP_INSTALL = `${MAKE_PREFIX} && ${PIP} install --ignore-installed --no-warn-script-location --no-compile --progress-bar off ${WHEELS} -r /build/lock.txt`
 
 const COMPILING = 'byte-compiling'
 
@@ -45,7 +46,7 @@ const COMPILING = 'byte-compiling'
  */
 const COMPILE = `echo ${COMPILING}
 rm -f /build/layer/.lock
-"$0" -I -m compileall -q -j ${cpus().length} -x '/tests/' -s /build/layer -p ${LAYER_INSIDE} /build/layer >/dev/null
+"$0" -I -m compileall -q -j ${cpus().length} -x '/tests/' -s /build/layer -p "\${0%/bin/*}" /build/layer/lib >/dev/null
 exit 0`
 
 /** An environment that a lease needs. */
@@ -162,7 +163,7 @@ function uvInstall(
   ].filter(({ lock }) => lock.length > 0)
   const install = `${UV} pip install --python "$0" ${WHEELS}`
   return {
-    script: steps.map(({ name, options }) => `${install} -r /build/${name} ${options}`).join(' && '),
+    script: [MAKE_PREFIX, ...steps.map(({ name, options }) => `${install} -r /build/${name} ${options}`)].join(' && '),
     files: Object.fromEntries(steps.map(({ name, lock }) => [name, formatLock(lock)]))
   }
 }

@@ -42,7 +42,7 @@ test('the estimate for a build comes from earlier ones, of which the newest coun
 })
 
 test('the name of an environment contains its lock, its Python and its architecture', (t) => {
-  t.is(layerTag(environment), 'ray-1-numpy-2-py3.11-x86_64-pyc')
+  t.is(layerTag(environment), 'ray-1-numpy-2-py3.11-x86_64-venv')
   t.is(new LayerIndex('/x', 'py3.11-x86_64').keyOf(A), `${A}-py3.11-x86_64`)
 })
 

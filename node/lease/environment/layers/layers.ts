@@ -20,6 +20,7 @@ import { estimate, toRemove } from './layer-policy.ts'
 import { PackageLocks } from './package-locks.ts'
 import type { PipHost } from '../packages/pip.ts'
 import { parseLock, parseRequirements } from '../packages/requirements.ts'
+import { replacedPaths } from './replaced.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import { type EmitStep, StepTimer } from '../step-timer.ts'
 import { WheelStore } from './wheel-store.ts'
@@ -53,6 +54,8 @@ export interface LayersOptions extends PipHost {
 export interface UsedLayer {
   /** Its folder. Undefined if the job needs nothing beyond Ray's own environment. */
   path: string | undefined
+  /** What it replaces of the managed environment, see `replacedPaths`. */
+  replaced?: string[]
   /** Whether it existed before. */
   wasBuilt: boolean
   /** Whether it has other versions of packages of Ray's own environment. */
@@ -139,7 +142,9 @@ export class Layers {
       const { replacesRayPackages = false, isAlone = false } = (await this.#index.stamp(key)) ?? {}
       const { withoutRay } = readPackagesId(want.requirements)
       if (isAlone && !withoutRay) await this.#checkRay(want)
-      return { path: this.#index.path(key), wasBuilt, replacesRayPackages, release }
+      const path = this.#index.path(key)
+      const replaced = await replacedPaths(this.#options.environment, path)
+      return { path, replaced, wasBuilt, replacesRayPackages, release }
     } catch (error) {
       await release()
       throw error

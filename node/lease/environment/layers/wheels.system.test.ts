@@ -60,7 +60,13 @@ async function build(
     const want = { lock, text, requirements: digest, lease: 'l', isForeign: false, ...others }
     const onEvent = (_: string, { line }: Record<string, unknown>): void => void lines.push(String(line))
     const { path = '' } = await layers.use(want, onEvent, never)
-    return { path, lock, lines, layers, sentBytes: index.sent.bytes }
+    return {
+      path: join(path, `lib/python${environment?.pythonMinor}/site-packages`),
+      lock,
+      lines,
+      layers,
+      sentBytes: index.sent.bytes
+    }
   } finally {
     await layers.close()
     await index.close()

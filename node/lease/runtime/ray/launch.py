@@ -76,6 +76,8 @@ NICE = ["nice", "-n", "10"]
 # A short job is over by then, and a long one has started to work.
 DASHBOARD_AGENT_AFTER_S = 30
 MANAGED_ONLY = ["-I", "-X", "swarm-managed-only"]
+# Ray's own processes run in the unchanged managed environment. An image has only its own Python.
+JOB_PYTHON = f"{os.readlink('/env')}/bin/python" if sys.prefix == "/runtime" and os.path.islink("/env") else sys.executable
 AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, "/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
 # The flags of the raylet that contain the commands of its agents, and what is put before each command.
 AGENT_PREFIXES = {"--runtime_env_agent_command": NICE, "--dashboard_agent_command": [*NICE, *AGENT_STAND_IN]}
@@ -180,7 +182,7 @@ def raylet_argument(arg, delay):
     if flag in AGENT_PREFIXES:
         return f"{flag}={shlex.join([*delay, *AGENT_PREFIXES[flag]])} {command}"
     if flag == "--python_worker_command":
-        return f"{flag}={shlex.join(IN_WORK)} {command}"
+        return f"{flag}={shlex.join(IN_WORK)} {command.replace(sys.executable, shlex.quote(JOB_PYTHON), 1)}"
     return f"{WORKERS_FLAG}{int(has_work())}" if arg.startswith(WORKERS_FLAG) else arg
 
 
@@ -198,7 +200,8 @@ def wrap_process_start(services, log_monitor, helpers_after_s, logs_after_s):
 
     def start(command, process_type, *args, **kwargs):
         if process_type == "dashboard":
-            raise DashboardSkipped(command)
+            # Its pages for Ray Serve need the job's packages.
+            raise DashboardSkipped([JOB_PYTHON, *command[1:]])
         if process_type == "raylet":
             command = [raylet_argument(arg, delay_command(helpers_after_s)) for arg in command]
             command += [arg for arg in sys.argv if arg.startswith(AGENT_PORT_FLAG)]

@@ -51,7 +51,7 @@ async function testEnvironment(
       },
       fetchLock: async (driver: string) => (done.push(`ask ${driver}`), 'theirs')
     } as unknown as LeaseEnvironmentOptions['client'],
-    privileged: { attach: async (_, dir, inside) => void done.push(`attach ${dir} ${inside}`) },
+    privileged: { attachVenv: async (_, layer) => void done.push(`attach ${layer?.path ?? 'no layer'} /env`) },
     info: () => ({ requester: 'asker', driver: 'me', requirements }),
     sandbox: async () => {},
     signal: stopping.signal,
@@ -62,12 +62,12 @@ async function testEnvironment(
   return { environment, done, stop: (reason: Error) => stopping.abort(reason) }
 }
 
-test('a job without requirements does not wait for an environment', async (t) => {
+test('a job without requirements gets a venv without waiting for a build', async (t) => {
   const { environment, done } = await testEnvironment(t, { info: () => ({ requester: 'asker', driver: 'me' }) })
   await environment.ready
   await environment.begin()
   await environment.ready
-  t.deepEqual(done, [])
+  t.deepEqual(done, ['attach no layer /env'])
   await environment.release()
 })
 

@@ -11,7 +11,7 @@ import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Blob, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { checkGpus } from '../../environment/packages/cuda.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/errors.ts'
-import { CHANGES_NOTE, digestOfText, LAYER_INSIDE, packagesId } from '../../environment/layer-names.ts'
+import { CHANGES_NOTE, digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
@@ -31,7 +31,7 @@ export interface LeaseEnvironmentOptions
   /** The job's Python, whose environments count in place of `layers`. Undefined if it is the provider's own. */
   python?: () => Promise<OtherPython | undefined>
   client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
-  privileged: Pick<Privileged, 'attach'>
+  privileged: Pick<Privileged, 'attachVenv'>
   onPreparing?: LeaseContext['onPreparing']
   /** Called with what the person should know of the packages, before the program starts. */
   onNote?: (line: string) => void
@@ -64,7 +64,7 @@ export class LeaseEnvironment {
     return this.#ready
   }
 
-  /** Resolves once the environment is attached, or at once if the job needs none. */
+  /** Resolves once the environment is attached. */
   get ready(): Promise<void> {
     return this.#ready ?? Promise.resolve()
   }
@@ -125,7 +125,10 @@ export class LeaseEnvironment {
   async #make(layers: Layers | undefined): Promise<void> {
     const { info, emit, signal } = this.#options
     const { requirements, driver, indexes = {}, gpus, cards } = info() ?? {}
-    if (requirements === undefined) return this.#lock.resolve('')
+    if (requirements === undefined) {
+      this.#lock.resolve('')
+      return await this.#attach({})
+    }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
     const { lock, text, isForeign } = await this.#findLock(layers, requirements, driver, indexes)
     if (gpus !== undefined && cards !== undefined) checkGpus(parseLock(lock), gpus, cards)
@@ -231,14 +234,19 @@ export class LeaseEnvironment {
     return await readFile(file, 'utf8')
   }
 
-  async #attach({ path }: UsedLayer): Promise<void> {
-    const { privileged, name, sandbox, signal } = this.#options
-    if (path === undefined) return
+  async #attach({ path, replaced = [] }: Partial<UsedLayer>): Promise<void> {
+    const { privileged, name, sandbox, signal, info, emit } = this.#options
+    if (path === undefined && info()?.wantsImage === true) return
     await sandbox()
     signal.throwIfAborted()
-    if (privileged.attach === undefined)
+    // A kernel that cannot attach anything still runs jobs in the managed environment.
+    if (path === undefined)
+      return await privileged
+        .attachVenv?.(name)
+        .catch((error: Error) => emit('environment:read-only', { reason: error.message }))
+    if (privileged.attachVenv === undefined)
       throw new LayerError(LayerErrorCode.failed, 'this host cannot attach an environment to a sandbox')
-    await privileged.attach(name, path, LAYER_INSIDE)
+    await privileged.attachVenv(name, { path, replaced })
   }
 }
 

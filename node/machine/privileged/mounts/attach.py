@@ -76,8 +76,8 @@ def move_mount(tree, folder):
     call("move_mount", MOVE_MOUNT, tree, b"", folder, b"", MOVE_FROM_FD | MOVE_TO_FD)
 
 
-def root_as(uid):
-    """Opens a user namespace by which files of root belong to this user, and to the group with the same number."""
+def root_as(uid, owner=(0, 0)):
+    """Opens a user namespace by which files of root, or of another user and group, belong to this user and its group."""
     read_end, write_end = os.pipe()
     child = os.fork()
     if child == 0:
@@ -90,9 +90,9 @@ def root_as(uid):
         error = int(os.read(read_end, 8) or errno.ECHILD)
         if error != 0:
             raise OSError(error, f"user namespace: {os.strerror(error)}")
-        for ids in ("uid_map", "gid_map"):
+        for ids, number in zip(("uid_map", "gid_map"), owner):
             with open(f"/proc/{child}/{ids}", "w") as file:
-                file.write(f"0 {uid} 1")
+                file.write(f"{number} {uid} 1")
         return os.open(f"/proc/{child}/ns/user", os.O_RDONLY | os.O_CLOEXEC)
     finally:
         os.kill(child, signal.SIGKILL)
@@ -218,6 +218,61 @@ def attach_work(sandbox, folder, lower, uid):
     move_into(sandbox, {"/work": work, "/changes": clone_read_only("changes")})
 
 
+def attach_venv(sandbox, folder, managed, layer, hidden, uid):
+    """Covers the managed environment with a writable overlay: the layer, if any, over its files except the hidden ones."""
+    os.chdir(folder)
+    os.umask(0o022)
+    for name in ("env-changes", "env-scratch", "env-whiteouts"):
+        os.makedirs(name, exist_ok=True)
+    for path in hidden:
+        os.makedirs(os.path.dirname(f"env-whiteouts/{path}"), exist_ok=True)
+        os.mknod(f"env-whiteouts/{path}", stat.S_IFCHR, 0)
+    for parent, _, _ in os.walk("env-whiteouts"):
+        os.chown(parent, uid, uid)
+    check("unshare", libc.unshare(CLONE_NEWNS))
+    set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
+    for name, source in (("env-layer", layer), ("env-managed", managed)):
+        if source:
+            os.makedirs(name, exist_ok=True)
+            info = os.stat(source)
+            tree = clone_read_only(source, MAPPED_IDS, root_as(uid, (info.st_uid, info.st_gid)))
+            move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
+    lower = "env-layer:env-whiteouts:env-managed" if layer else "env-managed"
+    venv = work_overlay(lower, "env-changes", "env-scratch", uid)
+    move_into(sandbox, {"/env-changes": clone_read_only("env-changes")})
+    move_mount(venv, open_below("/", managed))
+
+
+def attach_linked_venv(sandbox, folder, managed, layer, hidden, uid):
+    """The same without overlays: directories of the user, with a link for each file. Installers replace such links."""
+    os.chdir(folder)
+    os.umask(0o022)
+    sources = ([(layer, "/layer")] if layer else []) + [(managed, "/runtime")]
+    link_files("env-links", sources, {f"/runtime/{path}" for path in hidden}, uid)
+    venv = clone("env-links")
+    set_attributes(venv, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES)
+    move_into(sandbox, {})
+    move_mount(venv, open_below("/", managed))
+
+
+def link_files(target, sources, hidden, uid):
+    """`sources` are directories by their paths on the host and in the sandbox, the highest first."""
+    os.mkdir(target)
+    os.chown(target, uid, uid)
+    by_name = {}
+    for source, inside in sources:
+        for entry in os.scandir(source):
+            if f"{inside}/{entry.name}" not in hidden:
+                by_name.setdefault(entry.name, []).append((entry, f"{inside}/{entry.name}"))
+    for name, found in by_name.items():
+        highest, inside = found[0]
+        if highest.is_dir(follow_symlinks=False):
+            below = [(entry.path, path) for entry, path in found if entry.is_dir(follow_symlinks=False)]
+            link_files(f"{target}/{name}", below, hidden, uid)
+        else:
+            os.symlink(os.readlink(highest) if highest.is_symlink() else inside, f"{target}/{name}")
+
+
 def open_below(root, path):
     """Opens a file or folder. No part of its path may be a link."""
     place = os.open(root, os.O_PATH | os.O_NOFOLLOW | os.O_CLOEXEC)
@@ -316,7 +371,7 @@ def wait_for_helper():
         pass
 
 
-VERBS = (attach, attach_work, attach_image, attach_packages, attach_library_cache)
+VERBS = (attach, attach_work, attach_venv, attach_linked_venv, attach_image, attach_packages, attach_library_cache)
 TRIALS = (try_attach, try_overlay, try_image, try_packages)
 REQUESTS = {each.__name__: each for each in VERBS + TRIALS}
 

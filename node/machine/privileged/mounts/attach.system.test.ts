@@ -30,18 +30,18 @@ real(
     writeFileSync(join(layer, 'thing.py'), 'value = 7\n')
     chmodSync(layer, 0o755)
     const { name, spec, process } = await sandboxes.create({
-      argv: ['/bin/sh', '-c', 'ls -A /env; echo empty; read word; cat /env/thing.py']
+      argv: ['/bin/sh', '-c', 'ls -A /layer; echo empty; read word; cat /layer/thing.py']
     })
     t.true(
       await until(() => readFileSync(spec.logFile, 'utf8') === 'empty\n', 30_000),
       'the folder is empty when the program starts'
     )
-    await attach?.call(privileged, name, layer, '/env')
-    await attach?.call(privileged, name, layer, '/env')
-    t.regex((await sandboxes.sh(name, 'cat /env/thing.py')).output, /^value = 7\n$/)
+    await attach?.call(privileged, name, layer, '/layer')
+    await attach?.call(privileged, name, layer, '/layer')
+    t.regex((await sandboxes.sh(name, 'cat /layer/thing.py')).output, /^value = 7\n$/)
     const { output: harm } = await sandboxes.sh(
       name,
-      'echo x >/env/evil; rm /env/thing.py; umount /env; mv /env /gone; rmdir /env; ls /env'
+      'echo x >/layer/evil; rm /layer/thing.py; umount /layer; mv /layer /gone; rmdir /layer; ls /layer'
     )
     t.regex(harm, /^bin\nthing\.py$/m)
     t.is(harm.match(/Read-only file system|umount failed|Permission denied/gi)?.length, 5, harm)
@@ -54,15 +54,15 @@ real(
   }
 )
 
-real(`${NEEDS} only existing host folders can be attached, and only to /env`, async (t) => {
+real(`${NEEDS} only existing host folders can be attached, and only to /layer`, async (t) => {
   const { name } = await sandboxes.create({ argv: ['/bin/sleep', '60'] })
   const wrong = async (...args: [string, string]) =>
     await t.throwsAsync(async () => await attach?.call(privileged, name, ...args), { name: 'PrivilegedError' })
   t.like(await wrong(state.path, '/work'), { code: 'bad-argument' })
-  t.like(await wrong(join(state.path, 'missing'), '/env'), { code: 'bad-argument' })
-  t.like(await wrong('layer', '/env'), { code: 'bad-argument' })
+  t.like(await wrong(join(state.path, 'missing'), '/layer'), { code: 'bad-argument' })
+  t.like(await wrong('layer', '/layer'), { code: 'bad-argument' })
   await privileged.destroy(name)
-  t.like(await wrong(state.path, '/env'), { code: 'no-network' })
+  t.like(await wrong(state.path, '/layer'), { code: 'no-network' })
 })
 
 real(`${NEEDS} if the program that attaches folders is killed, the next call starts another one`, async (t) => {
@@ -74,15 +74,15 @@ real(`${NEEDS} if the program that attaches folders is killed, the next call sta
   mkdirSync(layer)
   chmodSync(layer, 0o755)
   writeFileSync(join(layer, 'thing'), 'here')
-  await attach?.call(privileged, one.name, layer, '/env')
+  await attach?.call(privileged, one.name, layer, '/layer')
   const [attaching = 0, ...others] = childrenOf(process.pid, allPids()).flatMap(({ pid }) =>
     readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('attach.py') ? [pid] : []
   )
   t.deepEqual(others, [], 'one program serves all sandboxes')
   process.kill(attaching, 'SIGKILL')
   t.true(await until(() => !existsSync(`/proc/${attaching}`), 30_000))
-  await attach?.call(privileged, other.name, layer, '/env')
-  for (const { name } of [one, other]) t.is((await sandboxes.sh(name, 'cat /env/thing')).output, 'here')
+  await attach?.call(privileged, other.name, layer, '/layer')
+  for (const { name } of [one, other]) t.is((await sandboxes.sh(name, 'cat /layer/thing')).output, 'here')
 })
 
 real(

@@ -12,13 +12,20 @@ import { Helper, helperProblem } from '../host/helper.ts'
 import type { ProcessId } from '../host/process-table.ts'
 
 /** Folders that every sandbox has, and that are empty until something is attached there. */
-export const ATTACHABLE: readonly string[] = ['/env']
+export const ATTACHABLE: readonly string[] = ['/layer']
 
 /** A file and not `python3 -c`, so that a list of processes shows what it is. */
 const PROGRAM: [string, ...string[]] = ['python3', '-I', '-S', fileURLToPath(new URL('./attach.py', import.meta.url))]
 
 /** Functions of the program that attach something to a sandbox. */
-type AttachFunction = 'attach' | 'attach_work' | 'attach_image' | 'attach_packages' | 'attach_library_cache'
+type AttachFunction =
+  | 'attach'
+  | 'attach_work'
+  | 'attach_venv'
+  | 'attach_linked_venv'
+  | 'attach_image'
+  | 'attach_packages'
+  | 'attach_library_cache'
 
 /** Where the root folder of an image is in a sandbox. */
 export const IMAGE_ROOT = '/image'

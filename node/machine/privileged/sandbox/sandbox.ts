@@ -18,7 +18,7 @@ import type { SandboxSpec } from '../verbs.ts'
 import { workArguments } from './work-folder.ts'
 
 /** Folders that every sandbox has below its root. */
-const OWN_FOLDERS = /^\/(bin|changes|dev|etc|lib|proc|ray|run|sbin|sent|tmp|usr|var|work)$/
+const OWN_FOLDERS = /^\/(bin|changes|dev|env|etc|lib|proc|ray|run|runtime|sbin|sent|tmp|usr|var|work)$/
 
 /** A running sandbox. */
 export interface Sandbox extends Launched {
@@ -78,9 +78,14 @@ function bwrapArguments(
     ...inSys,
     ...folderArguments(...ATTACHABLE, IMAGE_ROOT, IMAGE_CHANGES),
     ...binds.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside]),
+    ...(spec.venv === undefined ? [] : venvArguments(spec.venv)),
     ...workArguments(names, spec.workDir),
     ...['--bind', makeRayFolder(names, uid), '/ray', '--chdir', '/']
   ]
+}
+
+function venvArguments(venv: string): string[] {
+  return ['--ro-bind', venv, '/runtime', '--symlink', venv, '/env', ...folderArguments('/env-changes')]
 }
 
 /** Throws `bad-argument` if a mount at `inside` would hide something that the sandbox has already. */
