@@ -51,8 +51,8 @@ test('each way in which a job lacks a file or variable has its own fix', async (
 
 test('a missing module is answered with its requirements file, or with all imports at once', async (t) => {
   const error = "ModuleNotFoundError: No module named 'torch'"
-  const program = { 'p/a.py': 'import os, numpy, torch\nimport model', 'p/model.py': 'import yaml' }
-  t.regex(await desk(t, program).advice(error), /no requirements file: add `--with torch,pyyaml`/)
+  const program = { 'p/a.py': 'import os, numpy, torch\nimport model', 'p/model.py': 'import sklearn' }
+  t.regex(await desk(t, program).advice(error), /no requirements file: add `--with torch,scikit-learn`/)
   const listed = desk(t, { ...program, 'p/requirements/train.txt': 'torch>=2' })
   t.regex(await listed.advice(error), /--requirements \S+requirements\/train\.txt/)
 })
