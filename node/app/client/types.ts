@@ -48,6 +48,10 @@ export interface JobFields {
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
+  /** bash script that runs once on each provider before the program, like 'make' */
+  setup?: string | undefined
+  /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
+  setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
@@ -147,6 +151,10 @@ export interface TrialJob {
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
+  /** bash script that runs once on each provider before the program, like 'make' */
+  setup?: string | undefined
+  /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
+  setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
@@ -236,6 +244,10 @@ export interface ReplicaJob {
   extra?: string | Array<string> | undefined
   /** project dependency group to install, like dev (default: the smallest one that covers the imports) */
   group?: string | Array<string> | undefined
+  /** bash script that runs once on each provider before the program, like 'make' */
+  setup?: string | undefined
+  /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
+  setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
@@ -284,6 +296,8 @@ export interface ProgramJob {
   only?: string | undefined
   image?: string | undefined
   apt?: string | undefined
+  setup?: string | undefined
+  setupInputs?: string | Array<string> | undefined
   prefer?: 'fast' | 'cheap' | undefined
   doneBy?: number | undefined
   family?: string | undefined
@@ -1461,6 +1475,8 @@ export interface Operations {
       only?: string | undefined
       image?: string | undefined
       apt?: string | undefined
+      setup?: string | undefined
+      setupInputs?: string | Array<string> | undefined
       prefer?: 'fast' | 'cheap' | undefined
       doneBy?: number | undefined
       family?: string | undefined
@@ -2366,6 +2382,8 @@ export interface Operations {
           only?: string | undefined
           image?: string | undefined
           apt?: string | undefined
+          setup?: string | undefined
+          setupInputs?: string | Array<string> | undefined
           prefer?: 'fast' | 'cheap' | undefined
           doneBy?: number | undefined
           family?: string | undefined

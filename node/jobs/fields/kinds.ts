@@ -256,6 +256,23 @@ export function isNone(written: string, at = '.'): boolean {
 type Several = string | string[]
 type Named = Readonly<Record<string, string | null>>
 
+/** Linux limits one argument to 128 KiB, and a character takes up to three bytes. */
+export const MAX_SCRIPT_CHARS = 40_000
+export const script = text(
+  new RegExp(`^[^\\0]{1,${MAX_SCRIPT_CHARS}}$`),
+  `a bash script of up to ${MAX_SCRIPT_CHARS} characters, like 'make'`,
+  'SCRIPT'
+)
+
+const INNER_PATH = /^(?!\/|(.*\/)?\.\.(\/|$))[^\0\n]{1,1024}$/
+export const innerPaths: Kind<Several, Several> = {
+  accepted: 'paths or patterns inside the working directory, like Makefile or src/*.c',
+  placeholder: 'PATH',
+  written: { type: 'list', of: { type: 'text', pattern: INNER_PATH }, least: 0 },
+  read: (written) => ([written].flat().every((path) => INNER_PATH.test(path)) ? [written].flat() : undefined),
+  flagOf: (written) => [written].flat()
+}
+
 export const jobs = other<Several>('the name or id of a job, or a list of them', 'JOB', {
   type: 'list',
   of: TEXT,

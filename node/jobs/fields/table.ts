@@ -166,6 +166,16 @@ export const PROGRAM_FIELDS = {
     'project dependency group to install, like dev (default: the smallest one that covers the imports)',
     { topic: 'environment', page: 'environments.md#extras-and-groups' }
   ),
+  setup: field(kinds.script, "bash script that runs once on each provider before the program, like 'make'", {
+    topic: 'environment',
+    to: 'job.setup',
+    page: 'setup.md'
+  }),
+  setupInputs: field(
+    kinds.innerPaths,
+    'file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files)',
+    { topic: 'environment', to: 'job.setupInputs', page: 'setup.md#reuse' }
+  ),
   data: field(
     kinds.dataSets,
     'dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',

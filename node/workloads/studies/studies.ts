@@ -181,7 +181,13 @@ function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boole
 }
 
 /** What may differ between new trials and earlier ones, in words. */
-const RENEWABLE = { data: 'data', requirements: 'requirements', image: 'image', apt: 'packages' } as const
+const RENEWABLE = {
+  data: 'data',
+  requirements: 'requirements',
+  image: 'image',
+  apt: 'packages',
+  setup: 'setup script'
+} as const
 
 /** Names what differs between new trials and earlier ones. */
 function changes(known: ProgramJob, asked: ProgramJob, isOtherFolder: boolean): string[] {

@@ -19,7 +19,7 @@ import { commaList } from '../../../core/text/comma-list.ts'
 import type { ForwardEvent } from '../forward/forwarding.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import type { PairView } from '../../../network/paths/view.ts'
-import { plainName } from '../../../jobs/fields/kinds.ts'
+import { MAX_SCRIPT_CHARS, plainName } from '../../../jobs/fields/kinds.ts'
 import { apiSchema, apiShape } from '../../../jobs/fields/schema.ts'
 import { PHASES } from '../../../jobs/fields/table.ts'
 import { JOB_STATES } from '../../../jobs/history/query.ts'
@@ -74,7 +74,10 @@ export const FolderSchema = z
 /** The flags of `swarm run`. The node keeps them and does not look at them. */
 const RecipeSchema = z.object({
   flags: z
-    .record(z.string().max(64), z.union([z.string().max(4096), z.boolean(), z.array(z.string().max(4096)).max(256)]))
+    .record(
+      z.string().max(64),
+      z.union([z.string().max(MAX_SCRIPT_CHARS), z.boolean(), z.array(z.string().max(4096)).max(256)])
+    )
     .refine((flags) => Object.keys(flags).length <= 64, 'must have at most 64 flags'),
   jobFile: AbsolutePath.optional(),
   command: z.array(z.string()).max(1024).optional()

@@ -1,6 +1,7 @@
 /** What a job asks of its providers, with its packages. It may do without its project's Python, but not without them. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/machine.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
@@ -98,6 +99,7 @@ export function demandsOf(
   const common = (requirements: Digest): Requirements => ({
     ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
     family: family ?? familyOf({ command, requirements }, self),
+    ...(submission.setup === undefined ? {} : { features: [...(needs.features ?? []), Feature.setup] }),
     dataBytes: data.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     ...(data.some(({ root }) => isHubAddress(root)) ? { hub: true } : {})
   })

@@ -28,6 +28,7 @@ import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
+import { setupVariables } from '../../../lease/work/setup-variables.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
@@ -116,7 +117,11 @@ async function packAndKeep(
       unpacked: []
     }
     await lineage.track(record)
-    await files.create(record, variablesOf(submission), notify)
+    await files.create(
+      record,
+      { ...variablesOf(submission), ...setupVariables(asked.setup, asked.setupInputs) },
+      notify
+    )
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),

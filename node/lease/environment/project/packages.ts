@@ -83,6 +83,8 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
   /** Whether the program may import anything that is there, as a notebook does. */
   isOpen?: boolean
   isInImage?: boolean
+  /** The job's setup script, which may use any of the packages. */
+  setup?: string | undefined
   pythonPath?: string | undefined
   /** Absolute paths that are not uploaded with the folder, such as datasets. */
   without?: readonly string[]
@@ -146,7 +148,8 @@ export async function findProject(
   const listFiles = async (): Promise<string[]> => await filesOf(dir, without)
   const needs = isOpen ? ANY : await programNeeds(dir, script ?? given, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
-  const found = await findPackages(dir, await withWorkspaceLock(dir, there), needs, { extras, groups }, options)
+  const used = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
+  const found = await findPackages(dir, await withWorkspaceLock(dir, there), used, { extras, groups }, options)
   const mayDiffer = (needs.imports.size > 0 || needs.startsUnseen) && !needs.installs
   // What a test runner imports cannot be seen from its command. An image or the program itself may install the project.
   const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage

@@ -60,6 +60,11 @@ class Fields(TypedDict, total=False):
     extra: Union[Text, Sequence[Text]]
     # project dependency group to install, like dev (default: the smallest one that covers the imports)
     group: Union[Text, Sequence[Text]]
+    # bash script that runs once on each provider before the program, like 'make'
+    setup: str
+    # file, directory or pattern that setup depends on; its result is reused when only other files change (default:
+    # all uploaded files)
+    setup_inputs: Union[Text, Sequence[Text]]
     # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
     # earlier job (job:NAME); NAME alone selects one from `swarm data list`
     data: Mapping[str, Union[Text, None]]

@@ -13,6 +13,8 @@ export interface Program {
   /** What is packed of the directory. */
   entries: readonly SelectedEntry[]
   command: readonly string[]
+  /** A setup script can read any file. */
+  setup?: string | undefined
   /** Other text that the program gets: the values of its variables, the inputs of a map. */
   given: readonly string[]
   /** The input files of a map, with absolute paths. They are not packed, but a configuration among them can name code. */
@@ -76,7 +78,7 @@ export async function unusedFiles(program: Program): Promise<string[]> {
   const others = files.filter((file) => file !== pipeline)
   const isUnread = pipeline !== undefined && !(await isNamed(program, others, basename(pipeline.path)))
   const search = new Search(program, isUnread ? others : files)
-  const isKnown = startsPython(command, others) && (await search.run())
+  const isKnown = program.setup === undefined && startsPython(command, others) && (await search.run())
   const unused = [...caches, ...(isKnown ? search.unreached : []), ...(isUnread ? [pipeline.path] : [])]
   return unused.map((path) => join(dir, path))
 }
@@ -92,11 +94,11 @@ function startsPython(command: readonly string[], files: readonly SelectedEntry[
 
 /** Whether the command or any code names a file. Documentation does not count, and neither does an ignore file. */
 async function isNamed(
-  { dir, command, given }: Program,
+  { dir, command, given, setup = '' }: Program,
   files: readonly SelectedEntry[],
   name: string
 ): Promise<boolean> {
-  if ([...command, ...given].some((word) => word.includes(name))) return true
+  if ([...command, ...given, setup].some((word) => word.includes(name))) return true
   for (const { path, sizeBytes } of files) {
     if (sizeBytes > MAX_CONFIG_BYTES || /\.(md|rst|log|pyc)$|ignore$/i.test(path)) continue
     const text = await textOf(dir, path)

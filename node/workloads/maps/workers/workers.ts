@@ -304,7 +304,7 @@ function asReplicaSet({ setup: { name, openedAt, job }, folder, resultPaths }: W
     job: { ...job, origin, command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND), notify: [] },
     port: PORT,
     health: '/health',
-    loadMs: LOAD_MS,
+    loadMs: job.setup === undefined ? LOAD_MS : job.needs.termMs,
     replicas: { min: 0, max: Number.MAX_SAFE_INTEGER }
   }
 }

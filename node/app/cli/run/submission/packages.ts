@@ -19,7 +19,7 @@ const OTHER_WAYS =
   'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
-type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image'> &
+type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image' | 'setup'> &
   Partial<Pick<Submission, 'env'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
     needs?: object | undefined
@@ -53,7 +53,9 @@ export async function withProject<T extends ProjectFields>(
   const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
-  const project = await findProject(dir, job.command, { ...options, added, script }).catch(asUsageError)
+  const project = await findProject(dir, job.command, { ...options, added, script, setup: job.setup }).catch(
+    asUsageError
+  )
   const { packages, usesSrc, command, unused } = project
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
   const { projectPython, scriptPython } = await import('../../../../lease/environment/project/python-version.ts')

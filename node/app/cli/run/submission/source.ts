@@ -31,13 +31,14 @@ export function workingFolder(given: string | undefined, flag = '--working-dir')
  * @param hasImage whether the program runs in a container image, which has files of its own
  * @throws UsageError if it is not in the working directory, since only that is sent to the providers
  */
-export function entryPoint(command: readonly string[], folder: string, hasImage = false): string {
+export function entryPoint(command: readonly string[], folder: string, hasImage = false, hasSetup = false): string {
   const [program = ''] = command
   const isFile = program.includes('/') || extname(program) === '.py'
   const named = isFile ? program : INTERPRETERS.test(program) ? operand(command) : undefined
   if (named === undefined) return ''
   const file = named.startsWith(`${Inside.work}/`) ? relative(Inside.work, named) : named
-  if (hasImage && isAbsolute(file)) return ''
+  // A setup script may create the file.
+  if ((hasImage || hasSetup) && isAbsolute(file)) return ''
   const inside = relative(folder, resolve(folder, file))
   if (isAbsolute(file) || inside.startsWith('..')) {
     throw new UsageError(
@@ -45,7 +46,7 @@ export function entryPoint(command: readonly string[], folder: string, hasImage 
       `use a path relative to that directory, or choose another with --working-dir`
     )
   }
-  if (!existsSync(join(folder, inside))) {
+  if (!hasSetup && !existsSync(join(folder, inside))) {
     const found = existsSync(resolve(file))
       ? `; it is in ${resolve('.')}: remove --working-dir, or set it to that directory`
       : ''

@@ -68,12 +68,17 @@ export function readSubmission(
       `${label('replaceSlow')} restarts the program, but this job does not allow restarts`,
       'add --min-nodes N, and make the program resume from a checkpoint'
     )
+  if (flags.setup === undefined && (flags.setupInputs ?? []).length > 0)
+    throw new UsageError(
+      `${label('setupInputs')} applies to a setup script, but the job has none`,
+      'add --setup SCRIPT'
+    )
   // The own program of an image gets files only if somebody names their folder.
   const isAlone = typed.length === 0 && flags.workingDir === undefined
   const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
   const command =
     image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
-  const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined)
+  const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
   const name =
     flags.name === undefined
       ? jobName(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
