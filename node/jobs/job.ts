@@ -54,6 +54,8 @@ export interface JobSubmission extends PartOf<'job'> {
   packages?: { text: string; python?: string | undefined; otherPythons?: string[] | undefined } | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
+  /** Makes providers install the working directory, in editable mode. `version` is for backends that would ask git. */
+  project?: { version?: string | undefined } | undefined
   /** Whether providers mark the program's stderr in its log, for readers that ask for the marks. */
   marksStderr?: boolean | undefined
   /**

@@ -1,6 +1,7 @@
 /** How the packages of a job differ from those of its project. The lead writes that at the start of the log. */
 import type { JobId } from '../../protocol/messages/messages.ts'
-import { CHANGES_NOTE } from '../lease/environment/layer-names.ts'
+import { NOTE } from '../files/transfer/log-notes.ts'
+import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { SwarmNode } from './node.ts'
 
 type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
@@ -8,10 +9,12 @@ type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
 /** One entry for each package, and for Python itself. Never rejects. */
 export async function packageChanges(node: ChangesNode, job: JobId): Promise<string[]> {
   const python = (await node.findJob(job).catch(() => undefined))?.pythonChange
-  const note = (await headOf(node, job)).split('\n').find((line) => line.startsWith(CHANGES_NOTE))
+  const lines = (await headOf(node, job)).split('\n')
+  const project = lines.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
+  const note = lines.find((line) => line.startsWith(CHANGES_NOTE))
   // A marker follows ` ; `.
   const packages = note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []
-  return python === undefined ? packages : [python, ...packages]
+  return [python ?? [], packages, project ?? []].flat()
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */

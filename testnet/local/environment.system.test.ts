@@ -2,9 +2,9 @@
  * Environments for a job's `--requirements`: they are resolved and built once, later runs find them, and errors name
  * the line.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import test from 'ava'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { makeIndex } from './_wheels.ts'
@@ -166,4 +166,51 @@ it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal co
   const python = await run(file('python.txt', 'tiny_dep\n'), '--python', '3.99')
   t.is(python.code, 121, python.stderr)
   t.regex(python.stderr, /3 × versions: .*python: asked 3\.99, have 3\.\d+/)
+})
+
+/** A build backend that needs no packages, and writes to the project as real ones do. */
+const BACKEND = `import os, zipfile
+def build_editable(folder, config_settings=None, metadata_directory=None):
+    assert "BREAK" not in os.environ, "no compiler"
+    os.makedirs("build/empty", exist_ok=True)
+    os.makedirs("lib", exist_ok=True)
+    for path in ("build/mine.o", "lib/mine.py", "rewritten.txt"):
+        open(path, "w").write("def main(): print('script ran')")
+    info = {"METADATA": "Metadata-Version: 2.1\\nName: mine\\nVersion: 3", "WHEEL": "Wheel-Version: 1.0\\nRoot-Is-Purelib: true",
+            "entry_points.txt": "[console_scripts]\\nmy-script = mine:main", "RECORD": ""}
+    with zipfile.ZipFile(folder + "/mine-3-py3-none-any.whl", "w") as wheel:
+        wheel.writestr("mine.pth", os.path.abspath("lib"))
+        for name, text in info.items(): wheel.writestr("mine-3.dist-info/" + name, text)
+    return "mine-3-py3-none-any.whl"
+`
+
+it(`${NEEDS} the project is installed on every member, its build leaves no results, and a failed build is a notice`, async (t) => {
+  const dir = stage.folder(`import importlib.metadata, subprocess, ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
+subprocess.run("my-script", check=True)
+open("rewritten.txt", "w").write("result")
+ray.init()
+look = ray.remote(lambda: (__import__("mine").__file__, importlib.metadata.version("mine")))
+for node in ray.nodes():
+    print("member", *ray.get(look.options(scheduling_strategy=On(node["NodeID"], soft=False)).remote()))
+`)
+  writeFileSync(join(dir, 'backend.py'), BACKEND)
+  const system = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
+  writeFileSync(join(dir, 'pyproject.toml'), `[project]\nname = "mine"\nversion = "3"\n${system}`)
+  const start = async (output: string, ...words: string[]) =>
+    await stage.swarm(stage.requester, 'run', '--cpus', '1', '--memory', '1GB', '-C', dir, '--output', output, ...words)
+  const output = stage.output()
+  const installed = await start(output, '--nodes', '2', '--', 'python', 'main.py')
+  t.is(installed.code, 0, installed.stderr)
+  const log = readFileSync(join(output, 'log.txt'), 'utf8')
+  t.regex(log, /^script ran$/m)
+  t.is(log.match(/^member \/work\/lib\/mine\.py 3$/gm)?.length, 2)
+  t.deepEqual(
+    globSync('*/*', { cwd: output }).map((path) => basename(path)),
+    ['rewritten.txt']
+  )
+  const broken = await start(stage.output(), '--ray', 'none', '-e', 'BREAK=1', '--', 'python', '-c', 'pass')
+  t.is(broken.code, 0, broken.stderr)
+  t.regex(broken.stdout + broken.stderr, /the project itself is not installed[^]*no compiler/)
+  await stage.expectNothingLeft(t)
 })

@@ -339,6 +339,11 @@ export interface ProgramJob {
         otherPythons?: Array<string> | undefined
       }
     | undefined
+  project?:
+    | {
+        version?: string | undefined
+      }
+    | undefined
   modulesIn?: Array<string> | undefined
   data?:
     | Array<{
@@ -1535,6 +1540,11 @@ export interface Operations {
             otherPythons?: Array<string> | undefined
           }
         | undefined
+      project?:
+        | {
+            version?: string | undefined
+          }
+        | undefined
       modulesIn?: Array<string> | undefined
       data?:
         | Array<{
@@ -2426,6 +2436,11 @@ export interface Operations {
                 text: string
                 python?: string | undefined
                 otherPythons?: Array<string> | undefined
+              }
+            | undefined
+          project?:
+            | {
+                version?: string | undefined
               }
             | undefined
           modulesIn?: Array<string> | undefined

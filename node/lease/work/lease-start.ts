@@ -74,7 +74,9 @@ export class LeaseStart {
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
-    const workerAhead = !parts.environment.mayReplaceRayPackages && !parts.preparation.isWanted(env)
+    // A worker that starts ahead would miss what a shell script installs before it starts its program.
+    const workerAhead =
+      !this.#mayInstall && !parts.environment.mayReplaceRayPackages && !parts.preparation.isWanted(env)
     const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
     // Without Ray there is nothing that has to wait for the image, but for the program.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
@@ -91,9 +93,16 @@ export class LeaseStart {
     this.#ready()
   }
 
+  get #mayInstall(): boolean {
+    return /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(this.#options.lease.info()?.command?.[0] ?? '')
+  }
+
   async #prepare(env: Record<string, string>, inputs: Array<Promise<void>>): Promise<void> {
-    const { preparation, reports } = this.#options.parts
-    if (!preparation.isWanted(env)) return
+    const { preparation, reports, environment } = this.#options.parts
+    const isWanted = preparation.isWanted(env)
+    if (isWanted || this.#mayInstall || this.#options.lease.effect.egress === 'internet')
+      await environment.makeWritable()
+    if (!isWanted) return
     await Promise.all(inputs)
     await preparation.runSteps(env).catch((error: Error) => {
       reports.fail(preparingCause(error), error)

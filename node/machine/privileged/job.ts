@@ -138,7 +138,7 @@ export class Job {
     await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, hostDir, inside))
   }
 
-  async attachVenv(layer?: VenvLayer): Promise<void> {
+  async attachVenv(layer?: VenvLayer, onlyOverlay = false): Promise<void> {
     const { attacher } = this.#host
     const replaced = layer?.replaced ?? []
     if (replaced.some((path) => path.split('/').includes('..')))
@@ -147,7 +147,10 @@ export class Job {
     await this.#once('/env', async ({ init, spec: { venv } }) => {
       if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
       const args = [this.names.folder, venv, layer?.path ?? '', replaced, this.record.uid]
-      await attacher.call('attach_venv', init, ...args).catch(() => attacher.call('attach_linked_venv', init, ...args))
+      await attacher.call('attach_venv', init, ...args).catch(async (error: unknown) => {
+        if (onlyOverlay) throw error
+        await attacher.call('attach_linked_venv', init, ...args)
+      })
     })
   }
 

@@ -117,7 +117,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
     },
 
     attach: (name, hostDir, inside) => jobs.inTurn(name, (job) => job.attach(hostDir, inside)),
-    attachVenv: (name, layer) => jobs.inTurn(name, (job) => job.attachVenv(layer)),
+    attachVenv: (name, ...rest) => jobs.inTurn(name, (job) => job.attachVenv(...rest)),
     makeGate: async (name, sandbox, events) => await jobs.get(name).makeGate(sandbox, events),
     attachWork: (name) => jobs.inTurn(name, (job) => job.attachWork()),
     attachImage: (name, image) => jobs.inTurn(name, (job) => job.attachImage(image)),

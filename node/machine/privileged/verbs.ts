@@ -343,9 +343,10 @@ export interface Privileged {
   attach?(name: JobName, hostDir: string, inside: string): Promise<void>
   /**
    * Makes the sandbox's `venv` the job's own, once, before any code of the job runs. The host's files stay as they are:
-   * changes go to the job's folder, and `/env-changes` shows them if the host has overlays.
+   * changes go to the job's folder, and `/env-changes` shows them if the host has overlays. Elsewhere it takes a link
+   * for each file, about 0.3 s, or rejects if `onlyOverlay` is set.
    */
-  attachVenv?(name: JobName, layer?: VenvLayer): Promise<void>
+  attachVenv?(name: JobName, layer?: VenvLayer, onlyOverlay?: boolean): Promise<void>
   /**
    * Makes programs of a sandbox wait when they open files that the caller names. Rejects with `gate-failed` where the
    * kernel cannot do that.

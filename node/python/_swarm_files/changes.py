@@ -5,11 +5,15 @@ that was written. On others it is a copy, which is compared with what was sent.
 """
 
 import functools
+import json
 import os
 import stat
 
 # Where the working directory is in every sandbox, what was sent, and the upper layer.
 WORK, SENT, LAYER = "/work", "/sent", "/changes"
+
+# Lists what the installation of the project has written, such as `*.egg-info` and extension modules.
+BUILT = "/ray/.built-files.json"
 
 # Worth nothing elsewhere. Their programs make them again.
 CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
@@ -20,10 +24,11 @@ _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out caches, sockets and deletions, folders, and files that have only got another mode. `onerror` gets the
-    `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest of what differs from `sent`,
-    except for deletions.
+    It leaves out caches, build products, sockets and deletions, folders, and files that have only got another mode.
+    `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
+    of what differs from `sent`, except for deletions.
     """
+    built = _built()
     is_layer = _has_layer(layer)
     is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
     # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.
@@ -42,6 +47,9 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
             path = folder + entry.name
             try:
                 info = entry.stat(follow_symlinks=False)
+                is_built = bool(built) and built.get(os.path.join(work, path)) == _stamp(info)
+                if is_built and not stat.S_ISDIR(info.st_mode):
+                    continue
                 before = _lstat(os.path.join(sent, path)) if sent_folder is not None else None
                 if before is not None and stat.S_IFMT(before.st_mode) != stat.S_IFMT(info.st_mode):
                     before = None
@@ -56,7 +64,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
                 elif stat.S_ISCHR(info.st_mode):
                     # An overlay marks a deleted file in this way.
                     continue
-                if onskip is not None and (before is None or _has_other_attributes(info, before)):
+                if onskip is not None and not is_built and (before is None or _has_other_attributes(info, before)):
                     onskip(path, info)
             except FileNotFoundError:
                 # The program has deleted it meanwhile.
@@ -74,6 +82,27 @@ def deleted(work=WORK, sent=SENT):
                 yield folder + entry.name
             elif stat.S_ISDIR(now.st_mode) and entry.is_dir(follow_symlinks=False):
                 folders.append(f"{folder}{entry.name}/")
+
+
+def mark_built():
+    """Marks all changes so far as build products. One that the program writes again is a result."""
+    found = {}
+    found.update(list(changed(onskip=found.__setitem__)))
+    built = {**_built(), **{os.path.join(WORK, path): _stamp(info) for path, info in found.items()}}
+    with open(BUILT, "w") as file:
+        json.dump(built, file)
+
+
+def _built():
+    try:
+        with open(os.open(BUILT, os.O_RDONLY | os.O_NONBLOCK)) as file:
+            return dict(json.load(file))
+    except (OSError, TypeError, ValueError):
+        return {}
+
+
+def _stamp(info):
+    return [info.st_mode] if stat.S_ISDIR(info.st_mode) else [info.st_size, info.st_ctime_ns]
 
 
 def is_cache(folder):
@@ -139,3 +168,7 @@ def _have_same_content(path, other, _version):
             return all(block == two.read(len(block)) for block in iter(lambda: one.read(1 << 20), b""))
     except PermissionError:
         return False
+
+
+if __name__ == "__main__":
+    mark_built()

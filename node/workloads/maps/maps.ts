@@ -107,7 +107,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const origin = { ...job.origin, paths: filesOf(sources) }
         rules = (await node.datasetRules.check({ ...job, origin }, archive)).restrictedBy
         const texts = [...Object.values(env), ...plan.inputs]
-        const program = { dir, command: job.command, setup: job.setup, given: texts, inputs: inputFiles(sources) }
+        const { command, project } = job
+        const program = { dir, command, setup: job.setup, project, given: texts, inputs: inputFiles(sources) }
         const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
         const identity = identityOf({ job, contents, env, code }, sharedByPieces(plan))
         const isNumbered = await readsPieceNumber(job.command, [dir, ...alsoFrom], limits.without)

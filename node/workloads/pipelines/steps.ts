@@ -237,7 +237,11 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         const given = [...Object.values(env), ...(map?.inputs ?? [])]
         const otherCommands = steps.map((other) => other.job.command)
         const program = { dir, command: job.command, given, inputs: inputFiles(sources), pipelineFile, otherCommands }
-        const code = await digestOfCode({ ...program, setup: job.setup }, this.#archive(name, archive), limits.without)
+        const code = await digestOfCode(
+          { ...program, setup: job.setup, project: job.project },
+          this.#archive(name, archive),
+          limits.without
+        )
         const contents = await contentsOf(node, job, names)
         const key = identityOf({ job, contents, env, code }, ...(map === undefined ? [] : [map, contentText(sources)]))
         packed.push({ ...step, job, archive, code, contents, key })

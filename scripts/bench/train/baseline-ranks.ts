@@ -2,6 +2,7 @@
  * A baseline for `--per-node`: torchrun on two hosts without Swarm. It runs as root, with only a WireGuard device in
  * its namespaces, and with the environment that a job would have.
  */
+import { globSync } from 'node:fs'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -89,7 +90,7 @@ export class BaselineRanks {
         PATH: process.env['PATH'],
         HOME: dir,
         LANG: 'C.UTF-8',
-        PYTHONPATH: layer,
+        PYTHONPATH: globSync(`${layer}/lib/python*/site-packages`).join(':'),
         PYTHONUNBUFFERED: '1',
         GLOO_SOCKET_IFNAME: link,
         ...env

@@ -101,6 +101,15 @@ const SubmitFields = z.object({
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
+  project: z
+    .object({
+      version: z
+        .string()
+        .max(128)
+        .regex(/^[\w.+!-]+$/, 'must be a version')
+        .optional()
+    })
+    .optional(),
   modulesIn: z
     .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)

@@ -27,6 +27,7 @@ import { demandsOf, type PackedParts, packWishes } from './demands.ts'
 import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
+import { PROJECT_VARIABLE } from '../../../lease/environment/layer-names.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { setupVariables } from '../../../lease/work/setup-variables.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
@@ -145,11 +146,19 @@ function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'kee
 }
 
 /** The program's variables: those of its user, and what only the submission knows of it. */
-function variablesOf({ env, modulesIn = [], note, marksStderr }: JobSubmission): Record<string, string> {
+function variablesOf({
+  env,
+  modulesIn = [],
+  project,
+  image,
+  note,
+  marksStderr
+}: JobSubmission): Record<string, string> {
   const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
   return {
     ...given({ SWARM_NOTE: note }),
     ...env,
+    ...(project === undefined || image !== undefined ? {} : { [PROJECT_VARIABLE]: project.version ?? '' }),
     ...(marksStderr === true ? { [MARKS_VARIABLE]: '1' } : {}),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }

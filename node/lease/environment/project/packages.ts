@@ -39,6 +39,8 @@ export interface FoundProject {
   usesSrc?: true
   /** What is to be run, if the command is a script of the project and so no file. */
   command?: string[]
+  /** Why the project itself is not installed, although it is a package. */
+  notInstalled?: string
   /** Why a file or a setting that is there is not used. */
   unused?: { from: string; why: string }
   /** Why the job does not get the Python that a file asks for. */

@@ -69,6 +69,15 @@ export class LeaseEnvironment {
     return this.#ready ?? Promise.resolve()
   }
 
+  /** Call it after `ready`. A kernel that cannot attach anything still runs the job, in the managed environment. */
+  async makeWritable(): Promise<void> {
+    const { privileged, name, info, emit } = this.#options
+    if (info()?.wantsImage === true) return
+    await privileged
+      .attachVenv?.(name)
+      .catch((error: Error) => emit('environment:read-only', { reason: error.message }))
+  }
+
   /** Whether the job's requirements contain a program of this name. Waits until the environment is attached. */
   async hasProgram(program: string): Promise<boolean> {
     await this.ready
@@ -235,15 +244,12 @@ export class LeaseEnvironment {
   }
 
   async #attach({ path, replaced = [] }: Partial<UsedLayer>): Promise<void> {
-    const { privileged, name, sandbox, signal, info, emit } = this.#options
+    const { privileged, name, sandbox, signal, info } = this.#options
     if (path === undefined && info()?.wantsImage === true) return
     await sandbox()
     signal.throwIfAborted()
-    // A kernel that cannot attach anything still runs jobs in the managed environment.
-    if (path === undefined)
-      return await privileged
-        .attachVenv?.(name)
-        .catch((error: Error) => emit('environment:read-only', { reason: error.message }))
+    // Without overlays, only jobs that install something wait for a venv: see `makeWritable`.
+    if (path === undefined) return await privileged.attachVenv?.(name, undefined, true).catch(() => {})
     if (privileged.attachVenv === undefined)
       throw new LayerError(LayerErrorCode.failed, 'this host cannot attach an environment to a sandbox')
     await privileged.attachVenv(name, { path, replaced })

@@ -22,6 +22,7 @@ import { LeaseNetwork } from './network.ts'
 import { LeasePorts } from './ports.ts'
 import { LeasePreparation } from './preparation.ts'
 import { LeaseProgram } from './program.ts'
+import { projectStep } from './project.ts'
 import { leasePython, type OtherPython } from './python.ts'
 import { LeaseRay } from './ray.ts'
 import { LeaseReports } from './reports.ts'
@@ -131,6 +132,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
   const preparation = new LeasePreparation({ ...context, program, files })
+  preparation.add('project', projectStep(preparation))
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   door.own.add(
     new PackageIndex({

@@ -9,7 +9,7 @@ import { AwakeTimer } from '../../../machine/privileged/host/awake.ts'
 import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
 import type { DriverExit } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
-import { Inside } from '../../sandbox/spec.ts'
+import { Inside, RUNTIME_PYTHON } from '../../sandbox/spec.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseContext } from './parts.ts'
 import type { LeaseProgram } from './program.ts'
@@ -20,6 +20,9 @@ export type PreparationStage = (typeof STAGES)[number]
 
 /** Ends before the attempt's own deadline, whose error would not name the command. */
 const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
+
+/** Keeps what builds have written to the working directory out of the results. */
+const MARK_BUILT = [RUNTIME_PYTHON, '-I', '-S', `${Inside.swarm}/_swarm_files/changes.py`]
 
 type Variables = Readonly<Record<string, string>>
 
@@ -87,6 +90,7 @@ export class LeasePreparation {
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
       await timeStep(stage, async () => await whileSaying(say, async () => await step.run(env)))
+      if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: MARK_BUILT })
     }
   }
 

@@ -21,7 +21,7 @@ OPEN_TREE, MOVE_MOUNT, FSOPEN, FSCONFIG, FSMOUNT, MOUNT_SETATTR = 428, 429, 430,
 PIDFD_OPEN = 434
 AT_FDCWD, AT_EMPTY_PATH, AT_RECURSIVE = -100, 0x1000, 0x8000
 OPEN_TREE_CLONE, MOVE_FROM_FD, MOVE_TO_FD = 1, 0x4, 0x40
-CLOSE_ON_EXEC, SET_STRING, CREATE = 1, 1, 6
+CLOSE_ON_EXEC, SET_FLAG, SET_STRING, CREATE = 1, 0, 1, 6
 READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS = 1, 2, 4, 0x100000
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
 PRIVATE = 1 << 18
@@ -115,18 +115,19 @@ def make_overlay(folder, lower, uid):
     return work_overlay("lower", "changes", "scratch", uid)
 
 
-def work_overlay(lower, upper, scratch, uid):
+def work_overlay(lower, upper, scratch, uid, **more):
     # The root of the overlay has the owner and the mode of this folder.
     os.chown(upper, uid, uid)
     os.chmod(upper, 0o755)
-    return overlay(lowerdir=lower, upperdir=upper, workdir=scratch, **WORK_OPTIONS)
+    return overlay(lowerdir=lower, upperdir=upper, workdir=scratch, **WORK_OPTIONS, **more)
 
 
 def overlay(**options):
     """Relative names of layers keep the host's paths out of the job's /proc/mounts."""
     system = call("fsopen", FSOPEN, b"overlay", CLOSE_ON_EXEC)
     for key, value in options.items():
-        call(f"overlay {key}", FSCONFIG, system, SET_STRING, key.encode(), value.encode(), 0)
+        kind, text = (SET_FLAG, None) if value is True else (SET_STRING, value.encode())
+        call(f"overlay {key}", FSCONFIG, system, kind, key.encode(), text, 0)
     call("overlay", FSCONFIG, system, CREATE, None, None, 0)
     return call("fsmount", FSMOUNT, system, CLOSE_ON_EXEC, NO_SUID | NO_DEVICES)
 
@@ -238,7 +239,8 @@ def attach_venv(sandbox, folder, managed, layer, hidden, uid):
             tree = clone_read_only(source, MAPPED_IDS, root_as(uid, (info.st_uid, info.st_gid)))
             move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
     lower = "env-layer:env-whiteouts:env-managed" if layer else "env-managed"
-    venv = work_overlay(lower, "env-changes", "env-scratch", uid)
+    # Unless it is volatile, the end of the job waits for a sync of the whole disk.
+    venv = work_overlay(lower, "env-changes", "env-scratch", uid, volatile=True)
     move_into(sandbox, {"/env-changes": clone_read_only("env-changes")})
     move_mount(venv, open_below("/", managed))
 

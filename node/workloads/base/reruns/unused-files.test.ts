@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import test from 'ava'
 import { selectEntries } from '../../../files/archive/select.ts'
+import { projectFolder } from '../../../lease/environment/project/_project.ts'
 import { unusedFiles } from './unused-files.ts'
 
 const PROJECT = {
@@ -76,4 +77,11 @@ test('a file counts if the program names it in any way, and all count if it can 
     const expected = [...PYTHON, 'steps.yaml'].filter((name) => !counted.includes(name))
     t.deepEqual(unused.map((path) => relative(dir, path)).sort(), expected.sort(), `${command.join(' ')}: ${code}`)
   }
+})
+
+test('the build script of an installed project counts, with what it imports', async (t) => {
+  const dir = projectFolder(t, { 'train.py': '', 'setup.py': 'import flags', 'flags.py': '', 'other.py': '' })
+  const { entries } = await selectEntries(dir, { maxEntries: 10 })
+  const program = { dir, entries, command: ['python', 'train.py'], given: [], project: {} }
+  t.deepEqual(await unusedFiles(program), [join(dir, 'other.py')])
 })

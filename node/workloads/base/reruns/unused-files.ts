@@ -15,6 +15,8 @@ export interface Program {
   command: readonly string[]
   /** A setup script can read any file. */
   setup?: string | undefined
+  /** Set if the directory is installed as a package, which runs its build scripts. */
+  project?: object | undefined
   /** Other text that the program gets: the values of its variables, the inputs of a map. */
   given: readonly string[]
   /** The input files of a map, with absolute paths. They are not packed, but a configuration among them can name code. */
@@ -33,6 +35,7 @@ const LAUNCHER = /^(python[\d.]*|torchrun|accelerate|deepspeed|uv|.*\.py)$/
 const CONFIG = /\.(ya?ml|json5?|toml|ini|cfg|conf|gin)$/i
 /** Python and test runners load these by themselves. */
 const IMPLICIT = new Set(['sitecustomize', 'usercustomize', 'conftest', 'hubconf'])
+const BUILD_SCRIPTS = new Set(['setup.py', 'hatch_build.py', 'pdm_build.py', 'meson.build', 'CMakeLists.txt'])
 /** Code that can load or read any file, whatever its name. */
 const DYNAMIC = new RegExp(
   [
@@ -153,6 +156,7 @@ class Search {
 
   #isReached(path: string): boolean {
     const name = basename(path)
+    if (this.#program.project !== undefined && BUILD_SCRIPTS.has(name)) return true
     // Libraries find configuration files by themselves.
     if (!path.endsWith('.py')) return CONFIG.test(name) || hasWords(this.#named, name)
     const stem = basename(path, '.py')

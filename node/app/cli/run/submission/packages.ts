@@ -1,4 +1,5 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
@@ -19,7 +20,10 @@ const OTHER_WAYS =
   'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
 /** The parts of a job that are about packages and modules, as jobs, studies and services have them. */
-type ProjectFields = Pick<Submission, 'requirements' | 'packages' | 'modulesIn' | 'command' | 'image' | 'setup'> &
+type ProjectFields = Pick<
+  Submission,
+  'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
+> &
   Partial<Pick<Submission, 'env'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
     needs?: object | undefined
@@ -69,7 +73,17 @@ export async function withProject<T extends ProjectFields>(
   const isNamed = job.needs !== undefined && 'python' in job.needs && Boolean(job.needs.python)
   const unmetPython = isNamed ? undefined : asked?.unmet
   if (unmetPython !== undefined) notes.push(`the Python version in ${unmetPython.from}: ${plain(unmetPython.why)}`)
+  const mayInstall =
+    detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
+  const own = mayInstall
+    ? await (await import('../../../../lease/environment/project/installable.ts')).installableProject(
+        dir,
+        job.requirements
+      )
+    : {}
+  if (own.why !== undefined) notes.push(`the project itself: ${plain(own.why)}`)
   const found = given({
+    project: own.project,
     packages:
       (packages ?? job.packages ?? python) === undefined
         ? undefined
@@ -78,7 +92,11 @@ export async function withProject<T extends ProjectFields>(
     command
   })
   const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
-  return { job: { ...job, ...found }, project: { ...project, ...given({ unmetPython, cpuBuilds }) }, notes }
+  return {
+    job: { ...job, ...found },
+    project: { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) },
+    notes
+  }
 }
 
 function asUsageError(cause: unknown): never {
@@ -98,7 +116,14 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
 }
 
 /** What a person should know of them, line by line. */
-export function packageLines({ packages, leftOut, unused, unmetPython, cpuBuilds = [] }: FoundProject): string[] {
+export function packageLines({
+  packages,
+  notInstalled,
+  leftOut,
+  unused,
+  unmetPython,
+  cpuBuilds = []
+}: FoundProject): string[] {
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
@@ -116,6 +141,7 @@ export function packageLines({ packages, leftOut, unused, unmetPython, cpuBuilds
           `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
         ]),
     ...(leftOut.length === 0 ? [] : [`skipped, because providers install only wheels from their index: ${names}`]),
+    ...(notInstalled === undefined ? [] : [`the project itself is not installed: ${plain(notInstalled)}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
     ...(unmetPython === undefined
       ? []

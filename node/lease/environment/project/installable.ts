@@ -1,0 +1,126 @@
+/** Decides whether providers install the working directory itself, as `pip install -e . --no-deps` does. */
+import { execFile } from 'node:child_process'
+import { existsSync, readdirSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { parse as parseToml } from 'smol-toml'
+import * as z from 'zod'
+import { normalName } from '../packages/requirements.ts'
+
+const GIT_TIMEOUT_MS = 10_000
+const VERSION_FROM_GIT =
+  /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
+
+/** A private index that serves all packages has these from PyPI. */
+const PUBLIC_TOOLS =
+  /^(setuptools(-scm)?|wheel|hatchling|hatch-vcs|(poetry|flit|scikit-build)-core|pdm-backend|uv-build|meson-python|cython|numpy|pybind11)$/
+
+const Pyproject = z.object({
+  'build-system': z.object({ requires: z.array(z.string()).default([]) }).optional(),
+  project: z.object({ name: z.string(), scripts: z.unknown().optional() }).optional(),
+  tool: z
+    .object({
+      uv: z.object({ package: z.boolean().optional() }).optional(),
+      poetry: z.object({ name: z.string().optional(), 'package-mode': z.boolean().optional() }).optional(),
+      pdm: z.object({ distribution: z.boolean().optional() }).optional(),
+      setuptools: z.unknown().optional()
+    })
+    .optional()
+})
+type Pyproject = z.infer<typeof Pyproject>
+
+export interface InstallableProject {
+  /** For build backends that ask git, since `.git` is not uploaded. */
+  version?: string | undefined
+}
+
+/**
+ * `why` says why a package is not installed. Both are absent if the directory is no package.
+ * @param requirements path of the file that the user has named. If it lists the project, she wants that release.
+ */
+export async function installableProject(
+  dir: string,
+  requirements?: string
+): Promise<{ project?: InstallableProject; why?: string }> {
+  const [toml = '', script = '', config = ''] = await Promise.all(
+    ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => textOf(join(dir, name)))
+  )
+  const pyproject = parsed(toml)
+  // People also call other scripts `setup.py`, which must not run unasked.
+  const hasScript =
+    /\b(from|import)\s[^\n]*\b(setuptools|distutils|skbuild)\b/.test(script) && /\bsetup\s*\(/.test(script)
+  if (pyproject === undefined || !isPackage(dir, pyproject, hasScript, config)) return {}
+  const name =
+    pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
+  const listed = requirements === undefined ? [] : ((await textOf(requirements)).match(/^\w[\w.-]*/gm) ?? [])
+  if (['ray', ...listed.map(normalName)].includes(normalName(name ?? ''))) return {}
+  const why = await whyNotBuilt(dir, pyproject['build-system']?.requires ?? [])
+  if (why !== undefined) return { why }
+  const all = toml + script + config
+  if (!VERSION_FROM_GIT.test(all)) return { project: {} }
+  const hasFallback = existsSync(join(dir, 'PKG-INFO')) || /fallback[-_]version/.test(all)
+  const version = (await gitVersion(dir)) ?? (hasFallback ? undefined : '0.0.0')
+  return { project: version === undefined ? {} : { version } }
+}
+
+async function textOf(path: string): Promise<string> {
+  return await readFile(path, 'utf8').catch(() => '')
+}
+
+/** The reader of the dependencies reports a file that is not valid. */
+function parsed(toml: string): Pyproject | undefined {
+  try {
+    return Pyproject.parse(parseToml(toml))
+  } catch {
+    return undefined
+  }
+}
+
+function isPackage(
+  dir: string,
+  { project, tool = {}, 'build-system': backend }: Pyproject,
+  hasScript: boolean,
+  config: string
+): boolean {
+  const declared = tool.uv?.package ?? tool.poetry?.['package-mode'] ?? tool.pdm?.distribution
+  if (declared !== undefined) return declared
+  if (hasScript) return true
+  if (backend !== undefined) return (project ?? tool.poetry) !== undefined || /^\[metadata\]/m.test(config)
+  // Without a backend uv installs nothing, while pip lets setuptools look for packages.
+  if (project === undefined || existsSync(join(dir, 'uv.lock'))) return false
+  const names = ['src', `${project.name.replaceAll('-', '_')}.py`]
+  const isCode = (name: string): boolean =>
+    names.includes(name) || (!/^tests?$/.test(name) && existsSync(join(dir, name, '__init__.py')))
+  return (tool.setuptools ?? project.scripts) !== undefined || readdirSync(dir).some(isCode)
+}
+
+/** A build gets its requirements from the provider's index, where a private name may be a stranger's package. */
+async function whyNotBuilt(dir: string, requires: readonly string[]): Promise<string | undefined> {
+  const [{ Sources }, { declaredBy }] = await Promise.all([import('./sources.ts'), import('./pip-lines.ts')])
+  try {
+    const sources = new Sources(dir)
+    const placed = requires.flatMap((line) => declaredBy(line, dir)).flatMap((each) => sources.place(each, []))
+    const foreign = placed.find(
+      ({ name, problem, indexes }) => (problem ?? (PUBLIC_TOOLS.test(name) ? indexes?.pinned : indexes)) !== undefined
+    )
+    return foreign && `its build needs ${foreign.name} from another source than the provider's index`
+  } catch (error) {
+    return (error as Error).message.split('\n')[0]
+  }
+}
+
+/** The last tag, or after further commits the next version as setuptools-scm names it by default. */
+async function gitVersion(dir: string): Promise<string | undefined> {
+  const describe = ['describe', '--tags', '--long', '--abbrev=9', '--match', '*[0-9]*']
+  const { stdout } = await promisify(execFile)('git', describe, { cwd: dir, timeout: GIT_TIMEOUT_MS }).catch(() => ({
+    stdout: ''
+  }))
+  const [, tag, distance, commit] =
+    /^(?:[\w-]+-)?v?(\d+(?:\.\d+)*(?:[.-]?(?:a|b|rc|post|dev)\.?\d+)?)-(\d+)-(g\w+)$/m.exec(stdout) ?? []
+  if (tag === undefined || distance === '0') return tag
+  const next = tag.includes('dev')
+    ? tag.replace(/[.-]?dev.*/, '')
+    : tag.replace(/\d+$/, (last) => String(Number(last) + 1))
+  return `${next}.dev${distance}+${commit}`
+}

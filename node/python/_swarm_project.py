@@ -1,0 +1,60 @@
+"""Installs the working directory into the job's venv with uv, see `node/lease/work/parts/project.ts`.
+
+Its arguments are the paths of uv and of the venv's Python. It prints only why it failed.
+"""
+
+import os
+import subprocess
+import sys
+import tempfile
+import tomllib
+from typing import Any
+
+UV, PYTHON = sys.argv[1:]
+EDITABLE = ("--no-sources", "--no-deps", "--editable", ".")
+
+
+def uv_pip(command: str, *args: str) -> str:
+    # The project's settings for uv name indexes that the sandbox cannot reach.
+    argv = [UV, "pip", command, "--no-config", "--python", PYTHON, *args]
+    return subprocess.run(argv, check=True, capture_output=True, errors="replace").stdout
+
+
+def build_system() -> dict[str, Any]:
+    try:
+        with open("pyproject.toml", "rb") as file:
+            return dict(tomllib.load(file).get("build-system", {}))
+    except FileNotFoundError:
+        return {}
+
+
+def install_without_isolation(requires: list[str], *flags: str) -> None:
+    """Adds the build's requirements to the venv. They change none of its versions but that of setuptools."""
+    with tempfile.NamedTemporaryFile("w", suffix=".txt") as constraints:
+        constraints.write(uv_pip("list", "--format=freeze", "--exclude=setuptools"))
+        constraints.flush()
+        uv_pip("install", "--quiet", "--constraint", constraints.name, "--", *requires)
+    uv_pip("install", "--quiet", "--no-build-isolation", *flags, *EDITABLE)
+
+
+def install() -> None:
+    system = build_system()
+    requires = system.get("requires", ["setuptools"])
+    # This backend builds again at each import, so its tools have to stay.
+    if system.get("build-backend") == "mesonpy":
+        return install_without_isolation([*requires, "ninja"], "--config-setting=build-dir=/ray/.meson-build")
+    try:
+        uv_pip("install", "--quiet", *EDITABLE)
+    except subprocess.CalledProcessError as error:
+        # Many a setup.py imports torch or NumPy without declaring it.
+        if "ModuleNotFoundError" not in error.stderr:
+            raise
+        install_without_isolation([*requires, "wheel"])
+
+
+# The program's module path would end the isolation of the build.
+os.environ.pop("PYTHONPATH", None)
+try:
+    install()
+except subprocess.CalledProcessError as failure:
+    sys.exit(failure.stderr)
