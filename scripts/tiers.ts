@@ -37,6 +37,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/churn.system.test.ts',
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
+  'testnet/local/setup.system.test.ts',
   'testnet/soak/soak.system.test.ts'
 ]
 

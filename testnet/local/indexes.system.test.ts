@@ -80,3 +80,18 @@ it(`${NEEDS} a provider refuses another index before anything is leased, and nam
     /1 × environment: .*index: asked http:\/\/127\.0\.0\.1:9\/simple, have http:\/\/127\.0\.0\.1:8099\/simple/
   )
 })
+
+it(`${NEEDS} a setup script installs from the owner's index, and is reused until the upload changes`, async (t) => {
+  const dir = stage.folder('import tiny_dep\nprint(tiny_dep.value, open("made").read())\n')
+  const setup = 'uv pip install tiny_dep\ncat /proc/sys/kernel/random/uuid > made'
+  const printed = async (): Promise<string> => {
+    const flags = ['--ray', 'none', '--memory', '500MB', '-C', dir, '-o', stage.output(), '--setup', setup]
+    const { stdout, stderr } = await stage.swarm(stage.requester, 'run', '--quiet', ...flags, '--', 'python', 'main.py')
+    t.regex(stdout, /^of the owner [\w-]{36}\s*$/, stderr)
+    return stdout
+  }
+  const first = await printed()
+  t.is(await printed(), first)
+  writeFileSync(join(dir, 'new'), '')
+  t.not(await printed(), first)
+})

@@ -204,3 +204,15 @@ it(`${NEEDS} --quiet keeps stdout and stderr apart, with ranks or without, and t
   t.deepEqual(lines(ranks.stderr), lines(local.stderr.repeat(2)))
   t.deepEqual(lines(ranks.log.replaceAll(/^\(rank .*?\) /gm, '')), lines(ranks.stdout + ranks.stderr))
 })
+
+it(`${NEEDS} no program starts if the setup script fails on another member, however late`, async (t) => {
+  const setup = 'if [ $SWARM_NODE_RANK = 1 ]; then sleep 1; echo no compiler; (exit 7); fi; echo fine'
+  for (const mode of [[], ['--per-node']]) {
+    const flags = ['--nodes', '2', '--ray', 'none', '--setup', setup, ...mode]
+    const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program('print("began")', flags))
+    t.is(code, 7, stderr)
+    t.regex(stderr, /the setup script failed on \S+: exit code 7/)
+    t.regex(stdout + stderr, /no compiler/)
+    t.notRegex(stdout, /began/)
+  }
+})

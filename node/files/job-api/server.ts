@@ -48,6 +48,8 @@ interface OpenRoute {
 
 /** An HTTP server for a job. Routes can be added at any time. A path without a route is a 404. */
 export class JobApiServer {
+  /** The prefixes of the routes that got a request. */
+  readonly usedRoutes: Set<string> = new Set()
   readonly #options: JobApiOptions
   readonly #bounds: typeof BOUNDS
   readonly #routes: OpenRoute[] = []
@@ -123,6 +125,7 @@ export class JobApiServer {
       const path = pathOf(request)
       const found = this.#routes.find(({ route: { prefix } }) => path === prefix || path.startsWith(`${prefix}/`))
       if (found === undefined) throw new JobApiRefusal(404, `nothing is at ${JSON.stringify(path)}`)
+      this.usedRoutes.add(found.route.prefix)
       await this.#inTurn(found, gone.signal, async () => await found.route.handle(request, response))
     } catch (error) {
       this.#refuse(request, response, error)

@@ -4,3 +4,6 @@
 export const NOTE = 'swarm: '
 /** While the program runs, and so possibly in the middle of one of its lines. */
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
+
+/** Begins the detail of an outcome whose exit code is that of the setup script. */
+export const SETUP_FAILURE = 'the setup script failed: '

@@ -53,7 +53,7 @@ export class LeaseStart {
     const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
-    this.#isAheadOfRay = this.#mayStartAhead(env)
+    this.#isAheadOfRay = !parts.setup.isWanted && this.#mayStartAhead(env)
     let waitsOnlyForRay = false
     const others = (): Array<Promise<void>> => {
       const door = this.#openDoor(token)
@@ -62,9 +62,10 @@ export class LeaseStart {
       const files = Promise.all([steps.work, door, image, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files.then(async () => await this.#prepare(env, inputs))
-      void this.#startProgramAhead(prepared).catch(() => {})
+      // A setup script runs after the start. No program is ahead of it, and checkpoints wait for it.
+      if (!parts.setup.isWanted) void this.#startProgramAhead(prepared).catch(() => {})
       // What an earlier attempt saved is newer than what the preparation writes.
-      const all = [...inputs, prepared.then(async () => await parts.saving.restore())]
+      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(async () => await parts.saving.restore())]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#opened.promise, ...all]).then(
@@ -76,7 +77,10 @@ export class LeaseStart {
     }
     // A worker that starts ahead would miss what a shell script installs before it starts its program.
     const workerAhead =
-      !this.#mayInstall && !parts.environment.mayReplaceRayPackages && !parts.preparation.isWanted(env)
+      !parts.setup.isWanted &&
+      !this.#mayInstall &&
+      !parts.environment.mayReplaceRayPackages &&
+      !parts.preparation.isWanted(env)
     const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
     // Without Ray there is nothing that has to wait for the image, but for the program.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
@@ -112,9 +116,9 @@ export class LeaseStart {
 
   /** The program can start. Another call changes nothing. */
   #ready(): void {
-    const { usage, reports, saving } = this.#options.parts
+    const { usage, reports, saving, setup } = this.#options.parts
     usage.begin()
-    saving.begin()
+    if (!setup.isWanted) saving.begin()
     reports.send({ type: 'workReady' })
   }
 

@@ -118,6 +118,7 @@ export class LeaseWork {
         return this.parts.reports.watch(this.#open(effect), EndCause.preparing)
       case 'closeTunnel':
         this.parts.door.lost(effect.peer)
+        this.parts.setup.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
       case 'startWork':
         return this.parts.reports.watch(this.#startRay(effect), EndCause.runtimeFailed)
@@ -187,7 +188,7 @@ export class LeaseWork {
   }
 
   async #startProgram(effect: StartProgram): Promise<void> {
-    const outcome = await this.parts.program.run(effect)
+    const outcome = await this.parts.program.run(effect, async (logFile) => await this.parts.setup.run(logFile))
     await this.parts.saving.programEnded(outcome)
     this.parts.door.flush()
     const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.cards.whyFailed()
@@ -244,6 +245,7 @@ export class LeaseWork {
     const over = AbortSignal.any([this.#savingOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
     this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
     await this.parts.program.stop(this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS))
+    await this.parts.setup.stopped()
     if (saving?.afterLead === true) await this.#leadEnded(over)
     // A program that had to be killed may have left half a file.
     if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)

@@ -5,15 +5,13 @@ that was written. On others it is a copy, which is compared with what was sent.
 """
 
 import functools
-import json
 import os
 import stat
 
+from _swarm_files import prepared
+
 # Where the working directory is in every sandbox, what was sent, and the upper layer.
 WORK, SENT, LAYER = "/work", "/sent", "/changes"
-
-# Lists what the installation of the project has written, such as `*.egg-info` and extension modules.
-BUILT = "/ray/.built-files.json"
 
 # Worth nothing elsewhere. Their programs make them again.
 CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
@@ -28,7 +26,6 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
     `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
     of what differs from `sent`, except for deletions.
     """
-    built = _built()
     is_layer = _has_layer(layer)
     is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
     # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.
@@ -47,7 +44,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
             path = folder + entry.name
             try:
                 info = entry.stat(follow_symlinks=False)
-                is_built = bool(built) and built.get(os.path.join(work, path)) == _stamp(info)
+                is_built = prepared.is_unchanged(os.path.join(work, path), info)
                 if is_built and not stat.S_ISDIR(info.st_mode):
                     continue
                 before = _lstat(os.path.join(sent, path)) if sent_folder is not None else None
@@ -79,7 +76,8 @@ def deleted(work=WORK, sent=SENT):
         for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
             now = _lstat(os.path.join(work, folder, entry.name))
             if now is None:
-                yield folder + entry.name
+                if prepared.mark_of(os.path.join(work, folder, entry.name)) != []:
+                    yield folder + entry.name
             elif stat.S_ISDIR(now.st_mode) and entry.is_dir(follow_symlinks=False):
                 folders.append(f"{folder}{entry.name}/")
 
@@ -88,21 +86,7 @@ def mark_built():
     """Marks all changes so far as build products. One that the program writes again is a result."""
     found = {}
     found.update(list(changed(onskip=found.__setitem__)))
-    built = {**_built(), **{os.path.join(WORK, path): _stamp(info) for path, info in found.items()}}
-    with open(BUILT, "w") as file:
-        json.dump(built, file)
-
-
-def _built():
-    try:
-        with open(os.open(BUILT, os.O_RDONLY | os.O_NONBLOCK)) as file:
-            return dict(json.load(file))
-    except (OSError, TypeError, ValueError):
-        return {}
-
-
-def _stamp(info):
-    return [info.st_mode] if stat.S_ISDIR(info.st_mode) else [info.st_size, info.st_ctime_ns]
+    prepared.record({os.path.join(WORK, path): prepared.mark(info) for path, info in found.items()}, [])
 
 
 def is_cache(folder):
@@ -168,7 +152,3 @@ def _have_same_content(path, other, _version):
             return all(block == two.read(len(block)) for block in iter(lambda: one.read(1 << 20), b""))
     except PermissionError:
         return False
-
-
-if __name__ == "__main__":
-    mark_built()

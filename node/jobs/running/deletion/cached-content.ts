@@ -4,6 +4,7 @@ import type { RequestedJob } from '../../../../protocol/provider/erase.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
 import type { Remaining } from '../../../files/transfer/deletion.ts'
 import { eraseEnvironment, hasEnvironment, isBuilding, locksOf } from '../../../lease/environment/layers/erase.ts'
+import { eraseSetupResults } from '../../../lease/environment/layers/setup-results.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
 import { EMPTY_LOCK, manifestsOf } from './claim-recorder.ts'
 import { type DeletionParts, notYet } from './parts.ts'
@@ -74,6 +75,7 @@ export async function deleteEnvironments(
 ): Promise<Remaining[]> {
   const remaining: Remaining[] = []
   for (const dir of claim.environmentDirs) {
+    await eraseSetupResults(dir, { self: parts.self, requester: asked.requester })
     const locks = new Set(claim.locks)
     for (const requirements of claim.requirements) {
       if (await isBuilding(dir, requirements)) throw notYet('its requirements are still being resolved')

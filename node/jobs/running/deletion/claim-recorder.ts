@@ -1,4 +1,5 @@
 /** Writes claims as leases come and go, and reconstructs them for jobs that ran under a version without claims. */
+import { Feature } from '../../../../protocol/fit/features.ts'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { type RequestedJob, unerasedLeases } from '../../../../protocol/provider/erase.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
@@ -79,9 +80,10 @@ export class ClaimRecorder {
       requirements: [commit.requirements.sha256],
       environmentDirs: this.#environmentDirs()
     }
+    const setup = needs.features?.includes(Feature.setup) === true && { environmentDirs: this.#environmentDirs() }
     const dueAt = endedAt + (commit?.terms.retentionMs ?? 0)
     await Promise.all([
-      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, isErased: false }),
+      claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, ...setup, isErased: false }),
       needs.forget === true && claims.schedule(row, (before = 0) => Math.max(before, dueAt))
     ])
   }

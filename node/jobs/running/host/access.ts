@@ -1,4 +1,5 @@
 /** Decides who may fetch which files of a job. Only the peer's current state counts, so a revoked lease revokes its files. */
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
@@ -77,6 +78,10 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     gpus: needs.gpus,
     cards: { driver: row.grant.versions.driver ?? '', compute: row.grant.units.flatMap((unit) => unit.compute || []) },
     isElastic,
+    isRunning: isRunning(row.phase),
+    hasSetup: needs.features?.includes(Feature.setup) === true,
+    forgets: needs.forget === true,
+    versions: row.grant.versions,
     isPerNode: commit?.perNode === true,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,

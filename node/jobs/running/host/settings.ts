@@ -1,4 +1,5 @@
 /** Derives what a node offers from its configuration and its host, without IO. */
+import { Feature } from '../../../../protocol/fit/features.ts'
 import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import { DataFiles, type Versions } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
@@ -36,7 +37,11 @@ export function providerSettings(config: Config, host: Host, self: string, versi
   }
 }
 
-export function hostSettings(config: Pick<Config, 'egress' | 'modelHub'>, host: Host, version: string): HostSettings {
+export function hostSettings(
+  config: Pick<Config, 'egress' | 'modelHub'> & Partial<Pick<Config, 'build'>>,
+  host: Host,
+  version: string
+): HostSettings {
   const { environment, resources } = host
   return {
     units: resources?.units ?? [],
@@ -49,6 +54,7 @@ export function hostSettings(config: Pick<Config, 'egress' | 'modelHub'>, host: 
       ...driverVersions(resources),
       indexes: true,
       forgets: true,
+      features: config.build === true ? [Feature.setup] : [],
       relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),

@@ -1,5 +1,6 @@
 /** Connects a requester to the JupyterLab of its job (`swarm notebook`, `node/python/swarm/_notebook.py`). */
 import type { Duplex } from 'node:stream'
+import { setupIn } from '../../../lease/work/setup-variables.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { type DashboardTunnel, JobPhase, type JobView } from '../../job.ts'
 import type { JobFiles } from '../../../files/transfer/job-files.ts'
@@ -12,6 +13,7 @@ export const NOTEBOOK_TOKEN = 'SWARM_NOTEBOOK_TOKEN'
 
 /** JupyterLab listens 5 s after its start, on a busy machine much later. */
 const START_MS = 180_000
+const WITH_SETUP_MS = 3_600_000
 
 /**
  * The token goes with each request from here, so no browser and no address has it.
@@ -23,19 +25,19 @@ export async function openNotebook(
   files: Pick<JobFiles, 'env'>
 ): Promise<DashboardTunnel> {
   if (phase === JobPhase.ended) throw new NodeError(NodeErrorCode.jobNotRunning, `the notebook ${job} has ended`)
-  const { [NOTEBOOK_TOKEN]: token } = await files.env(job).catch((): Record<string, string> => ({}))
+  const { [NOTEBOOK_TOKEN]: token, ...env } = await files.env(job).catch((): Record<string, string> => ({}))
   if (token === undefined)
     throw new NodeError(NodeErrorCode.noPort, `job ${job} (${name}) is not a notebook; \`swarm notebook\` starts one`)
   const stop = new AbortController()
   const connect = async (): Promise<Duplex> => await ports.open(job, { port: NOTEBOOK_PORT, signal: stop.signal })
-  const first = await retryWhileStarting(connect)
+  const first = await retryWhileStarting(connect, setupIn(env).script === '' ? START_MS : WITH_SETUP_MS)
   first.destroy()
   return { connect, headers: { authorization: `token ${token}` }, close: async () => stop.abort() }
 }
 
 /** `open` waits some seconds each time, so there is no pause between the tries. */
-async function retryWhileStarting(connect: () => Promise<Duplex>): Promise<Duplex> {
-  const endAt = performance.now() + START_MS
+async function retryWhileStarting(connect: () => Promise<Duplex>, withinMs: number): Promise<Duplex> {
+  const endAt = performance.now() + withinMs
   for (;;) {
     try {
       return await connect()

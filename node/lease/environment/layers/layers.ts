@@ -23,6 +23,7 @@ import { parseLock, parseRequirements } from '../packages/requirements.ts'
 import { replacedPaths } from './replaced.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import { type EmitStep, StepTimer } from '../step-timer.ts'
+import { isSetupKey, SetupResults } from './setup-results.ts'
 import { WheelStore } from './wheel-store.ts'
 import { ASSUMED_BUILD_MS } from '../../../../protocol/provider/demands.ts'
 
@@ -67,6 +68,7 @@ export interface UsedLayer {
 export class Layers {
   readonly locks: PackageLocks
   readonly wheels: WheelStore
+  readonly setups: SetupResults
   readonly #options: LayersOptions
   readonly #index: LayerIndex
   readonly #stopping = new AbortController()
@@ -83,6 +85,7 @@ export class Layers {
     const timer = new StepTimer(options)
     this.#index = index
     this.wheels = new WheelStore(dir)
+    this.setups = new SetupResults(options)
     this.#timer = timer
     this.#building = new SharedWork(lingerMs)
     this.#queue = new BuildQueue(dir, 'build')
@@ -112,7 +115,7 @@ export class Layers {
     const complete = new Set(stamps.map(({ key }) => key))
     const built = locks.filter(({ lock }) => lock === EMPTY_LOCK || complete.has(this.#index.keyOf(lock)))
     const environments = [...new Set(built.map(({ requirements }) => requirements))].slice(0, MAX_LISTED)
-    const buildMs = estimate(stamps)
+    const buildMs = estimate(stamps.filter(({ key }) => !isSetupKey(key)))
     const { givenUpMs } = this.#timer
     if (ahead === 0 && givenUpMs === 0) return { environments, buildMs }
     // The next attempt gets twice as long. Otherwise a large environment would be given up each time.

@@ -30,7 +30,7 @@ export interface IndexAccess {
 }
 
 export interface PackageIndexOptions {
-  /** Undefined if the owner allows no environments. */
+  /** Undefined if the owner allows no environments, or the program has started. */
   access: () => IndexAccess | undefined
   /** Closes the index. */
   signal: AbortSignal
@@ -80,7 +80,8 @@ export class PackageIndex implements JobApiRoute {
 
   #access(): IndexAccess {
     const access = this.#options.access()
-    if (access === undefined) throw new JobApiRefusal(403, 'this provider does not install packages for jobs')
+    if (access === undefined)
+      throw new JobApiRefusal(403, 'the package index is only open for --setup, on providers that build environments')
     if (this.#downloadedBytes > access.maxBytes)
       throw new JobApiRefusal(403, `this provider lets a job download at most ${access.maxBytes} bytes of packages`)
     return access

@@ -115,7 +115,9 @@ export class LeaseImage {
       this.#workdir = workdir
       const settings = startsPython ? await this.#forCall(laidOut) : laidOut
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
-      await this.#checkProgram(settings, command)
+      // A setup script may create the program.
+      if (info()?.hasSetup === true) await this.#checkProgram({ ...settings, entrypoint: [] }, ['/bin/sh'])
+      else await this.#checkProgram(settings, command)
       return settings
     })
   }

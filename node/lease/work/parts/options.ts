@@ -1,7 +1,15 @@
 /** What the work of leases is given: the parts of the node that it uses, and what it has to know of each lease. */
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { LeaseKey } from '../../../../protocol/machine.ts'
-import type { Blob, Dataset, GpuRequest, PeerId, UnitId, UnitOffer } from '../../../../protocol/messages/messages.ts'
+import type {
+  Blob,
+  Dataset,
+  GpuRequest,
+  PeerId,
+  UnitId,
+  UnitOffer,
+  Versions
+} from '../../../../protocol/messages/messages.ts'
 import type { GpuSamples } from '../../gpus/samples.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { Gpus } from '../../environment/packages/cuda.ts'
@@ -40,6 +48,13 @@ export interface LeaseInfo {
   isPerNode?: boolean
   /** Whether all members set the variables that make one training of their programs. Older versions do not. */
   joinsTrainings?: boolean
+  /** Whether the lease is past Started, and so billed. */
+  isRunning?: boolean
+  hasSetup?: boolean
+  /** Whether the job has `--forget`. */
+  forgets?: boolean
+  /** What this provider has granted. */
+  versions?: Versions
   /** The job's command. Undefined before the Commit. */
   command?: string[] | undefined
   /** How long the members may take to get ready. Undefined before the Commit. */

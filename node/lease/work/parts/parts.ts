@@ -28,6 +28,7 @@ import { LeaseRay } from './ray.ts'
 import { LeaseReports } from './reports.ts'
 import { LeaseResults } from './results.ts'
 import { LeaseSaving } from './saving.ts'
+import { LeaseSetup } from './setup.ts'
 import { LeaseUsage } from './usage.ts'
 import type { LeaseInfo, WorkOptions } from './options.ts'
 
@@ -60,6 +61,7 @@ export interface LeaseParts extends LocalLease {
   data?: LeaseData | undefined
   results: LeaseResults
   saving: LeaseSaving
+  setup: LeaseSetup
   usage: LeaseUsage
 }
 
@@ -136,7 +138,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   door.own.add(
     new PackageIndex({
-      access: () => options.layers?.indexAccess(options.info()?.indexes),
+      // The names that a program asks for would leave a job that has no egress.
+      access: () =>
+        options.info()?.isRunning === true && !setup.isPending
+          ? undefined
+          : options.layers?.indexAccess(options.info()?.indexes),
       signal: signals.ended,
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
@@ -150,11 +156,20 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   }
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
-  return {
+  const lock = async (): Promise<string> => await parts.environment.lock
+  const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock })
+  const parts: LeaseParts = {
+    setup,
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
-    attachments: new LeaseAttachments({ ...context, variables: async () => await program.surroundings() }),
+    attachments: new LeaseAttachments({
+      ...context,
+      async variables() {
+        setup.wasEntered = true
+        return await program.surroundings()
+      }
+    }),
     ports: new LeasePorts({
       ...context,
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
@@ -177,4 +192,5 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onEnd: (taken) => emit('lease:used', { ...taken })
     })
   }
+  return parts
 }

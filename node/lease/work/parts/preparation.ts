@@ -15,14 +15,20 @@ import type { LeaseContext } from './parts.ts'
 import type { LeaseProgram } from './program.ts'
 import { whileSaying } from './reports.ts'
 
-const STAGES = ['conda', 'sources', 'project', 'setup'] as const
+const STAGES = ['conda', 'sources', 'project'] as const
 export type PreparationStage = (typeof STAGES)[number]
 
 /** Ends before the attempt's own deadline, whose error would not name the command. */
 const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
 
 /** Keeps what builds have written to the working directory out of the results. */
-const MARK_BUILT = [RUNTIME_PYTHON, '-I', '-S', `${Inside.swarm}/_swarm_files/changes.py`]
+const MARK_BUILT = [
+  RUNTIME_PYTHON,
+  '-I',
+  '-S',
+  '-c',
+  `import sys; sys.path.append('${Inside.swarm}'); from _swarm_files import changes; changes.mark_built()`
+]
 
 type Variables = Readonly<Record<string, string>>
 

@@ -20,6 +20,7 @@ import type { LeaseImage } from './image.ts'
 import type { LeaseNetwork } from './network.ts'
 import type { LeaseContext } from './parts.ts'
 import { RankLogs } from './ranks.ts'
+import { type Setup, setupIn, withoutSetup } from '../setup-variables.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables } from '../rank-variables.ts'
 
@@ -84,7 +85,15 @@ export class LeaseProgram {
   }
 
   /** Fetches the program's variables, which stay in memory. */
-  fetchEnv(): Promise<Record<string, string>> {
+  async fetchEnv(): Promise<Record<string, string>> {
+    return withoutSetup(await this.#fetchAll())
+  }
+
+  async setup(): Promise<Setup> {
+    return setupIn(await this.#fetchAll())
+  }
+
+  #fetchAll(): Promise<Record<string, string>> {
     this.#env ??= this.#askEnv()
     this.#env.catch(() => {})
     return this.#env
@@ -133,10 +142,16 @@ export class LeaseProgram {
     return await this.#execute(execution, true)
   }
 
-  /** Runs the program to its end. */
-  async run(start: StartProgram): Promise<Outcome> {
+  /** Runs the program to its end. @param setUp runs first, and prevents the program by resolving with an outcome */
+  async run(start: StartProgram, setUp?: (logFile: string) => Promise<Outcome | undefined>): Promise<Outcome> {
     const { self, emit, timeStep, network } = this.#options
     const rank = start.rank === undefined ? {} : { rank: start.rank }
+    await this.#openLog(start)
+    const failed = await setUp?.(this.#logFile(start.rank))
+    if (failed !== undefined) {
+      this.#own?.complete()
+      return failed
+    }
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
     const exit = await this.#driver.exited
@@ -148,8 +163,8 @@ export class LeaseProgram {
     return outcome
   }
 
-  async #start({ command, rank }: StartProgram): Promise<Driver> {
-    const { self, info, files, signal } = this.#options
+  async #openLog({ rank }: StartProgram): Promise<void> {
+    const { self, info, files } = this.#options
     this.#rank = rank
     const logFile = this.#logFile(rank)
     await files.beginLog(logFile)
@@ -158,7 +173,10 @@ export class LeaseProgram {
     // requester would later go on in the middle of the merged one.
     if (rank !== undefined && info()?.driver === self) await this.#mergeLogs(this.#own)
     else this.#log = this.#own
-    signal.throwIfAborted()
+  }
+
+  async #start({ command, rank }: StartProgram): Promise<Driver> {
+    this.#options.signal.throwIfAborted()
     const held = await this.#held
     held?.begin()
     return held ?? (await this.#execute({ command, rank }))

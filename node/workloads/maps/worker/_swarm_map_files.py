@@ -17,6 +17,14 @@ except ImportError:
         return ()
 
 
+try:
+    from _swarm_files.prepared import mark_of as prepared_mark
+except ImportError:
+
+    def prepared_mark(path: str) -> list[int] | None:
+        return None
+
+
 LAYER = "/changes"
 # As many as the result of a job may have.
 MAX_FILES = 100_000
@@ -43,6 +51,8 @@ class Workspace:
         # The WORKDIR of the job's image. The image's own files stay when they were changed; this has the ctime of those taken.
         self._workdir = os.environ.get("SWARM_WORKDIR", "")
         self._in_image: dict[str, int | None] = {}
+        # The same for files of the job's setup script, whose first content is gone too.
+        self._prepared: dict[str, int] = {}
         # What a program wrote before its loop. It stays while the program runs, and only its first piece returns it.
         self._setup: dict[str, os.stat_result] = {}
         self._is_setup_returned = False
@@ -80,7 +90,7 @@ class Workspace:
         names = {file.name for file in files}
         for name, info in changed(self._work, self._sent, LAYER, _raise):
             path = os.path.join(self._work, name)
-            if self._is_input(path):
+            if self._is_input(path) or self._prepared.get(path) == info.st_ctime_ns:
                 continue
             while name in names:
                 name = f"work/{name}"
@@ -166,7 +176,8 @@ class Workspace:
                 else:
                     if not info.st_mode & stat.S_IRUSR:
                         os.chmod(path, stat.S_IMODE(info.st_mode) | stat.S_IRUSR)
-                    (shutil.copy if path in self._in_image or path in self._setup else shutil.move)(path, kept)
+                    stays = path in self._in_image or path in self._setup or prepared_mark(path)
+                    (shutil.copy if stays else shutil.move)(path, kept)
                 now = os.stat(kept)
                 files.append({"path": name, "bytes": now.st_size, "mode": now.st_mode & 0o777})
                 if is_log or path in self._setup:
@@ -182,6 +193,12 @@ class Workspace:
             warnings.append(
                 f"a piece has changed {kept_changes[0]} of the image, and later pieces of its worker see the change: "
                 "write to the working directory or to $SWARM_OUTPUT"
+            )
+        prepared = [file.name for file in written if file.path in self._prepared]
+        if prepared:
+            warnings.append(
+                f"a piece has changed {prepared[0]} of the job's setup, and later pieces of its worker see the change: "
+                "write to another file"
             )
         return files
 
@@ -223,7 +240,7 @@ class Workspace:
                 for folder in [name for name in folders if name not in ("__pycache__", ".swarm-map")]:
                     name = os.path.relpath(os.path.join(parent, folder), searched)
                     path = os.path.join(root, name)
-                    if path not in self._folders and not os.path.isdir(self._as_sent(path)):
+                    if path not in self._folders and not os.path.isdir(self._as_sent(path)) and not prepared_mark(path):
                         yield f"{name}/", path
                     self._folders.add(path)
                 folders[:] = [name for name in folders if not name.startswith(".") and name != "__pycache__"]
@@ -251,13 +268,16 @@ class Workspace:
 
     def _reset(self, path: str) -> None:
         self._taken.pop(path, None)
+        if prepared_mark(path) and os.path.lexists(path):
+            (self._in_image if path in self._in_image else self._prepared)[path] = os.lstat(path).st_ctime_ns
+            return
         if path in self._in_image:
             self._reset_in_image(path)
             return
         if os.path.lexists(path):
             os.remove(path)
         sent = self._as_sent(path)
-        if os.path.isfile(sent) or os.path.islink(sent):
+        if prepared_mark(path) is None and (os.path.isfile(sent) or os.path.islink(sent)):
             shutil.copy2(sent, path, follow_symlinks=False)
 
     def _reset_in_image(self, path: str) -> None:

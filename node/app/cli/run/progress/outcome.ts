@@ -1,5 +1,6 @@
 /** Translates the end of a job into an exit code and into a sentence. */
 import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
+import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { placed, plain } from '../../format/text.ts'
 import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
@@ -73,6 +74,10 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt'>, outcom
   const why = detail === '' ? '' : `: ${plain(detail)}`
   // The detail names both providers.
   if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
+  if (detail.startsWith(SETUP_FAILURE)) {
+    const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
+    return `the setup script failed${on}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`
+  }
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:
       view.startedAt === undefined

@@ -1,0 +1,118 @@
+/**
+ * The results of setup scripts. Each is one file for one requester, which the node never unpacks. They are entries of
+ * the cache of environments, and so share its limit and its order of eviction.
+ */
+import { randomUUID } from 'node:crypto'
+import { type FileHandle, mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { usableBytes } from '../../../core/disk/disk-space.ts'
+import { withFileLock } from '../../../core/disk/file-lock.ts'
+import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
+import { moveIntoPlace, syncToDisk } from '../../../core/disk/sync.ts'
+import { digestOfText } from '../layer-names.ts'
+import { LayerIndex } from './layer-index.ts'
+import { toRemove } from './layer-policy.ts'
+import { WheelStore } from './wheel-store.ts'
+
+/** As for locks: after this time, an unpinned `pip install` looks for new versions. */
+const FRESH_MS = 24 * 3_600_000
+const LOCK_WAIT_MS = 60_000
+const INFIX = '-setup-'
+const FILE = 'snapshot'
+
+/** Several nodes can share the directory, and each answers for its own deletions. */
+interface Parties {
+  self: PeerId
+  requester: PeerId
+}
+
+function suffixOf({ self, requester }: Parties): string {
+  return INFIX + digestOfText(`${self} ${requester}`)
+}
+
+export function setupKey(parties: Parties, dependencies: unknown): string {
+  return digestOfText(JSON.stringify(dependencies)) + suffixOf(parties)
+}
+
+export function isSetupKey(key: string): boolean {
+  return key.includes(INFIX)
+}
+
+/** Deletes all results of a requester, since any of them may derive from the job that is deleted. */
+export async function eraseSetupResults(dir: string, parties: Parties): Promise<void> {
+  if (!isPresent(dir)) return
+  // Removes what dead processes have left.
+  await new LayerIndex(dir, '').open()
+  await exclusively(dir, async () => {
+    for (const name of await readdir(dir))
+      if (name.includes(suffixOf(parties))) await rm(join(dir, name), { recursive: true, force: true })
+    await syncToDisk(dir)
+  })
+}
+
+async function exclusively<T>(dir: string, work: () => Promise<T>): Promise<T> {
+  return await withFileLock(join(dir, '.lock'), work, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+}
+
+export class SetupResults {
+  readonly #index: LayerIndex
+  readonly #maxBytes: number
+
+  constructor({ dir, maxBytes }: { dir: string; maxBytes: number }) {
+    this.#index = new LayerIndex(dir, '')
+    this.#maxBytes = maxBytes
+  }
+
+  /** The open file stays readable if it is evicted. */
+  async open(key: string): Promise<FileHandle | undefined> {
+    if (!(await this.#isUsable(key))) return undefined
+    await this.#index.touch(key)
+    return await open(join(this.#index.path(key), FILE)).catch(unlessMissing)
+  }
+
+  /** Resolves with false if there is no room. */
+  async add(key: string, sizeBytes: number, content: AsyncIterable<Buffer>): Promise<boolean> {
+    const { dir } = this.#index
+    if (sizeBytes > (await usableBytes(dir))) return false
+    if (!(await exclusively(dir, async () => await this.#makeRoom(sizeBytes)))) return false
+    const draft = join(dir, `.building-${process.pid}-${randomUUID()}`)
+    try {
+      await mkdir(draft, { mode: 0o700 })
+      await writeFile(join(draft, FILE), content, { mode: 0o600, flush: true })
+      return await exclusively(dir, async () => {
+        await this.#index.remove(key)
+        if (!(await this.#makeRoom(sizeBytes))) return false
+        await moveIntoPlace(draft, this.#index.path(key))
+        await this.#index.writeStamp({ key, lock: '', sizeBytes, buildMs: 0 })
+        return true
+      })
+    } finally {
+      await rm(draft, { recursive: true, force: true })
+    }
+  }
+
+  async remove(key: string): Promise<void> {
+    await exclusively(this.#index.dir, async () => await this.#index.remove(key))
+  }
+
+  async #isUsable(key: string): Promise<boolean> {
+    const file = await stat(join(this.#index.path(key), FILE)).catch(unlessMissing)
+    const stamp = await this.#index.stamp(key)
+    return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < FRESH_MS
+  }
+
+  async #makeRoom(sizeBytes: number): Promise<boolean> {
+    const index = this.#index
+    for (const name of await readdir(index.dir))
+      if (isSetupKey(name) && !name.includes('.') && !(await this.#isUsable(name))) await index.remove(name)
+    const stamps = await index.stamps()
+    const evicted = toRemove(stamps, this.#maxBytes - sizeBytes, await index.inUse())
+    const kept = stamps.filter((stamp) => !evicted.includes(stamp))
+    const leftBytes = kept.reduce((left, stamp) => left - stamp.sizeBytes, this.#maxBytes - sizeBytes)
+    if (leftBytes < 0) return false
+    for (const { key } of evicted) await index.remove(key)
+    await new WheelStore(index.dir).prune(leftBytes)
+    return true
+  }
+}

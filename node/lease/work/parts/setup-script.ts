@@ -1,0 +1,170 @@
+/** Runs a job's setup script on this member, or restores the result that it had before. */
+import { addAbortListener } from 'node:events'
+import { appendFile, stat } from 'node:fs/promises'
+import { release } from 'node:os'
+import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
+import { type SetupResults, setupKey } from '../../environment/layers/setup-results.ts'
+import type { DriverExit, DriverOptions } from '../../runtime/driver.ts'
+import { RECORDER, SetupRecorder } from '../../runtime/setup-recorder.ts'
+import { indexVariables } from '../../sandbox/index-variables.ts'
+import { Inside } from '../../sandbox/spec.ts'
+import type { Setup } from '../setup-variables.ts'
+import type { LeaseContext, LeaseParts, LeaseWorkOptions } from './parts.ts'
+
+/** Many images have no bash. */
+const SHELL = 'command -v bash >/dev/null && exec bash -e -o pipefail -c "$1" setup; exec /bin/sh -ec "$1" setup'
+/** These differ between jobs, so a script that could read them could never be reused. */
+const OF_ONE_JOB = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
+/** The routes of the job API whose answers the key of a result covers. */
+const COVERED_ROUTES = ['/pypi', '/data']
+/** An upgrade of the host's programs or libraries changes one of these. */
+const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
+
+export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>
+
+export interface SetupScriptOptions
+  extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'info' | 'effect' | 'signal' | 'emit'>,
+    Pick<LeaseWorkOptions, 'ray' | 'privileged' | 'layers'>,
+    Pick<LeaseParts, 'program' | 'network' | 'door'> {
+  lock: () => Promise<string>
+  /** Whether the requester has opened a shell here. */
+  wasEntered: () => boolean
+  logFile: string
+}
+
+export class SetupScript {
+  readonly #setup: Setup
+  readonly #options: SetupScriptOptions
+
+  constructor(setup: Setup, options: SetupScriptOptions) {
+    this.#setup = setup
+    this.#options = options
+  }
+
+  /** Rejects if this host has a problem, or the lease stops. */
+  async run(): Promise<SetupFailure | undefined> {
+    const { privileged, name, signal, door, emit } = this.#options
+    using recorder = new SetupRecorder(await privileged.exec(name, RECORDER))
+    using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
+    const { digest, missing } = await recorder.begin(this.#setup)
+    if (missing.length > 0) {
+      const summary = `no uploaded file matches --setup-inputs ${missing.join(', ')}; check the path and .gitignore`
+      return { code: 1, summary, lastLines: [], oomKilled: false }
+    }
+    const command = await this.#command()
+    const cache = this.#cache()
+    const key = await this.#key(command, digest)
+    const isReused = typeof cache !== 'string' && (await restore(recorder, cache, key))
+    await this.#say(
+      isReused ? 'reusing the result of the setup script, whose inputs are unchanged' : 'running the setup script'
+    )
+    door.own.usedRoutes.clear()
+    const exit = isReused ? undefined : await this.#execute(command)
+    if (exit !== undefined && exit.code !== 0) return exit
+    if ((await recorder.finish()) > 0)
+      await this.#say('files that setup wrote to /work are not returned, unless the program changes them')
+    if (!isReused) {
+      const problem = typeof cache === 'string' ? cache : await this.#keep(recorder, cache, key)
+      await this.#say(
+        `setup is done; its result is ${problem === undefined ? 'kept for reuse' : `not kept: ${problem}`}`
+      )
+    }
+    emit('setup:done', { isReused })
+    return undefined
+  }
+
+  async #command(): Promise<DriverOptions> {
+    const { program, network, self, logFile } = this.#options
+    const { script, inputs } = this.#setup
+    const { image, env, own, headAddress } = await program.surroundings()
+    const hidden = [...OF_ONE_JOB, ...(inputs.length > 0 ? ['SWARM_TRIAL'] : [])].filter(
+      (name) => !script.includes(name)
+    )
+    return {
+      ...{ argv: ['/bin/sh', '-c', SHELL, 'setup', script], cwd: Inside.work, logFile, headAddress },
+      env: Object.fromEntries(Object.entries(env).filter(([name]) => !hidden.includes(name))),
+      own: {
+        ...indexVariables(),
+        // Their caches would double the size of the result.
+        ...{ PIP_NO_CACHE_DIR: '1', UV_NO_CACHE: '1' },
+        SWARM_NODE_RANK: String(network.members.find(({ peer }) => peer === self)?.rank ?? 0),
+        SWARM_NUM_NODES: String(network.members.length),
+        ...own
+      },
+      ...(image && { image: { ...image, entrypoint: [] } })
+    }
+  }
+
+  async #execute(command: DriverOptions): Promise<DriverExit> {
+    const { ray, signal } = this.#options
+    signal.throwIfAborted()
+    const running = await ray.startDriver(command)
+    using _ = addAbortListener(signal, () => void running.stop())
+    const exit = await running.exited
+    signal.throwIfAborted()
+    return exit
+  }
+
+  /** The cache, or why this job does without it. */
+  #cache(): SetupResults | string {
+    const { info, effect, layers } = this.#options
+    if (info()?.forgets === true) return 'the job has --forget'
+    if (effect.egress === 'internet' && this.#setup.inputs.length === 0)
+      return 'downloads from the internet can change; add --setup-inputs to reuse it anyway'
+    return layers?.setups ?? 'this provider caches no environments'
+  }
+
+  /** @param files the digest of the inputs and of the installed packages */
+  async #key({ argv, env, own }: DriverOptions, files: string): Promise<string> {
+    const { info, effect, layers, lock } = this.#options
+    const { data = [], image, packages, requirements, indexes, versions } = info() ?? {}
+    const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
+    return setupKey(this.#options, {
+      ...{ argv, files, inputs: this.#setup.inputs, egress: effect.egress, withoutRay: effect.withoutRay },
+      variables: Object.entries({ ...own, ...env }).toSorted(([a], [b]) => (a < b ? -1 : 1)),
+      data: data.map(({ name, manifest }) => `${name}=${manifest.sha256}`).toSorted(),
+      environment: [requirements?.sha256, await lock(), image?.manifest.sha256, packages?.manifest.sha256],
+      indexes: (await layers?.indexAccess(indexes).settings())?.env,
+      units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
+      versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],
+      system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(timeOf))]
+    })
+  }
+
+  /** Returns why the result is not kept, if it is not. */
+  async #keep(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<string | undefined> {
+    const { door, wasEntered, emit } = this.#options
+    if (wasEntered()) return 'a shell was opened in the job'
+    const route = [...door.own.usedRoutes].find((prefix) => !COVERED_ROUTES.includes(prefix))
+    if (route !== undefined) return `the script used ${route} of the job API`
+    const snapshot = await recorder.snapshot().catch((error: Error) => error.message)
+    if (typeof snapshot === 'string') return snapshot
+    try {
+      const fits = await cache.add(key, snapshot.sizeBytes, snapshot.content)
+      return fits ? undefined : `this provider has no room for ${Math.ceil(snapshot.sizeBytes / 1e6)} MB`
+    } catch (error) {
+      emit('setup:not-kept', { reason: (error as Error).message })
+      return 'its files could not be copied'
+    }
+  }
+
+  async #say(text: string): Promise<void> {
+    await appendFile(this.#options.logFile, `swarm: ${text}\n`)
+  }
+}
+
+async function restore(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<boolean> {
+  const snapshot = (await cache.open(key))?.createReadStream({ highWaterMark: 1 << 20 })
+  if (snapshot === undefined) return false
+  try {
+    return await recorder.restore(snapshot)
+  } catch (cause) {
+    await cache.remove(key)
+    // Some files may be in place, so the script cannot simply run now.
+    throw new Error(`the kept setup result could not be restored (${(cause as Error).message}); run the job again`, {
+      cause
+    })
+  } finally {
+    snapshot.destroy()
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Lets the program wait until the job's setup script has succeeded on all members. The script runs after Started, as
+ * the first part of the program, so it is billed and ends with the term. Members without a program of their own start it
+ * when the lead first asks for their progress.
+ */
+import { appendFile, open, stat, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { unlessAborted } from '../../../core/shared-work.ts'
+import { pause } from '../../../core/waiting.ts'
+import { ByteReader } from '../../../files/blob/byte-reader.ts'
+import { JobApiRefusal, queryOf, reply } from '../../../files/job-api/route.ts'
+import { MARKS_VARIABLE, markAsStderr } from '../../../files/transfer/log-marks.ts'
+import { SETUP_FAILURE } from '../../../files/transfer/log-notes.ts'
+import { release } from '../../../files/web/web-client.ts'
+import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
+import type { LeaseParts } from './parts.ts'
+import { type RankMember, rankPrefix } from './ranks.ts'
+import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
+
+const POLL_MS = 250
+const PART_BYTES = 256 * 1024
+/** A longer unfinished line, such as a progress bar, does not wait for its end. */
+const MAX_HELD_BYTES = 4096
+const KILLED_EXIT_CODE = 137
+
+const Progress = z.object({
+  /** The next part of the script's output, as Latin-1. */
+  output: z.string(),
+  isOver: z.boolean(),
+  failure: z
+    .object({
+      code: z.int().min(1).max(255).nullable(),
+      summary: z.string(),
+      lastLines: z.array(z.string()),
+      oomKilled: z.boolean()
+    })
+    .optional()
+})
+type Progress = z.infer<typeof Progress>
+
+export interface LeaseSetupOptions
+  extends Omit<SetupScriptOptions, 'logFile' | 'wasEntered'>,
+    Pick<LeaseParts, 'files' | 'saving' | 'reports'> {}
+
+export class LeaseSetup {
+  /** Set once the requester opens a shell, whose changes must not pass for those of the script. */
+  wasEntered = false
+  readonly #options: LeaseSetupOptions
+  readonly #logFile: string
+  readonly #lost = new Set<PeerId>()
+  #running: Promise<void> | undefined
+  #end: { failure: SetupFailure | undefined; logBytes: number } | undefined
+
+  constructor(options: LeaseSetupOptions) {
+    this.#options = options
+    this.#logFile = join(options.files.logDir, 'setup.log')
+    options.door.mesh.add({
+      prefix: '/setup',
+      maxRequests: 256,
+      handle: async (request, response) => {
+        const { isRunning, isPerNode } = options.info() ?? {}
+        if (!this.isWanted || isRunning !== true) throw new JobApiRefusal(503, 'the setup has not started')
+        if (isPerNode !== true) this.#begin()
+        const [from] = /^\d{1,9}$/.exec(queryOf(request).get('from') ?? '') ?? []
+        reply(response, 200, await this.#progress(from === undefined ? undefined : Number(from)))
+      }
+    })
+  }
+
+  get isWanted(): boolean {
+    return this.#options.info()?.hasSetup === true
+  }
+
+  get isPending(): boolean {
+    return this.isWanted && this.#end === undefined
+  }
+
+  /** Resolves with the job's outcome if the script fails. Rejects if the lease stops. @param logFile the program's */
+  async run(logFile: string): Promise<Outcome | undefined> {
+    const { network, self, info, files } = this.#options
+    if (!this.isWanted) return undefined
+    this.#begin()
+    const { members } = network
+    // With `--per-node`, each member has its own log and reports its own failure.
+    const followed = info()?.isPerNode === true ? members.filter(({ peer }) => peer === self) : members
+    const failed = Promise.withResolvers<Outcome>()
+    const all = followed.map(async (member) => {
+      const failure = await this.#follow(member, logFile, followed.length > 1 ? rankPrefix(member) : '')
+      if (failure !== undefined) failed.resolve(outcomeOf(failure, member.peer))
+    })
+    const outcome = await Promise.race([failed.promise, Promise.all(all).then(() => undefined)])
+    if (outcome !== undefined) return outcome
+    for (const member of members) if (!followed.includes(member)) await this.#succeeded(member)
+    // Restored checkpoints have added a note.
+    await files.beginLog(logFile)
+    return undefined
+  }
+
+  /** An elastic job goes on without this member. */
+  lost(peer: PeerId): void {
+    this.#lost.add(peer)
+  }
+
+  /** Resolves once the lease's stop has ended the script. */
+  async stopped(): Promise<void> {
+    await this.#running
+  }
+
+  #begin(): void {
+    const { program, saving, reports, signal } = this.#options
+    const run = async (): Promise<void> => {
+      signal.throwIfAborted()
+      await writeFile(this.#logFile, '', { mode: 0o600 })
+      const options = { ...this.#options, logFile: this.#logFile, wasEntered: () => this.wasEntered }
+      const failure = await new SetupScript(await program.setup(), options).run()
+      if (failure === undefined) {
+        // What an earlier attempt saved is newer than what the script writes.
+        await unlessAborted(saving.restore(), signal)
+        saving.begin()
+      }
+      this.#end = { failure, logBytes: (await stat(this.#logFile)).size }
+    }
+    this.#running ??= reports
+      .timeStep('setup', run)
+      .catch((error: unknown) => reports.fail(EndCause.runtimeFailed, error))
+  }
+
+  async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
+    const hasMarks = MARKS_VARIABLE in (await this.#options.program.fetchEnv())
+    for (let from = 0; ; ) {
+      const { output, isOver, failure } = await this.#ask(member, from)
+      if (isOver) return failure
+      if (output === '') continue
+      from += output.length
+      const lines = output.replace(/\n$/, '').split('\n')
+      const bytes = Buffer.from(lines.map((line) => `${prefix}${line}\n`).join(''), 'latin1')
+      await appendFile(logFile, hasMarks ? markAsStderr(bytes) : bytes)
+      if ((await stat(logFile)).size > MAX_LOG_BYTES)
+        return {
+          code: null,
+          summary: `its log grew beyond ${MAX_LOG_BYTES >> 20} MiB`,
+          lastLines: [],
+          oomKilled: false
+        }
+    }
+  }
+
+  /** If the member's script fails, the end of the job ends this wait. */
+  async #succeeded(member: RankMember): Promise<void> {
+    for (;;) {
+      const { isOver, failure } = await this.#ask(member, undefined)
+      if (isOver && failure === undefined) return
+      await pause(POLL_MS, this.#options.signal)
+    }
+  }
+
+  /** Asks until the member answers. The protocol notices one that is gone. */
+  async #ask({ peer, address }: RankMember, from: number | undefined): Promise<Progress> {
+    const { self, door, signal } = this.#options
+    signal.throwIfAborted()
+    if (peer === self) return await this.#progress(from)
+    while (!this.#lost.has(peer)) {
+      try {
+        const answer = await door.agent.ask(address, { method: 'GET', path: `/setup?from=${from ?? ''}`, signal })
+        using _ = { [Symbol.dispose]: () => release(answer) }
+        return Progress.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(8 * PART_BYTES)).toString()))
+      } catch {
+        await pause(POLL_MS, signal)
+      }
+    }
+    return { output: '', isOver: true }
+  }
+
+  /** Without news, it answers after a pause. @param from undefined if the output is not wanted */
+  async #progress(from: number | undefined): Promise<Progress> {
+    const end = this.#end
+    const part = from === undefined ? '' : await this.#read(from)
+    const whole = part.slice(0, part.lastIndexOf('\n') + 1)
+    const output = whole === '' && (end !== undefined || part.length > MAX_HELD_BYTES) ? part : whole
+    if (output !== '') return { output, isOver: false }
+    if (end === undefined) await pause(POLL_MS, this.#options.signal).catch(() => {})
+    return { output, isOver: end !== undefined, failure: end?.failure }
+  }
+
+  async #read(from: number): Promise<string> {
+    // A process that the script has left running can write on for ever.
+    const length = Math.max(0, Math.min(PART_BYTES, (this.#end?.logBytes ?? Infinity) - from))
+    await using file = await open(this.#logFile, 'a+', 0o600)
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, from)
+    return buffer.toString('latin1', 0, bytesRead)
+  }
+}
+
+function outcomeOf({ code, summary, lastLines, oomKilled }: SetupFailure, peer: PeerId): Outcome {
+  const cause = oomKilled ? EndCause.outOfMemory : EndCause.failed
+  return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, detail: SETUP_FAILURE + summary, lastLines }
+}

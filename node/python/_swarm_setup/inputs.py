@@ -1,0 +1,73 @@
+"""The digest of the files on which a setup script depends."""
+
+from __future__ import annotations
+
+import glob
+import hashlib
+import os
+import re
+import stat
+from collections.abc import Iterator
+
+from _swarm_files.changes import SENT, WORK
+from _swarm_setup.state import Mark
+
+
+def matches(pattern: str) -> list[str]:
+    path = os.path.join(SENT, pattern)
+    return [path] if os.path.lexists(path) else glob.glob(path, recursive=True)
+
+
+def digest(script: str, inputs: list[str], marks: dict[str, Mark]) -> str:
+    if inputs:
+        words = re.findall(r"[\w./+-]+", script)
+        named = [os.path.normpath(f"{SENT}/{word.removeprefix(WORK + '/')}") for word in words]
+        tops = [path for pattern in inputs for path in matches(pattern)] + list(filter(os.path.isfile, named))
+    else:
+        tops = [SENT]
+    # make decides by times.
+    files = [(path, content(path), 0 if inputs else _time(path)) for path in sorted(_below(tops))]
+    return hashlib.sha256(ascii([files, sorted(_installed(marks))]).encode()).hexdigest()
+
+
+def content(path: str) -> str:
+    """Describes what is at a path. Empty if there is nothing."""
+    if os.path.islink(path):
+        return f"link {os.readlink(path)}"
+    if not os.path.isfile(path):
+        return "directory" if os.path.exists(path) else ""
+    sha256 = hashlib.sha256()
+    with open(path, "rb") as file:
+        while block := file.read(1 << 20):
+            sha256.update(block)
+    return f"{os.stat(path).st_mode:o} {sha256.hexdigest()}"
+
+
+def _time(path: str) -> int:
+    info = os.lstat(path)
+    return info.st_mtime_ns if stat.S_ISREG(info.st_mode) else 0
+
+
+def _below(paths: list[str]) -> set[str]:
+    """With what links among them lead to."""
+    found: set[str] = set()
+    while paths:
+        path = os.path.normpath(paths.pop())
+        if path in found or not f"{path}/".startswith(f"{SENT}/"):
+            continue
+        found.add(path)
+        if os.path.islink(path):
+            paths.append(os.path.realpath(path))
+        elif os.path.isdir(path):
+            paths.extend(entry.path for entry in os.scandir(path))
+    return found
+
+
+def _installed(marks: dict[str, Mark]) -> Iterator[tuple[str, Mark]]:
+    """The lock does not cover conda's packages or source builds. Their times and records differ with each job."""
+    venv = os.path.realpath("/env") + "/"
+    for path, mark in marks.items():
+        if "/conda-meta/" in path:
+            yield path, ()
+        elif path.startswith(venv) and "/__pycache__" not in path and ".dist-info/" not in path:
+            yield path, mark[:2]

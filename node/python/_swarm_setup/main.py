@@ -1,0 +1,50 @@
+"""Answers each line of JSON from the node with one of its own. `runtime/setup-recorder.ts` is the other side."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
+
+from _swarm_files import prepared
+from _swarm_setup import inputs, snapshot, state
+
+
+def answer(**fields: object) -> None:
+    print(json.dumps(fields), flush=True)
+
+
+def main() -> None:
+    orders = sys.stdin.buffer
+    setup = json.loads(orders.readline())
+    before, orphans, drivers = state.scan(), state.orphans(), state.ray_drivers()
+    missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern)]
+    answer(digest=inputs.digest(setup["script"], setup["inputs"], before), missing=missing)
+    while json.loads(orders.readline()) == "restore":
+        answer(isRestored=snapshot.restore(orders))
+
+    # Before the scan, since a process could write after it and then end.
+    is_running = bool(state.orphans() - orphans)
+    after = state.scan()
+    changed = state.changed(before, after)
+    deleted = [path for path in before if path not in after]
+    answer(files=prepared.record(changed, deleted))
+
+    orders.readline()
+    if is_running:
+        raise snapshot.NotKept("the script left a process running")
+    if state.ray_drivers() - drivers:
+        raise snapshot.NotKept("the script used Ray")
+    made = snapshot.Snapshot(changed, deleted)
+    answer(sizeBytes=made.size)
+    made.write(sys.stdout.buffer)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (snapshot.NotKept, OSError, EOFError, ValueError) as error:
+        answer(problem=str(error))
+        sys.exit(1)
