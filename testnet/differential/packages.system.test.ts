@@ -1,5 +1,15 @@
-/** A job gets the names, versions and origins that `uv sync --no-dev` installs, or names the package that it cannot have. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+/** A job gets the names, versions and origins that `uv sync --no-dev` installs, whatever their sources. */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -9,9 +19,10 @@ import { packWishes } from '../../node/jobs/running/requester/demands.ts'
 import { makeWheels, serveIndex } from '../../node/lease/environment/_index.ts'
 import { never } from '../../node/lease/environment/_layers.ts'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
-import { LayerError } from '../../node/lease/environment/errors.ts'
-import { packagesId } from '../../node/lease/environment/layer-names.ts'
+import { packagesId, sitePackages } from '../../node/lease/environment/layer-names.ts'
 import { digestOfText, Layers } from '../../node/lease/environment/layers/layers.ts'
+import { SourceBuilder, splitLock } from '../../node/lease/environment/packages/source-builder.ts'
+import { takeSendLines } from '../../node/lease/environment/packages/supplied.ts'
 import { whyNoUv } from '../../node/lease/environment/packages/uv.ts'
 import { findProject } from '../../node/lease/environment/project/packages.ts'
 import { lockedPackage } from '../../node/lease/environment/packages/locked.ts'
@@ -42,8 +53,14 @@ function installedIn(folder: string | undefined): Installed {
 }
 
 /** What requester and provider make of a project. `named` has what they report as left out or changed. */
-async function swarmInstall(root: string, dir: string, sets: Sets, env: Record<string, string>) {
-  const { packages, leftOut } = await findProject(dir, ['python', 'main.py'], { isOpen: false, ...sets })
+async function swarmInstall(
+  root: string,
+  dir: string,
+  sets: Sets,
+  env: Record<string, string>,
+  own?: Record<string, string>
+) {
+  const { packages, leftOut } = await findProject(dir, ['python', 'main.py'], { ...sets, ...(own && { env: own }) })
   const [{ packed }] = await packWishes({ needs, packages }, root)
   if (packed === undefined) return { installed: {}, named: leftOut }
   const layers = new Layers({
@@ -58,13 +75,35 @@ async function swarmInstall(root: string, dir: string, sets: Sets, env: Record<s
     const text = readFileSync(packed.file, 'utf8')
     // The indexes do not have Ray.
     const digest = packagesId(digestOfText(text), true)
-    const lock = await layers.locks.find({ digest, text }, () => {}, never)
+    const job = mkdtempSync(join(root, 'job-'))
+    const workDir = join(job, 'work')
+    for (const from of [dir, ...takeSendLines(packages?.text).sent.map(({ folder }) => folder)])
+      cpSync(from, workDir, { recursive: true })
+    // The packages are this test's own, so their builds need no sandbox.
+    const builder = new SourceBuilder({
+      workDir,
+      scratchDir: join(job, 'scratch'),
+      async run(_, script, args) {
+        const variables = { PATH: process.env['PATH'], UV_DEFAULT_INDEX: env['PIP_INDEX_URL'] }
+        const end = await execa('sh', ['-c', script, environment!.python, ...args], {
+          env: variables,
+          extendEnv: false,
+          all: true,
+          reject: false
+        })
+        return { code: end.exitCode ?? null, output: end.all }
+      }
+    })
+    const found = await layers.locks.findOrBuild({ digest, text }, builder, () => {}, never)
+    const { lock, builds } = splitLock(found.lock)
+    await execa(environment!.python, ['-m', 'venv', '--without-pip', join(job, 'venv')])
+    if (builds.length > 0) await builder.install(builds, join(job, 'venv/bin/python'))
+    const built = installedIn(join(job, 'venv', sitePackages(environment!)))
     const used = await layers.use({ lock, requirements: digest, text, lease: 'a', isForeign: false }, () => {}, never)
     await used.release()
-    const changed = (await layers.locks.changes(digest)).map((change) => change.replace(/^no /, '').split(' ')[0] ?? '')
     return {
-      installed: installedIn(used.path && join(used.path, `lib/python${environment!.pythonMinor}/site-packages`)),
-      named: [...leftOut, ...changed]
+      installed: { ...installedIn(used.path && join(used.path, sitePackages(environment!))), ...built },
+      named: [...leftOut, ...found.changes]
     }
   } finally {
     await layers.close()
@@ -124,24 +163,13 @@ async function compare(t: ExecutionContext, seed: number): Promise<void> {
   const asked = existsSync(join(dir, 'requirements.txt'))
     ? { extras: [], groups: [] }
     : { ...sets, ...(isImplied ? { extras: [] } : {}) }
-  const hasLab = rng.below(3) === 0
-  const pip = { PIP_INDEX_URL: pick(rng, [index, mirror]), ...(hasLab ? { PIP_EXTRA_INDEX_URL: lab } : {}) }
-
-  // A requirements file does not say which of two indexes has the file with its hash.
-  const available = hasLab && form !== 'requirements.txt' ? /public|private/ : /public/
-  const lacking = Object.keys(expected).filter((name) => !available.test(expected[name] ?? ''))
-  const found = await swarmInstall(root, dir, asked, pip).catch((error: unknown) => {
-    if (error instanceof LayerError) return error.message
-    throw error
-  })
-  const about = JSON.stringify({ seed, form, asked, hasLab, imports: imports.map(({ name }) => name), expected, found })
-  if (typeof found === 'string') {
-    t.true(
-      lacking.some((name) => new RegExp(`\\b${name}\\b`).test(found)),
-      about
-    )
-    return
-  }
+  const requester = { PATH: process.env['PATH'] ?? '', HOME: root, UV_DEFAULT_INDEX: index }
+  const about = JSON.stringify({ seed, form, asked, expected })
+  const found = await swarmInstall(root, dir, asked, { PIP_INDEX_URL: pick(rng, [index, mirror]) }, requester).catch(
+    (cause: unknown) => {
+      throw new Error(about, { cause })
+    }
+  )
   const installed: Installed = found.installed
   // `uv sync` locks all extras, groups and systems together, so a range in one that is not installed can hold a package back.
   // Without that lock, a job resolves only what it installs, as pip does.
@@ -150,17 +178,10 @@ async function compare(t: ExecutionContext, seed: number): Promise<void> {
       const isHeld = (part !== 'main' || clause.includes('win32')) && /<2|==1/.test(clause)
       if (isHeld && installed[name] === '2.0 public' && expected[name] === '1.0 public') installed[name] = '1.0 public'
     }
-  if (lacking.length === 0) return void t.deepEqual(found, { installed: expected, named: [] }, about)
-  for (const { name } of imports) t.true(name in installed, about)
-  for (const name of lacking)
-    t.true(installed[name] === expected[name] || (found.named.includes(name) && !(name in installed)), about)
-  // Without a lock, nobody knows what a package that is left out depends on.
-  if (form === 'no lock') return
-  for (const name of new Set([...Object.keys(expected), ...Object.keys(installed)]))
-    t.true(installed[name] === expected[name] || (found.named.includes(name) && !(name in installed)), about)
+  t.deepEqual(found, { installed: expected, named: [] }, about)
 }
 
-it(`${NEEDS} the installed names, versions and origins are those of uv sync, or a package is refused by name`, async (t) => {
+it(`${NEEDS} the installed names, versions and origins are those of uv sync`, async (t) => {
   for (const seed of seeds(t, [1, 2, 3])) await compare(t, seed)
 })
 

@@ -1,6 +1,7 @@
 /** Makes a package index of small wheels, so that tests of environments need no internet. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 
 /** Makes packages from their descriptions on stdin. */
 const MAKE = `
@@ -25,7 +26,7 @@ for name, version, needs, text, script in json.load(sys.stdin):
             wheel.writestr(path, body)
 `
 
-/** A package. Without `text` it is a source package, which providers refuse to build. */
+/** A package. Without `text` it is a source package, whose build fails. */
 export interface Package {
   name: string
   version: string
@@ -48,4 +49,31 @@ export function makeIndex(folder: string, packages: readonly Package[]): Record<
   ])
   execFileSync('python3', ['-I', '-c', MAKE, folder], { input: JSON.stringify(rows) })
   return { PIP_CONFIG_FILE: '/dev/null', PIP_NO_INDEX: '1', PIP_FIND_LINKS: folder }
+}
+
+/** Writes a package that builds without setuptools. Only its build tells its dependencies, and records its user's id. */
+export function writeSource(folder: string, name: string, needs: readonly string[] = []): void {
+  const metadata = [
+    'Metadata-Version: 2.1',
+    `Name: ${name}`,
+    'Version: 1.0',
+    ...needs.map((each) => `Requires-Dist: ${each}`)
+  ]
+  const backend = `import os, zipfile
+def build_wheel(folder, *_, **__):
+    file, info = "${name}-1.0-py3-none-any.whl", "${name}-1.0.dist-info"
+    with zipfile.ZipFile(f"{folder}/{file}", "w") as wheel:
+        wheel.writestr("${name}.py", f"builder = {os.getuid()}")
+        wheel.writestr(f"{info}/METADATA", ${JSON.stringify(metadata.join('\n'))})
+        wheel.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: py3-none-any")
+        wheel.writestr(f"{info}/RECORD", "")
+    return file
+build_editable = build_wheel
+`
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, 'backend.py'), backend)
+  writeFileSync(
+    join(folder, 'pyproject.toml'),
+    '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
+  )
 }

@@ -2,12 +2,13 @@
  * Environments for a job's `--requirements`: they are resolved and built once, later runs find them, and errors name
  * the line.
  */
+import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import test from 'ava'
 import { NEEDS, Stage, test as it } from './_stage.ts'
-import { makeIndex } from './_wheels.ts'
+import { makeIndex, writeSource } from './_wheels.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'swarm-environment-'))
 let stage: Stage
@@ -24,8 +25,13 @@ test.before(async () => {
       script: 'tiny-say'
     },
     { name: 'tiny_old', version: '1.0', needs: ['numpy<2'], text: 'value = 1\n' },
-    { name: 'tiny_source', version: '1.0' }
+    { name: 'tiny_source', version: '1.0' },
+    { name: 'tiny_app', version: '1.0', needs: ['tiny_conf'], text: '' },
+    { name: 'tiny_conf', version: '1.0', text: '' },
+    { name: 'tiny_conf', version: '2.0', needs: ['tiny_parser'], text: '' }
   ])
+  writeSource(join(folder, 'tiny_parser-1.0'), 'tiny_parser', ['tiny_dep'])
+  execFileSync('tar', ['-czf', 'wheels/tiny_parser-1.0.tar.gz', 'tiny_parser-1.0'], { cwd: folder })
   const env = (number: number): Record<string, string> => ({
     ...index,
     SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
@@ -130,10 +136,47 @@ it(`${NEEDS} packages and their scripts are available in the program and in acto
   stage.checkHistory(t)
 })
 
+it(`${NEEDS} each member builds a package that would hold back an indirect dependency, and caches only the wheels`, async (t) => {
+  const dir = stage.folder(
+    'import os, tiny_dep, tiny_parser\nprint("built by the job:", tiny_parser.builder == os.getuid())'
+  )
+  const output = stage.output()
+  const flags = [
+    '--nodes',
+    '2',
+    '--per-node',
+    '--ray',
+    'none',
+    '--cpus',
+    '1',
+    '--memory',
+    '1GB',
+    '-C',
+    dir,
+    '--output',
+    output
+  ]
+  const { code, stderr } = await stage.swarm(
+    stage.requester,
+    'run',
+    ...flags,
+    '--requirements',
+    file('app.txt', 'tiny_app\n'),
+    '--',
+    'python',
+    'main.py'
+  )
+  t.is(code, 0, stderr)
+  t.is(readFileSync(join(output, 'log.txt'), 'utf8').match(/built by the job: True/g)?.length, 2)
+  t.notDeepEqual(globSync(join(folder, 'environments/**/tiny_conf-2.0*')), [])
+  t.deepEqual(globSync(join(folder, 'environments/**/tiny_parser*')), [])
+  await stage.expectNothingLeft(t)
+})
+
 it(`${NEEDS} requirements that cannot be installed end the job in its first attempt, with their line and without a receipt`, async (t) => {
   const cases: Array<[string, string, RegExp]> = [
     ['missing.txt', 'tiny_dep\nnosuch==1\n', /line 2: 'nosuch==1': there is no such package/],
-    ['source.txt', 'tiny_source\n', /line 1: 'tiny_source': only a source distribution exists/],
+    ['source.txt', 'tiny_source\n', /tiny-source failed to build/],
     ['clash.txt', 'tiny_dep\ntiny_old\n', /numpy<2.*numpy==2\.4\.6/],
     ['constrained.txt', 'tiny_top\n-c older.txt\n', /older\.txt, line 2/]
   ]
@@ -149,17 +192,14 @@ it(`${NEEDS} requirements that cannot be installed end the job in its first atte
     // The next job needs free providers.
     await stage.expectNothingLeft(t)
   }
-  t.false(existsSync('/tmp/ran'), 'no code of a source package was run')
+  t.false(existsSync('/tmp/ran'), 'no code of a source package ran on the host')
   stage.checkHistory(t)
 })
 
 it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal counts providers that build none or have another Python`, async (t) => {
   const wrong = await run(file('wrong.txt', 'tiny_dep\n--find-links ./wheels\n'))
   t.is(wrong.code, 2, wrong.stderr)
-  t.regex(
-    wrong.stderr,
-    /requirements, line 2: '--find-links \.\/wheels': it names a package location, and each provider has its own/
-  )
+  t.regex(wrong.stderr, /wrong\.txt: --find-links \.\/wheels is not a directory/)
   const all = await run(file('all.txt', 'tiny_dep\n'), '--nodes', '3')
   t.is(all.code, 121, all.stderr)
   t.regex(all.stderr, /1 × environment: does not install requirements/)

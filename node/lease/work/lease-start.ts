@@ -58,6 +58,7 @@ export class LeaseStart {
     const others = (): Array<Promise<void>> => {
       const door = this.#openDoor(token)
       const image = parts.image.settings().then(() => {})
+      parts.sources.openAfter([steps.work, door, parts.image.packages()])
       // An image can bring a new /work, and saved files can belong in its WORKDIR.
       const files = Promise.all([steps.work, door, image, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]

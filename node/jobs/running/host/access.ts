@@ -85,6 +85,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     isPerNode: commit?.perNode === true,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
+    buildsSources:
+      commit?.members.every(({ grant }) => grant.body.versions.features?.includes(Feature.sourceBuilds)) === true,
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

@@ -54,7 +54,7 @@ export function hostSettings(
       ...driverVersions(resources),
       indexes: true,
       forgets: true,
-      features: config.build === true ? [Feature.setup] : [],
+      features: config.build === true ? [Feature.setup, Feature.sourceBuilds] : [],
       relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),

@@ -17,6 +17,7 @@ import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/en
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
+import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
@@ -37,6 +38,7 @@ interface PackedRequirements {
   cuda: CudaNeed | undefined
   /** The version of Ray that the file asks for, or ''. */
   ray: string
+  needsBuilds: boolean
 }
 
 /** Packages that a job may have, and the Python for which they are made. */
@@ -58,7 +60,7 @@ export async function packWishes(
   const packed =
     text === ''
       ? await packRequirements(named, join(into, 'requirements.txt'))
-      : await packRequirements(withWish(named, text), join(into, 'with-packages.txt'))
+      : await packRequirements(withWish(named, takeSendLines(text).text), join(into, 'with-packages.txt'))
   if (python === undefined || needs.python !== '') return [{ packed }]
   return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }
@@ -70,13 +72,14 @@ export async function packWishes(
 async function packRequirements(given: string, file: string): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
+  const { ray, supplied, needsBuilds = false } = wishIn(text) ?? {}
   // A provider reports if its Ray is not the project's, also if there is nothing to install.
-  if (requirements.every(({ isConstraint }) => isConstraint === true) && wishIn(text)?.ray === undefined)
+  if (requirements.every(({ isConstraint }) => isConstraint === true) && (ray ?? supplied) === undefined)
     return undefined
   await writeFile(file, text, { mode: 0o600 })
   const blob = { sha256: await digestOfFile(file), sizeBytes: Buffer.byteLength(text) }
   const cuda = cudaNeed(requirements, cudaOfIndex(indexes))
-  return { file, blob, indexes, cuda, ray: pinnedRay(requirements) }
+  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), needsBuilds }
 }
 
 /** What is known of a job once its files are packed. */
@@ -111,10 +114,12 @@ export function demandsOf(
   }
   const demands = ({ packed, python }: Wish): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
+    const usual = common(requirements?.sha256 ?? '')
     const gpus = needs.gpus && withCuda(needs.gpus, cuda)
     return {
       needs: {
-        ...common(requirements?.sha256 ?? ''),
+        ...usual,
+        ...(packed?.needsBuilds ? { features: [...(usual.features ?? []), Feature.sourceBuilds] } : {}),
         ...{ ray: needs.ray || ray, gpus, requirements: requirements?.sha256 ?? '', ...indexes },
         ...given({ python, image: packages && packagesNeed(packages) })
       },

@@ -11,6 +11,7 @@ import type { NamedData } from '../../../files/data/library.ts'
 import { Recognizer } from '../../../files/data/recognizer.ts'
 import { ResultPlaces } from '../../../files/data/result-places.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
+import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { withDatasets } from '../../audit/entry.ts'
 import { dataFlows, derivedFrom, downloadsOf } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
@@ -151,12 +152,13 @@ export class Lineage {
 
 /** The origin that its workload has given a job, with what the submission itself shows. */
 export async function originOf(
-  { origin: known = {}, source }: Pick<JobSubmission, 'origin' | 'source'>,
+  { origin: known = {}, source, packages }: Pick<JobSubmission, 'origin' | 'source' | 'packages'>,
   data: NonNullable<Carried['data']>
 ): Promise<JobOrigin> {
   // A link may lead elsewhere by the time that a dataset is named.
   const roots = data.map(({ root }) => root).filter(isPlace)
   const targets = (await Promise.all(roots.map(realPathOf))).filter((path) => !roots.includes(path))
+  targets.push(...takeSendLines(packages?.text).sent.flatMap(({ copyOf }) => copyOf ?? []))
   const origin = targets.length === 0 ? known : { ...known, paths: [...(known.paths ?? []), ...targets] }
   if ('archive' in source) return { ...origin, archive: source.archive }
   return { ...origin, dirs: source.dir === '' ? [] : [source.dir] }

@@ -35,6 +35,7 @@ import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { type Lineage, originOf } from './lineage.ts'
+import { withSentSources } from './sent-sources.ts'
 
 const MIB = 1024 * 1024
 
@@ -90,7 +91,9 @@ async function packAndKeep(
   const into = await mkdtemp(join(blobs.dir, '.packing-'))
   try {
     const data = await ownSets.resolve(submission.data ?? [], submission.command)
-    const { file, blob, count, leftOut } = await packSource(submission, data, into, config.maxArchiveMib * MIB)
+    const maxBytes = config.maxArchiveMib * MIB
+    const source = await packSource(submission, data, into, maxBytes)
+    const { file, blob, count, leftOut } = await withSentSources(source, submission.packages?.text, maxBytes)
     const system = systemOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }

@@ -2,19 +2,22 @@
  * Finds the lock of a requirements file: the exact packages, with their hashes, that it leads to. What a file was
  * resolved to counts for a day, because newer versions come out.
  */
+import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { allowedIndex, type IndexNeeds, indexesOf } from '../../../../protocol/fit/indexes.ts'
 import type { Base } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
+import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import type { KnownLock, LayerIndex } from './layer-index.ts'
 import type { LayersOptions } from './layers.ts'
 import { digestOfText, readPackagesId } from '../layer-names.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { formatLock, type LockEntry, parseRequirements, pinnedLock } from '../packages/requirements.ts'
-import { resolve } from '../packages/resolve.ts'
+import { NO_WHEEL, resolve } from '../packages/resolve.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
+import type { SourceBuilder } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
 import { wishIn } from '../packages/wish-format.ts'
@@ -84,6 +87,62 @@ export class PackageLocks {
       return await this.#options.timer.run('resolve', emit, ended, work)
     }
     return await this.#resolving.join([digest, ...othersOf(architectures)].join('-'), start, signal)
+  }
+
+  /** Like `find`, but turns to source packages where wheels are not enough. */
+  async findOrBuild(
+    file: RequirementsFile,
+    builder: SourceBuilder,
+    emit: EmitStep,
+    signal: AbortSignal
+  ): Promise<{ lock: string; changes: string[] }> {
+    // uv builds for this host alone, so mixed architectures keep to wheels where they can.
+    const isMixed = othersOf(file.architectures ?? []).length > 0
+    const supplied = wishIn(file.text)?.supplied
+    if (supplied === undefined || (isMixed && !supplied.some(({ isNeeded }) => isNeeded))) {
+      try {
+        const found = { lock: await this.find(file, emit, signal), changes: await this.changes(file.digest) }
+        if (isMixed || !found.changes.some((change) => change.endsWith(NO_WHEEL))) return found
+      } catch (error) {
+        if (!(error instanceof LayerError) || error.code !== LayerErrorCode.sourceOnly) throw error
+      }
+    }
+    return await this.findWithBuilds(file, builder, signal)
+  }
+
+  /**
+   * Resolves a file with source packages. The job's code has a say in the result, so it is not remembered.
+   * @returns `lock` as `splitLock` reads it
+   */
+  async findWithBuilds(
+    { digest, text, indexes = {} }: RequirementsFile,
+    builder: SourceBuilder,
+    signal: AbortSignal
+  ): Promise<{ lock: string; changes: string[] }> {
+    const asked = wishIn(text)
+    const { supplied = [], absent = [], uploaded = [] } = asked ?? {}
+    const isOther = (name: string): boolean => !supplied.some((each) => each.name === name)
+    const wish = asked && { ...asked, absent: absent.filter(isOther), uploaded: uploaded.filter(isOther) }
+    const requirements = parseRequirements(text).filter((each) => isOther(each.name) || each.text !== `${each.name}<0`)
+    const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
+    const folder = join(this.#options.index.dir, `.building-${process.pid}-${randomUUID()}`)
+    let changes: string[] = []
+    const run = {
+      ...{ folder, signal, wish, builder, mirrors: this.#mirrors(indexes), onProgress: () => {} },
+      withoutRay: readPackagesId(digest).withoutRay,
+      onChanged: (found: string[]) => void (changes = found)
+    }
+    await builder.supply(asked ?? {})
+    const base = await this.#options.base()
+    const lock = await withFolder(folder, async () => await resolve(host, requirements, base, run)).catch(
+      (cause: unknown) => {
+        if (cause instanceof LayerError)
+          cause.message = [[...builder.changes, cause.message].join('; '), ...builder.failures].join('\n')
+        throw cause
+      }
+    )
+    const further = builder.changes.filter((change) => !changes.includes(`no ${change.split(' ')[0]}`))
+    return { lock: builder.format(lock), changes: [...changes, ...further] }
   }
 
   /** The lock to which this host itself resolved a file in the last day, for members of these architectures. */
@@ -169,7 +228,7 @@ export class PackageLocks {
       onProgress,
       architectures: others,
       wish: wishIn(asked),
-      mirrors: new Map(indexesOf(indexes).map((url) => [url, allowedIndex(this.#options.indexes ?? [], url) ?? url])),
+      mirrors: this.#mirrors(indexes),
       onChanged,
       withoutRay
     }
@@ -187,6 +246,10 @@ export class PackageLocks {
     emit('environment:resolved', { packages: lock.length, lock: digestOfText(text), ms: wallMs() - startedAt })
     if (text === '') onChange()
     return text
+  }
+
+  #mirrors(indexes: IndexNeeds): Map<string, string> {
+    return new Map(indexesOf(indexes).map((url) => [url, allowedIndex(this.#options.indexes ?? [], url) ?? url]))
   }
 
   async #isBuilt(lock: Digest): Promise<boolean> {

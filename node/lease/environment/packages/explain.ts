@@ -58,7 +58,7 @@ function missing(
   if (isSource)
     return new LayerError(
       LayerErrorCode.sourceOnly,
-      `${at}: only a source distribution exists, and installing it would run its code. Swarm installs only wheels: choose a version that has one, or build a wheel and put it into the index`
+      `${at}: only a source distribution exists, and not all providers of this job can build it: choose a version that has a wheel, or providers with a newer Swarm and one CPU architecture`
     )
   const newest = versions.slice(-MAX_VERSIONS).toReversed()
   const reason =

@@ -1,7 +1,7 @@
 /** Says why a line of a requirements file is not accepted, and what to do instead. */
 
 const INDEX = 'it names a package index, and each provider uses its own (pip.conf): delete the line'
-const WHEELS = 'providers install wheels only, and build nothing: delete the line'
+const WHEELS = 'providers prefer wheels, and build other packages with default options: delete the line'
 
 /** Options of pip, by all their names. */
 const OPTIONS: ReadonlyArray<readonly [names: readonly string[], reason: string]> = [

@@ -41,7 +41,7 @@ test('options, addresses and invalid requirements are refused with their line', 
     ['-f ./wheels', /it names a package location/],
     ['-e .', /it installs a local directory: delete the line/],
     ['--editable=git+https://github.com/a/b', /it installs a local directory/],
-    ['--prefer-binary', /install wheels only/],
+    ['--prefer-binary', /prefer wheels/],
     ['--pre', /pin the version you want/],
     ['--use-feature=x', /pip options are not accepted/],
     [

@@ -5,22 +5,24 @@
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Base, constraintsOf, isInBase } from './base.ts'
-import { LayerError, LayerErrorCode } from '../errors.ts'
+import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { explainPip } from './explain.ts'
-import { heldBack } from './held-back.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
 import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
 import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
 import { parseReport } from './pip-report.ts'
-import { parsePylock, preferencesOf, PYLOCK_TO_JSON } from './pylock.ts'
-import { type LockEntry, normalName, placeOf, parseRequirements, type Requirement } from './requirements.ts'
-import { checkReached, reasonOf, UV, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
-import { excluding, type Wish } from './wish-format.ts'
+import { parsePylock } from './pylock.ts'
+import { type LockEntry, normalName, placeOf, parseRequirements, pinnedLock, type Requirement } from './requirements.ts'
+import { checkReached, reasonOf, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
+import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
+import type { SourceBuilder } from './source-builder.ts'
+import { ONLY_WHEELS, REPORT, resolveWheels, UNBUILT } from './uv-resolve.ts'
+import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
-const REPORT = 'report.json'
-const ONLY_WHEELS = '--only-binary=:all:'
+/** Ends a change that building source packages would avoid. */
+export const NO_WHEEL = 'without a wheel'
 const FILES = '/build/requirements.txt -c /build/constraints.txt'
 
 /**
@@ -28,35 +30,6 @@ const FILES = '/build/requirements.txt -c /build/constraints.txt'
  * reported within the time that members have to get ready. The owner's own setting is kept.
  */
 const PIP_RESOLVE = `export PIP_RETRIES="\${PIP_RETRIES:-2}"; exec ${PIP} install --dry-run --report /build/${REPORT} ${ONLY_WHEELS} --progress-bar off -r ${FILES}`
-
-/** uv prefers the versions in an output that exists already, and so those of the base. */
-const PREFER_BASE = 'cp /build/base.toml pylock.toml'
-
-/**
- * uv is asked first for what fits the base as it is, which takes the fewest questions to the index. If there is nothing,
- * it may choose other versions of the base's packages, as far as Ray runs with them. An index that did not answer is not
- * waited for a second time.
- */
-const WITH_RAY = `resolve /build/requirements.txt -c /build/constraints.txt > first.log 2>&1 || {
-  cat first.log
-  if grep -q 'error sending request' first.log; then exit 1; fi
-  ${PREFER_BASE}
-  resolve /build/requirements.txt /build/ray.txt -c /build/own-constraints.txt || exit 1
-}`
-
-/**
- * Nothing binds a job without Ray to the versions of the base. Otherwise a plain `vllm` could lead to a release that is years
- * old, only because the newer ones want another numpy.
- */
-const WITHOUT_RAY = `${PREFER_BASE}
-resolve /build/requirements.txt -c /build/own-constraints.txt || exit 1`
-
-/** @param flags for all runs */
-const uvResolve = (flags: string, withoutRay: boolean): string => `cd "$TMPDIR"
-export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
-resolve() { ${UV} pip compile --quiet --no-header --python "$0" ${ONLY_WHEELS} -o pylock.toml "$@"${flags}; }
-${withoutRay ? WITHOUT_RAY : WITH_RAY}
-exec "$0" -I -c '${PYLOCK_TO_JSON}' > /build/${REPORT}`
 
 type Run = Pick<PipRun, 'folder' | 'signal'> & {
   onProgress: (line: string) => void
@@ -70,6 +43,8 @@ type Run = Pick<PipRun, 'folder' | 'signal'> & {
   withoutRay?: boolean
   /** Told how the packages differ from those that were asked for. */
   onChanged?: (changes: string[]) => void
+  /** Resolves in the job's sandbox, with source packages. Default: only wheels count. */
+  builder?: SourceBuilder
 }
 
 /**
@@ -89,6 +64,8 @@ class Resolver {
   readonly #host: PipHost
   readonly #base: Base
   readonly #run: Run
+  /** The newest release of each package that uv passed over for lack of a wheel. */
+  readonly #unbuilt = new Map<string, string>()
 
   constructor(host: PipHost, base: Base, run: Run) {
     this.#host = host
@@ -97,41 +74,41 @@ class Resolver {
   }
 
   async lock(given: readonly Requirement[]): Promise<LockEntry[]> {
+    return await this.#lock(given).catch((cause: unknown) => {
+      if (this.#unbuilt.size === 0 || !(cause instanceof LayerError) || !PACKAGE_PROBLEMS.includes(cause.code))
+        throw cause
+      throw new LayerError(LayerErrorCode.sourceOnly, cause.message, { cause, isFinal: cause.isFinal })
+    })
+  }
+
+  async #lock(given: readonly Requirement[]): Promise<LockEntry[]> {
     const wish = await this.#findWish(given)
     const requirements = wish?.requirements ?? given
-    if (requirements.every(({ isConstraint }) => isConstraint === true)) return []
-    const askUv = async (flags: string): Promise<UvEnd<LockEntry[]>> => await this.#askUv(requirements, flags)
-    const own =
-      wish?.lock ??
-      (await withUv(this.#host, this.#run.onProgress, askUv, async () => await this.#askPip(requirements)))
+    const own = wish?.lock ?? (await this.#findFirm(requirements))
     const problem = hashProblem(requirements, own)
     if (problem !== undefined) throw problem
-    await this.#reportHeldBack(requirements, own, wish?.changes ?? [])
+    const unbuilt = [...this.#unbuilt].map(
+      ([name, version]) => `${name} ${version} is not used, as a release ${NO_WHEEL}`
+    )
+    this.#run.onChanged?.([...(wish?.changes ?? []), ...unbuilt])
+    if (requirements.every(({ isConstraint }) => isConstraint === true)) return own
     const all = this.#run.architectures?.length ? await this.#forAll(requirements, own) : own
     return all.map((entry) => withListedFiles(entry, requirements))
   }
 
-  /** @param changes what has been reported already */
-  async #reportHeldBack(
-    requirements: readonly Requirement[],
-    lock: readonly LockEntry[],
-    changes: readonly string[]
-  ): Promise<void> {
-    const { onChanged } = this.#run
-    if (onChanged === undefined || whyNoUv(this.#host.environment) !== undefined) return
-    const common = uvFlags((await this.#host.settings()).env)
-    const unreported = lock.filter(({ name }) => !changes.some((each) => each.startsWith(`${name} `)))
-    const older = await heldBack(
-      async (lines, flags, pins) => await this.#compile(lines, `${common}${flags}`, pins),
-      requirements,
-      unreported
-    )
-    onChanged([...changes, ...older])
+  async #findFirm(requirements: readonly Requirement[]): Promise<LockEntry[]> {
+    if (requirements.every(({ isConstraint }) => isConstraint === true)) return []
+    const askUv = async (flags: string): Promise<UvEnd<LockEntry[]>> => await this.#askUv(requirements, flags)
+    if (this.#run.builder === undefined)
+      return await withUv(this.#host, this.#run.onProgress, askUv, async () => await this.#askPip(requirements))
+    const end = await askUv('')
+    if ('output' in end) throw new LayerError(LayerErrorCode.clash, `requirements: ${reasonOf(end.output)}`)
+    return end.result
   }
 
   /** Undefined for firm requirements, and for hosts without uv, where pip takes or refuses them all. */
   async #findWish(requirements: readonly Requirement[]): Promise<FoundWish | undefined> {
-    const { wish, mirrors, onChanged } = this.#run
+    const { wish, mirrors, builder } = this.#run
     if (wish === undefined || whyNoUv(this.#host.environment) !== undefined) return undefined
     const { env } = await this.#host.settings()
     const ask = async (some: readonly PinnedRequirement[]): Promise<UvEnd<LockEntry[]>> => {
@@ -140,9 +117,8 @@ class Resolver {
       if ('output' in end) checkReached(end.output)
       return end
     }
-    const host = { ask, findSource: sourceFinder(env, mirrors), installed: this.#base }
+    const host = { ask, findSource: sourceFinder(env, mirrors), installed: this.#base, builds: builder !== undefined }
     const found = await resolveWish(host, requirements, wish)
-    onChanged?.(found.changes)
     return { ...found, lock: this.#beyondBase(found.lock, found.requirements) }
   }
 
@@ -165,44 +141,52 @@ class Resolver {
   }
 
   async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
+    const { builder, withoutRay = false, wish } = this.#run
+    if (builder === undefined) return await this.#compileWheels(requirements, flags, pins)
+    // The sandbox sees all indexes as one, so packages that are pinned to one of them are chosen here.
+    const pinned = requirements.filter(({ index }) => index !== undefined)
+    const chosen = pinned.length === 0 ? { result: [] } : await this.#compileWheels(pinned, `${flags} --no-deps`, '')
+    if ('output' in chosen) return chosen
+    const { constraints = [] } = await this.#host.settings()
+    const limits = await Promise.all(constraints.map(async (file) => constraintsIn(await readFile(file, 'utf8'))))
+    const files = uvFiles(requirements, this.#base, wish, `${limits.join('')}${pinsOf(chosen.result)}`)
+    const isOwnLock = wish === undefined && pinnedLock(requirements) !== undefined
+    const end = await builder.compile(files, withoutRay, isOwnLock ? ' --no-deps' : '')
+    if ('output' in end) return end
+    return { result: end.result.map((entry) => chosen.result.find(({ name }) => name === entry.name) ?? entry) }
+  }
+
+  async #compileWheels(
+    requirements: readonly PinnedRequirement[],
+    flags: string,
+    pins: string
+  ): Promise<UvEnd<LockEntry[]>> {
     const { folder: parent, signal, wish, mirrors, withoutRay = false } = this.#run
     const { env, ...settings } = await this.#host.settings()
     const { constraints = [] } = settings
     const own = { ...settings, env: withoutExplicit(env, wish?.explicit, mirrors) }
-    const base = this.#base
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))
     const pinning = pinningProject(requirements)
-    // An override also replaces the index of a line, and then only its hashes hold it to its source.
-    const unproved = requirements.flatMap(({ name, index, hashes }) =>
-      index !== undefined && hashes.length === 0 ? name : []
-    )
-    const overrides = [
-      ...(wish?.uploaded ?? []).map(excluding),
-      ...(wish?.overrides ?? [])
-        .flatMap((line) => parseRequirements(line))
-        .flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
-    ]
     const files = {
-      ...filesFor(requirements, `${constraintsOf(base)}${pins}`),
-      'own-constraints.txt': filesFor(requirements, pins)['constraints.txt'],
-      'ray.txt': `ray[default]==${base.get('ray')}\n`,
-      'base.toml': preferencesOf(base),
-      ...(pinning === undefined ? {} : { 'pyproject.toml': pinning }),
-      'overrides.txt': overrides.map((line) => `${line}\n`).join('')
+      ...uvFiles(requirements, this.#base, wish, pins),
+      ...(pinning === undefined ? {} : { 'pyproject.toml': pinning })
     }
     const inputs = [
       pinning === undefined ? '' : ' /build/pyproject.toml',
-      overrides.length === 0 ? '' : ' --overrides /build/overrides.txt'
+      files['overrides.txt'] === '' ? '' : ' --overrides /build/overrides.txt'
     ]
-    const script = uvResolve(
+    const script = resolveWheels(
       [...inputs, flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''),
+      uvFlags(env),
       withoutRay
     )
     const { code, output } = await runPip(
       { ...this.#host, settings: async () => own },
       { folder, signal, files, script }
     )
+    const unbuilt = await readFile(join(folder, UNBUILT), 'utf8').catch(() => '')
+    for (const { name, version } of parseRequirements(unbuilt).toReversed()) this.#unbuilt.set(name, version)
     if (code !== 0) return { output }
     return { result: parsePylock(await readFile(join(folder, REPORT), 'utf8')) }
   }
@@ -287,27 +271,4 @@ function hashProblem(requirements: readonly Requirement[], lock: readonly LockEn
 function withListedFiles(entry: LockEntry, requirements: readonly Requirement[]): LockEntry {
   const listed = requirements.flatMap(({ name, hashes }) => (name === entry.name ? hashes : []))
   return listed.length === 0 ? entry : { ...entry, hashes: entry.hashes.filter((hash) => listed.includes(hash)) }
-}
-
-function pinsOf(lock: readonly LockEntry[]): string {
-  return lock.map(({ name, version }) => `${name}==${version}\n`).join('')
-}
-
-/**
- * The files for pip and uv. If one requirement has a hash, they want hashes for all. So they get none, and the result is
- * checked against them.
- */
-function filesFor(
-  requirements: readonly Requirement[],
-  constraints: string
-): Record<'requirements.txt' | 'constraints.txt', string> {
-  const isConstraint = (requirement: Requirement): boolean => requirement.isConstraint === true
-  return {
-    'requirements.txt': linesOf(requirements.filter((each) => !isConstraint(each))),
-    'constraints.txt': `${constraints}${linesOf(requirements.filter(isConstraint))}`
-  }
-}
-
-function linesOf(requirements: readonly Requirement[]): string {
-  return requirements.map(({ text }) => `${text}\n`).join('')
 }

@@ -8,6 +8,7 @@ import * as z from 'zod'
 import { valueIn } from '../../../core/text/json.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { digestOfText } from '../layer-names.ts'
+import { Supplied } from './supplied.ts'
 
 const MARK = /^# swarm: from line (\d+) on, what cannot be had may be missing$/m
 const TERMS = '# swarm: project '
@@ -26,7 +27,9 @@ const Source = z.object({
   /** Indexes that come before all others, also for dependencies. */
   main: z.array(z.string()).optional(),
   /** Indexes and `--find-links` that are searched beside the default index. */
-  extra: z.array(z.string()).optional()
+  extra: z.array(z.string()).optional(),
+  /** The requester has searched these indexes, and what she found there is among the supplied packages. */
+  isFetched: z.boolean().optional()
 })
 /** Where lines come from. One that names no index accepts only the file or build that its line names. */
 export type Source = z.infer<typeof Source>
@@ -44,6 +47,14 @@ const Terms = z.object({
   ray: z.string().max(100).optional(),
   /** Indexes that the job adds only for the packages that are pinned to them. */
   explicit: z.array(z.string()).optional(),
+  /** The versions are those of a lock, and are never replaced. */
+  isLocked: z.boolean().optional(),
+  /** Providers that build source packages install these. For others they are `absent`, `uploaded` or bound to a source. */
+  supplied: z.array(Supplied).max(500).optional(),
+  /** Only providers that build source packages can run the job. */
+  needsBuilds: z.boolean().optional(),
+  /** The locked source distributions of packages whose lines have no hash. */
+  sdists: z.array(z.object({ name: z.string(), sha256: z.string().regex(/^[0-9a-f]{64}$/) })).optional(),
   sources: z.array(Source).optional()
 })
 export type Terms = z.infer<typeof Terms>

@@ -48,6 +48,15 @@ test('a line that was loosened and keeps its version is no change', async (t) =>
   t.deepEqual((await resolve(project({}, 'app==9.0'), problems)).changes, [])
 })
 
+test('a locked version is never replaced, not even as a dependency', async (t) => {
+  const gone = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
+  await t.throwsAsync(resolve(project({ isLocked: true, needed: ['lab'] }, 'lab==1'), gone), { message: /needs lab/ })
+  t.like(await resolve(project({ isLocked: true }, 'lab==1'), gone), {
+    changes: ['no lab'],
+    requirements: [{ text: 'lab==1', isConstraint: true }]
+  })
+})
+
 test('lines that the user has named stay as they are', async (t) => {
   const text = withWish('jupyterlab==99', 'tqdm\n')
   t.is(wishIn(text)?.start, 3)

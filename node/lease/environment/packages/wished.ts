@@ -38,6 +38,8 @@ export interface WishHost {
   findSource: FindSource
   /** The versions of the managed environment. */
   installed: ReadonlyMap<string, string>
+  /** Whether `ask` adds the supplied packages. */
+  builds?: boolean
 }
 
 /**
@@ -45,11 +47,12 @@ export interface WishHost {
  * @throws LayerError that names the package, if the program needs one that cannot be had
  */
 export async function resolveWish(host: WishHost, all: readonly Requirement[], wish: Wish): Promise<FoundWish> {
-  const search = new WishSearch(linesOf(all, wish, host.findSource), wish, host.installed)
+  const findSource: FindSource = (source) => (host.builds && source.isFetched ? {} : host.findSource(source))
+  const search = new WishSearch(linesOf(all, wish, findSource), wish, host.installed)
   for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.giveUp(line, NO_SOURCE)
   for (let round = 0; ; round++) {
     const { lines } = search
-    const end = lines.every(({ isConstraint }) => isConstraint) ? { result: [] } : await host.ask(lines)
+    const end = !host.builds && lines.every(({ isConstraint }) => isConstraint) ? { result: [] } : await host.ask(lines)
     if ('output' in end) {
       if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
         throw new LayerError(LayerErrorCode.clash, reasonOf(end.output))
@@ -89,7 +92,7 @@ class WishSearch {
   }
 
   /** Leaves a package out. @throws LayerError if the program needs it */
-  giveUp({ name, text, isBound }: Line, why: string): void {
+  giveUp({ name, text, isBound, isConstraint }: Line, why: string): void {
     if (this.#isNeeded(name))
       throw new LayerError(
         LayerErrorCode.missing,
@@ -97,6 +100,11 @@ class WishSearch {
       )
     if (!this.#changed.has(name)) this.#changed.set(name, text)
     this.lines = this.lines.filter((each) => each.name !== name || each.kind === 'named')
+    // Another package must not bring it back in a version that is not the locked one.
+    if (this.#wish.isLocked && !isConstraint && !this.#installed.has(name))
+      this.lines.push(
+        ...parseRequirements(`-c ${text.replace(/\[.*?\]/, '')}`).map((each) => ({ ...each, kind: 'named' as const }))
+      )
     if (isBound !== true) return
     this.#barred.add(name)
     this.lines.push(...parseRequirements(`-c ${name}<0`).map((each) => ({ ...each, kind: 'named' as const })))
@@ -108,7 +116,11 @@ class WishSearch {
     const dependencies = [...reasons.matchAll(/(?:depends? on|and) ([\w.-]+)/g)].map(([, name = '']) => name)
     const barred = dependencies.find((name) => this.#barred.has(name))
     const mayLoosen = ({ kind, name, text }: Line): boolean =>
-      kind === 'open' && barred === undefined && text !== loose(text) && !isUnknown(reasons, name)
+      kind === 'open' &&
+      !this.#wish.isLocked &&
+      barred === undefined &&
+      text !== loose(text) &&
+      !isUnknown(reasons, name)
     const blamed = blame(reasons, this.lines)
     const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
     if (line === undefined) return false

@@ -1,5 +1,6 @@
 /** The packages that a project's files declare, each with its source. All readers of such files return this form. */
 import { allowedIndex, PYTORCH } from '../../../../protocol/fit/indexes.ts'
+import type { Supplied } from '../packages/supplied.ts'
 import type { Wanted } from './extras.ts'
 
 /** The indexes from which a package may come. See `Source` for their meaning. */
@@ -7,6 +8,29 @@ export interface Indexes {
   pinned?: string
   main?: string[]
   extra?: string[]
+  isFetched?: boolean
+}
+
+/** How a project uses an index: before PyPI, in its place, for pinned packages alone, or as `--find-links`. */
+export interface IndexUse {
+  url: string
+  name?: string
+  role: 'first' | 'default' | 'explicit' | 'links'
+}
+
+/** Where the requester gets a package that is in no index. Addresses can hold credentials. */
+export interface Origin {
+  git?: string | undefined
+  ref?: string | undefined
+  url?: string | undefined
+  path?: string | undefined
+  subdirectory?: string | undefined
+  /** Such as `sha256:…`. */
+  hashes?: string[] | undefined
+  extras?: string[] | undefined
+  marker?: string | undefined
+  /** The file is one of several in a directory of `--find-links`. */
+  isLink?: true
 }
 
 /** One package. A lock can have several of a name, for different machines. */
@@ -19,6 +43,15 @@ export interface Declared {
   indexes?: Indexes | undefined
   /** Why providers cannot install it, such as `it comes from a git repository`. */
   problem?: string
+  /** The locked SHA-256 of a package that has no wheel. */
+  sdistHash?: string | undefined
+  origin?: Origin | undefined
+  /** Set once it comes with the job. Its `problem` then holds only for providers that cannot build. */
+  supplied?: Supplied | undefined
+  /** The folder of this machine that is added to the job's archive for it. */
+  sentFrom?: string | undefined
+  /** The user's own file or directory that is in `sentFrom`. */
+  copyOf?: string
   /** Its folder as the project's file names it, if it has one. */
   folder?: string
   /** Set if the project names its source, but does not depend on it. */
@@ -34,6 +67,13 @@ export interface Declared {
 /** What a reader of one kind of file returns. */
 export interface ProjectFile {
   packages: Declared[]
+  /** No version may be replaced. */
+  isLocked?: boolean
+  /** All dependencies of the packages are among them. */
+  isComplete?: boolean
+  indexUses?: IndexUse[]
+  /** What could not be fetched. */
+  notes?: string[]
   /** Lines that are no packages: constraints, and PyTorch's indexes. */
   options: string[]
   /** Lines that replace what packages ask of their dependencies, as `override-dependencies` of uv. */
@@ -56,12 +96,12 @@ export const FROM_URL = 'it comes from a URL'
 
 /** A package in a folder or file of this machine. */
 export function local(name: string, path: string): Declared {
-  return { name, line: '', problem: `it comes from ${path}`, folder: path }
+  return { name, line: '', problem: `it comes from ${path}`, folder: path, origin: { path } }
 }
 
 /** The project itself, which is uploaded. */
 export function itself(name: string): Declared {
-  return local(name, '.')
+  return { ...local(name, '.'), origin: undefined }
 }
 
 /** PyPI and its public mirrors. */
@@ -86,8 +126,22 @@ const VENDORS: ReadonlyArray<readonly [url: RegExp, packages: RegExp]> = [
   [/^https:\/\/(data\.pyg\.org|pytorch-geometric\.com)\//, /^(torch-(scatter|sparse|cluster|spline-conv)|pyg-lib)$/]
 ]
 
+export function isVendor(url: string): boolean {
+  return VENDORS.some(([vendor]) => vendor.test(url))
+}
+
+/** Gives a package with an origin the extras and the marker of its requirement line. */
+export function askedAs(declared: Declared, line: string): Declared {
+  const [bare = '', marker] = line.replace(/\s+--hash.*/, '').split(line.includes('://') ? /\s;|;\s/ : ';')
+  const extras = /\[([\w\s,.-]+)\]/
+    .exec(bare)?.[1]
+    ?.split(',')
+    .map((each) => each.trim())
+  return { ...declared, origin: declared.origin && { ...declared.origin, extras, marker: marker?.trim() } }
+}
+
 /** The indexes that count for a package. Undefined if it comes from the provider's index. */
-export function indexesFor(name: string, all: Required<Omit<Indexes, 'pinned'>>): Indexes | undefined {
+export function indexesFor(name: string, all: Required<Pick<Indexes, 'main' | 'extra'>>): Indexes | undefined {
   const serves = (url: string): boolean => VENDORS.find(([vendor]) => vendor.test(url))?.[1].test(name) ?? true
   const [main, extra] = [all.main.filter(serves), all.extra.filter(serves)]
   return main.length + extra.length > 0 ? { main, extra } : undefined
@@ -96,4 +150,11 @@ export function indexesFor(name: string, all: Required<Omit<Indexes, 'pinned'>>)
 /** The line that makes providers add an index, if it is one of PyTorch's. Owners allow those by default. */
 export function pytorchOptions(url: string | undefined): string[] {
   return url !== undefined && allowedIndex([PYTORCH], url) ? [`--extra-index-url ${url.replace(/\/$/, '')}`] : []
+}
+
+/** The hashes of a requirement line or URL, such as `sha256:…`. */
+export function hashesIn(line: string): string[] {
+  return [...line.matchAll(/(?:--hash[= ]|[#&])(md5|sha\d+)[:=]([0-9a-f]+)/gi)].map(([, kind, hex]) =>
+    `${kind}:${hex}`.toLowerCase()
+  )
 }

@@ -3,12 +3,13 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
+import { sendLine } from '../packages/supplied.ts'
 import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../packages/wish-format.ts'
 import { lockedPackage } from '../packages/locked.ts'
 import { type Declared, type Indexes, type ProjectFile, pytorchOptions } from './declared.ts'
 import type { ProgramNeeds } from './imports.ts'
-import { BASE_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, provides, REMOVED_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
 
 /** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
 const OWN_PACKAGE = 'swarm-client'
@@ -22,6 +23,8 @@ export interface JobPackages {
   count: number
   /** What providers cannot install, and the program does not import. */
   leftOut: string[]
+  /** What is sent beside the working directory. */
+  sent: string[]
 }
 
 /**
@@ -40,8 +43,11 @@ export function jobPackages(
   const declared = [...file.packages, ...unlisted.map((name): Declared => ({ name, line: name }))].flatMap((each) =>
     each.name === OWN_PACKAGE ? [] : isOwnRay(each, file.packages) ? { ...each, problem: OWN_RAY } : each
   )
-  const uploaded = namesOf(declared.filter((each) => isUploaded(each, dir, needs)))
-  const foreign = declared.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
+  const supplied = namesOf(declared.filter((each) => each.supplied !== undefined))
+  // A guessed name may be that of another package.
+  const named = declared.filter((each) => each.supplied === undefined || each.isGuess !== true)
+  const uploaded = namesOf(named.filter((each) => isUploaded(each, dir, needs)))
+  const foreign = named.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
   const barred = new Set([...namesOf(foreign), ...uploaded])
   const uses = [...needs.imports, ...needs.commands]
   const isUsed = (each: Declared, among = uses): boolean =>
@@ -52,16 +58,24 @@ export function jobPackages(
     (each) => each.isRequested === true || (needs.importsByName && each.isMention !== true) || isUsed(each, firmUses)
   )
   const needed = withDependencies(namesOf(used), declared)
-  refuse(foreign.filter(({ name }) => needed.has(name)))
+  const isLacking = (each: Declared): boolean =>
+    each.supplied === undefined && (!each.isMention || !supplied.has(each.name))
+  refuse(foreign.filter((each) => needed.has(each.name) && isLacking(each)))
+  // Beside other lines, the project's own dependencies are best effort.
+  const importsMore =
+    declared.every(({ line }) => line === '') && [...needs.firmImports].some((module) => !KNOWN_MODULES.has(module))
+  const isNeeded = ({ name, isRequested, isGuess, supplied: own }: Declared): boolean =>
+    isRequested === true ||
+    (own?.kind === 'project' ? importsMore : isGuess === true || (needed.has(name) && !uploaded.has(name)))
   // Every provider has one version of Ray, and the program runs with that. Other lines of a lock bring what it needs.
   const installable = declared.flatMap((each) => {
-    if (barred.has(each.name)) return []
+    if (each.line === '' || each.problem !== undefined || (barred.has(each.name) && !supplied.has(each.name))) return []
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
     return each.line.includes('--hash') ? [] : { ...each, line, indexes: needed.has('ray') ? each.indexes : undefined }
   })
   const isCommand = ({ name }: Declared): boolean => [...needs.commands].some((use) => provides(name, use))
-  const isAll = wantsAll || declared.some(isCommand)
+  const isAll = wantsAll || declared.some(isCommand) || supplied.size > 0
   // Otherwise the program imports only packages that providers have, perhaps in another version.
   const ofBase = [...needs.imports].filter((module) => module !== 'swarm' && BASE_MODULES.has(module))
   // Without a lock, only a provider can tell whether these depend on a package of which the project has a fork.
@@ -85,6 +99,7 @@ export function jobPackages(
   const pinned = new Set(taken.flatMap(({ indexes }) => indexes?.pinned ?? []))
   const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
   const { overrides = [] } = file
+  const sdists = taken.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
   const terms: Terms = {
     needed: [...namesOf(taken)].filter((name) => needed.has(name)),
     ...(absent.length === 0 ? {} : { absent }),
@@ -92,6 +107,9 @@ export function jobPackages(
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
+    ...(file.isLocked === true ? { isLocked: true } : {}),
+    ...(supplied.size > 0 || taken.some(({ indexes }) => indexes?.isFetched) ? suppliedTerms(declared, isNeeded) : {}),
+    ...(sdists.length === 0 ? {} : { sdists }),
     sources: bound.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
   }
   const lines = [
@@ -101,11 +119,26 @@ export function jobPackages(
       ...file.options.filter((line) => !/^-c ray(?![\w.-])/i.test(line)),
       ...taken.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
       // No version is below 0, so no other package can bring these in from an index.
-      ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : []))
+      ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : [])),
+      ...declared.flatMap(({ sentFrom, copyOf }) =>
+        sentFrom === undefined ? [] : sendLine({ folder: sentFrom, copyOf })
+      )
     ])
   ]
-  const count = namesOf(hasOtherRay ? [...taken, ray] : taken).size
-  return { text: `${lines.join('\n')}\n`, count, leftOut: [...(file.programs ?? []), ...missing] }
+  const count = new Set([...namesOf(hasOtherRay ? [...taken, ray] : taken), ...supplied]).size
+  const sent = [...namesOf(declared.filter(({ sentFrom }) => sentFrom !== undefined))]
+  return {
+    text: `${lines.join('\n')}\n`,
+    count,
+    leftOut: [...(file.programs ?? []), ...missing.filter((name) => !supplied.has(name))],
+    sent
+  }
+}
+
+function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => boolean): Terms {
+  const supplied = all.flatMap((each) => (each.supplied ? { ...each.supplied, isNeeded: isNeeded(each) } : []))
+  // An older provider can still install from a private index that it uses itself.
+  return { supplied, needsBuilds: all.some((each) => each.supplied && each.problem !== undefined && isNeeded(each)) }
 }
 
 /** The imported packages that providers have in a version which a constraint or an override excludes. */
@@ -121,7 +154,7 @@ function refuse(packages: readonly Declared[]): void {
   const reasons = new Set(packages.map(({ name, problem }) => `${name} (${problem})`))
   throw new LayerError(
     LayerErrorCode.requirements,
-    `the program needs ${[...reasons].join(', ')}. Providers install only wheels from a package index, and a package of the same name from there is not a substitute`
+    `the program needs ${[...reasons].join(', ')}. A package of the same name from a provider's index is not a substitute`
   )
 }
 
@@ -200,9 +233,12 @@ function isOwnRay(ray: Declared, all: readonly Declared[]): boolean {
   return indexes.pinned !== undefined && !isMirror
 }
 
-function sourceOf({ pinned, main = [], extra = [] }: Indexes, lines: number): Source {
-  if (pinned !== undefined) return { lines, pinned: indexId(pinned) }
-  return main.length + extra.length === 0 ? { lines } : { lines, main: main.map(indexId), extra: extra.map(indexId) }
+function sourceOf({ pinned, main = [], extra = [], isFetched }: Indexes, lines: number): Source {
+  const fetched = isFetched === true ? { isFetched } : {}
+  if (pinned !== undefined) return { lines, pinned: indexId(pinned), ...fetched }
+  return main.length + extra.length === 0
+    ? { lines }
+    : { lines, main: main.map(indexId), extra: extra.map(indexId), ...fetched }
 }
 
 /** Without a hash, nothing proves that a file is from the line's index. PyTorch's index goes with the job. */

@@ -30,7 +30,7 @@ export interface LockedPackage {
   /** Names of its files, with their SHA-256 as hex where it is known. */
   files: ReadonlyArray<{ name: string; sha256: string }>
   /** Set if it comes from no index. */
-  from?: Pick<Declared, 'problem' | 'folder'> | undefined
+  from?: Pick<Declared, 'problem' | 'folder' | 'origin'> | undefined
   /** Tells it from others of its name and version. */
   source?: string
   /** The address of its index. */
@@ -88,6 +88,8 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
   return {
     packages: isLarge ? declare(false) : packages,
     options: rows.flatMap(([{ index }]) => pytorchOptions(index)),
+    isLocked: true,
+    isComplete: true,
     chosen: chosen.map(setLabel),
     python: pythonWithin(lock.python)
   }
@@ -165,10 +167,17 @@ function isForLinux({ name }: { name: string }): boolean {
 function declared(locked: LockedPackage, marker: string, hashesAll: boolean): Declared {
   const { version, files, from, index } = locked
   const name = normalName(locked.name)
-  if (from !== undefined) return { name, line: '', ...from }
+  if (from !== undefined) {
+    const hashes = files.flatMap(({ sha256 }) => (sha256 === '' ? [] : `sha256:${sha256}`))
+    return { name, line: '', ...from, origin: from.origin && { ...from.origin, hashes, marker } }
+  }
+  const mayBeBuilt = !files.some((file) => file.name.endsWith('py3-none-any.whl'))
+  const isUsable = (file: { name: string }): boolean => isForLinux(file) || (mayBeBuilt && !file.name.endsWith('.whl'))
   const indexes = index === undefined || isPypi(index) ? undefined : { pinned: index }
-  const hashes =
-    hashesAll || indexes !== undefined ? files.filter((file) => isForLinux(file) && file.sha256 !== '') : []
   const requirement = `${name}==${version}${marker === '' ? '' : ` ; ${marker}`}`
+  // A provider's index can have a wheel that its owner has built, so this hash is not in the line.
+  if (indexes === undefined && !files.some(isForLinux))
+    return { name, line: requirement, sdistHash: files.find(isUsable)?.sha256 }
+  const hashes = hashesAll || indexes !== undefined ? files.filter((file) => isUsable(file) && file.sha256 !== '') : []
   return { name, line: [requirement, ...hashes.map(({ sha256 }) => `--hash=sha256:${sha256}`)].join(' '), indexes }
 }

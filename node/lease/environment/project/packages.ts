@@ -5,10 +5,11 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
+import { given } from '../../../core/given.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
-import type { Reader } from './declared.ts'
+import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
 import { BASE_MODULES, KNOWN_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
@@ -25,6 +26,10 @@ export interface ProjectPackages {
   /** The extras and groups that are among them, like `extra plots`. */
   chosen?: string[]
   downloadBytes?: number
+  /** Those that are sent beside the working directory. */
+  sent?: string[]
+  /** Set if the project's build tells its dependencies. */
+  isDynamic?: true
   /** The minor version of Python that the project asks for, unless any will do. */
   python?: string
 }
@@ -35,6 +40,8 @@ export interface FoundProject {
   packages?: ProjectPackages
   /** What of the file providers cannot install, and the program does not import. */
   leftOut: string[]
+  /** What could not be fetched. */
+  unfetched?: string[]
   /** The program imports modules below `src`. */
   usesSrc?: true
   /** What is to be run, if the command is a script of the project and so no file. */
@@ -56,7 +63,8 @@ const READERS: ReadonlyArray<readonly [name: string, load: () => Promise<Reader>
   ['requirements.txt', async () => (await import('./pip-lines.ts')).readRequirementsTxt],
   ['environment.yml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
-  ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject]
+  ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject],
+  ['setup.py', async () => (await import('./pip-lines.ts')).readSetupPy]
 ]
 
 /** Takes the place of a project's file if only added packages are installed. */
@@ -76,7 +84,7 @@ const UNREAD_WHY = 'Swarm does not read its dependencies; requirements.txt must 
 const IGNORED_WHY = 'the job can get newer versions; run uv lock to keep yours'
 
 /** The files that have extras and groups. */
-const HAS_SETS = /\.(lock|toml)$/
+const HAS_SETS = /\.(lock|toml|py)$/
 
 /** How `findProject` looks. */
 export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups'>> {
@@ -90,6 +98,10 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
   pythonPath?: string | undefined
   /** Absolute paths that are not uploaded with the folder, such as datasets. */
   without?: readonly string[]
+  /** The user's variables. With them, packages from paths, git, URLs and private indexes come with the job. */
+  env?: NodeJS.ProcessEnv
+  /** Takes the place of the project's files. */
+  named?: { from: string; file: ProjectFile } | undefined
 }
 
 /** What a program needs of which nobody knows what it will import. */
@@ -136,6 +148,8 @@ export async function findProject(
   const names = new Set(await readdir(dir).catch(() => []))
   const asksSets = extras.length + groups.length > 0
   const there = READERS.filter(([name]) => wantsPackages && names.has(name) && (!asksSets || HAS_SETS.test(name)))
+  const { named } = options
+  if (named !== undefined) there.unshift([named.from, async () => async () => named.file])
   if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
   const unread = wantsPackages ? await unreadFile(dir, names) : undefined
   if (
@@ -157,10 +171,18 @@ export async function findProject(
   const mayUseSrc = (needs.startsUnseen || needs.imports.has('pytest')) && !needs.installs && !isInImage
   const hasSrc = statSync(join(dir, 'src'), { throwIfNoEntry: false })?.isDirectory() === true
   const usesSrc = hasSrc && (needs.usesSrc || (mayUseSrc && (await hasSrcLayout(dir, names))))
-  const isLocked = found.packages?.from.endsWith('.lock') === true
+  const isLocked =
+    found.packages?.from.endsWith('.lock') === true || (found.packages?.isDynamic && unread?.startsWith('setup.'))
   return {
     ...found,
-    ...(unread !== undefined && mayDiffer && !isLocked ? { unused: { from: unread, why: UNREAD_WHY } } : {}),
+    ...(unread !== undefined && mayDiffer && !isLocked
+      ? {
+          unused: {
+            from: unread,
+            why: unread.startsWith('setup.') ? 'add --with . to install its dependencies' : UNREAD_WHY
+          }
+        }
+      : {}),
     ...(usesSrc && !hidesModules(join(dir, 'src')) ? { usesSrc: true } : {}),
     ...(script === undefined ? {} : { command: script })
   }
@@ -182,12 +204,15 @@ async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<stri
 
 /** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
 async function withWorkspaceLock(dir: string, there: typeof READERS): Promise<typeof READERS> {
-  if (there.at(-1)?.[0] !== 'pyproject.toml' || there[0]?.[0] === 'uv.lock') return there
+  if (!there.some(([name]) => name === 'pyproject.toml') || there[0]?.[0] === 'uv.lock') return there
   // The reader of `pyproject.toml` reports a file above it that cannot be read.
   const [root] = await import('./sources.ts').then(({ workspaceAbove }) => workspaceAbove(dir)).catch(() => [])
   if (root === undefined || !existsSync(join(root, 'uv.lock'))) return there
   const read: Reader = async (path, wanted) => await (await import('./uv-lock.ts')).readUvLock(path, wanted, dir)
-  return [...there.slice(0, -1), [join(relative(dir, root), 'uv.lock'), async () => read]]
+  return [
+    ...there.filter(([name]) => !/\.(toml|py)$/.test(name)),
+    [join(relative(dir, root), 'uv.lock'), async () => read]
+  ]
 }
 
 async function findPackages(
@@ -195,19 +220,19 @@ async function findPackages(
   there: typeof READERS,
   needs: ProgramNeeds,
   asked: Pick<Wanted, 'extras' | 'groups'>,
-  additions: Additions
+  additions: ProjectOptions
 ): Promise<FoundProject> {
   const origins = originsOf(additions)
   const readers = origins.length === 0 ? there : [...there, NO_FILE]
   const [first] = readers
   if (first === undefined) return { leftOut: [] }
-  const asksSets = asked.extras.length + asked.groups.length + origins.length > 0
+  const asksSets = asked.extras.length + asked.groups.length + origins.length > 0 || additions.named !== undefined
   if (needs.installs && !asksSets)
     return { leftOut: [], unused: { from: first[0], why: 'the program installs its own packages' } }
   const wantsAll = asksSets || needs.modules.size > 0 || needs.importsByName || needs.startsUnseen
   const commands = [...needs.commands].filter((command) => !INTERPRETERS.test(command))
   if (!wantsAll && commands.length + needs.imports.size === 0) return notNeeded(first[0])
-  const { jobPackages } = await import('./job-packages.ts')
+  const { suppliedPackages } = await import('./supplied-packages.ts')
   for (const [from, load] of readers) {
     const read = await load()
     // Only a lock tells whether the main dependencies bring a package such as NumPy along.
@@ -221,15 +246,15 @@ async function findPackages(
       if (wantsAll || needs.imports.size > 0) throw refusal(`${from} cannot be used: ${file}`)
       return { leftOut: [], unused: { from, why: file } }
     }
-    if (from !== '' && file.packages.every(({ folder }) => folder === '.')) continue
+    if (from !== '' && file.packages.every(({ folder, origin }) => folder === '.' && origin === undefined)) continue
     const all =
       origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, additions)
-    const found = jobPackages(all, dir, needs, wantsAll)
+    const found = await suppliedPackages(all, dir, needs, wantsAll, additions)
     const [setting] = file.ignored ?? []
     const ignored = setting === undefined ? {} : { unused: { from: `uv's ${setting}`, why: IGNORED_WHY } }
     if (found === undefined) return { ...notNeeded(from), ...(needs.imports.size > 0 ? ignored : {}) }
-    const { text, count, leftOut } = found
-    if (count === 0) return { leftOut }
+    const { text, count, leftOut, sent, isDynamic, unfetched } = found
+    if (count === 0) return { leftOut, ...given({ unfetched }) }
     if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
       throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
     const python =
@@ -244,11 +269,13 @@ async function findPackages(
         from: from || String(origins[0]),
         text,
         count,
+        ...given({ sent: sent.length === 0 ? undefined : sent, isDynamic }),
         ...(downloadBytes === undefined ? {} : { downloadBytes }),
         ...(chosen.length === 0 ? {} : { chosen }),
         ...(python === undefined ? {} : { python })
       },
       leftOut,
+      ...given({ unfetched }),
       ...ignored
     }
   }

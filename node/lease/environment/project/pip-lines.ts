@@ -1,16 +1,22 @@
 /** Reads the lines of a requirements file that was found in a project, each with its source. */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { unescape as unescapeUrl } from 'node:querystring'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
 import {
+  askedAs,
   type Declared,
   FROM_GIT,
   FROM_URL,
+  hashesIn,
+  type IndexUse,
   indexesFor,
   isPypi,
+  itself,
   local,
+  type Origin,
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
@@ -27,6 +33,7 @@ const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /** The file of a release begins with its package's name. The archive of a repository does not. */
 const RELEASE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
+const SUBDIRECTORY = /[#&]subdirectory=([^&]+)/
 const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
 const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
@@ -42,10 +49,45 @@ export async function readRequirementsTxt(path: string, wanted: Wanted): Promise
   if (!hasSources(dir)) return file
   // `uv export` and `uv pip compile` write no indexes, which stay in the project's settings.
   const sources = new Sources(dir)
-  const packages = file.packages.flatMap((each) =>
-    each.indexes === undefined ? sources.place(each, []).map((placed) => ({ ...each, ...placed })) : each
+  const packages = file.packages.flatMap((each) => {
+    const placed = sources.place(each, []).map((found) => ({ ...each, ...found }))
+    const isPinned = each.indexes?.main === undefined && placed.every(({ indexes }) => indexes?.pinned !== undefined)
+    return each.indexes === undefined || isPinned ? placed : each
+  })
+  const indexUses = [...(file.indexUses ?? []), ...sources.indexUses]
+  return { ...file, packages, options: [...file.options, ...sources.options], searched: sources.searched, indexUses }
+}
+
+/** A project whose dependencies only its build can tell, as with `setup.py`. */
+export function dynamicProject(dir: string, extras: readonly string[]): Declared {
+  const name = nameInFolder(dir)
+  const origin = { path: '.', extras: [...extras] }
+  return {
+    ...itself(normalName(name ?? nameOfFile(resolve(dir)))),
+    origin,
+    ...(name === undefined ? { isGuess: true } : {})
+  }
+}
+
+export async function readSetupPy(path: string, { extras, groups }: Wanted): Promise<ProjectFile> {
+  if (groups.length > 0) throw new Error('groups need a pyproject.toml')
+  const dir = dirname(path)
+  if (existsSync(join(dir, 'pyproject.toml')) || (extras.length === 0 && !hasSetupDependencies(dir)))
+    return { packages: [], options: [] }
+  const { indexUses } = new Sources(dir)
+  return {
+    packages: [dynamicProject(dir, extras)],
+    options: [],
+    indexUses,
+    chosen: extras.map((name) => `extra ${name}`)
+  }
+}
+
+export function hasSetupDependencies(dir: string): boolean {
+  const files = ['setup.py', 'setup.cfg'].map((name) => join(dir, name))
+  return files.some(
+    (file) => existsSync(file) && /\b(install_requires|extras_require)\b/.test(readFileSync(file, 'latin1'))
   )
-  return { ...file, packages, options: [...file.options, ...sources.options], searched: sources.searched }
 }
 
 /** @param dir the folder that paths start from */
@@ -53,8 +95,8 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
   const lines = logicalLines(text.replaceAll(FROZEN_EDITABLE, '$1 @ ')).map((each) =>
     each.text.replace(EDITABLE, '').replace(CONDA_BUILD, '$1')
   )
-  const { options, linked, ...indexes } = placesIn(lines, dir)
-  const file: ProjectFile = { packages: [], options }
+  const { options, linked, indexUses, ...indexes } = placesIn(lines, dir)
+  const file: ProjectFile = { packages: [], options, indexUses }
   for (const line of lines) {
     const isConstraint = line.startsWith('-c ')
     if (OPTIONS.test(line)) continue
@@ -65,7 +107,10 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
       const project = await readPyproject(join(dir, 'pyproject.toml'), { ...wanted, extras, uses: [] })
       file.packages.push(...project.packages)
       file.options.push(...project.options)
-    } else if (isConstraint && requirementOf(line) !== undefined) file.options.push(line)
+      indexUses.push(...(project.indexUses ?? []))
+    } else if (own !== null && hasSetupDependencies(dir)) file.packages.push(askedAs(dynamicProject(dir, []), line))
+    else if (own !== null) file.packages.push({ ...dynamicProject(dir, []), origin: undefined })
+    else if (isConstraint && requirementOf(line) !== undefined) file.options.push(line)
     else if (isConstraint)
       file.packages.push(...declaredBy(line.slice(3), dir).map((each) => ({ ...each, isMention: true as const })))
     else file.packages.push(...declaredBy(line, dir))
@@ -88,7 +133,7 @@ export function declaredBy(line: string, dir: string): Declared[] {
   const requirement = requirementOf(line)
   const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
   if (marker !== undefined && !MACHINES.some((machine) => holds(marker, machine))) return []
-  if (requirement === undefined) return [fromPlace(line, dir)]
+  if (requirement === undefined) return [askedAs(fromPlace(line, dir), line)]
   const { name, version, hashes } = requirement
   // PyPI has no builds such as 2.9.0+cu126.
   return [{ name, line, indexes: hashes.length > 0 || version.includes('+') ? {} : undefined }]
@@ -106,7 +151,8 @@ function requirementOf(line: string): Requirement | undefined {
 function placesIn(
   lines: readonly string[],
   dir: string
-): { main: string[]; extra: string[]; options: string[]; linked: Declared[] } {
+): { main: string[]; extra: string[]; options: string[]; linked: Declared[]; indexUses: IndexUse[] } {
+  const indexUses: IndexUse[] = []
   const places = lines
     .flatMap((line) => (OPTIONS.test(line) ? [...line.matchAll(PLACE)] : []))
     .map(([, option = '', place = '']) => ({ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }))
@@ -121,13 +167,18 @@ function placesIn(
     if (isLinks && statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true)
       linked.push(...readdirSync(folder).flatMap((file) => (ARCHIVE.test(file) ? linkedFile(file, place) : [])))
     else if (pytorchOptions(place).length > 0) options.push(`--${isMain ? '' : 'extra-'}index-url ${place}`)
-    else (isMain ? main : extra).push(place)
+    else {
+      const list = isMain ? main : extra
+      list.push(place)
+      indexUses.push({ url: place, role: isMain ? 'default' : isLinks ? 'links' : 'first' })
+    }
   }
-  return { main, extra, options, linked }
+  return { main, extra, options, linked, indexUses }
 }
 
 function linkedFile(file: string, folder: string): Declared {
-  return local(nameOfFile(file), join(folder, file))
+  const path = join(folder.replace(/^file:(\/\/)?/, ''), file)
+  return { ...local(nameOfFile(file), path), origin: { path, isLink: true } }
 }
 
 /** A line with a URL or a path. It can hold a password, so no message repeats a URL. */
@@ -138,17 +189,39 @@ function fromPlace(line: string, dir: string): Declared {
   const given = named ?? /[#&]egg=([\w.-]+)/.exec(address)?.[1]
   const guess = given === undefined && !RELEASE.test(path) ? { isGuess: true as const } : {}
   if (/^[a-z][a-z+]+:\/\/|^git[+@]/i.test(path)) {
-    const last = /[#&]subdirectory=([^&]+)/.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
+    const last = SUBDIRECTORY.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
     const name = normalName(given ?? nameOfFile(last))
-    return { name, line: '', problem: path.startsWith('git') ? FROM_GIT : FROM_URL, ...guess }
+    return {
+      name,
+      line: '',
+      problem: path.startsWith('git') ? FROM_GIT : FROM_URL,
+      origin: remoteOrigin(address, line),
+      ...guess
+    }
   }
   if (named !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path))) {
     const name = given ?? nameInFolder(resolve(dir, path))
-    return name === undefined
-      ? { ...local(nameOfFile(resolve(dir, path)), path), ...guess }
-      : local(normalName(name), path)
+    const origin = {
+      path: address.startsWith('file:') ? unescapeUrl(path) : path,
+      subdirectory: SUBDIRECTORY.exec(address)?.[1],
+      hashes: hashesIn(line)
+    }
+    return {
+      ...local(normalName(name ?? nameOfFile(resolve(dir, path))), path),
+      origin,
+      ...(name === undefined ? guess : {})
+    }
   }
   return { name: nameOfFile(/^[\w.-]*/.exec(line)?.[0] ?? ''), line: '', problem: 'providers do not accept its line' }
+}
+
+/** Undefined for version control systems other than git. */
+function remoteOrigin(address: string, line: string): Origin | undefined {
+  const subdirectory = SUBDIRECTORY.exec(address)?.[1]
+  const url = address.replace(/#.*$|\[[\w,.-]*\]$/, '')
+  if (/^https?:/i.test(url)) return { url, subdirectory, hashes: hashesIn(line) }
+  const [, git, ref] = /^(?:git\+|(?=git))((?:\w+:\/\/[^/]*|[^:]*:)[^@]*)(?:@(.+))?$/.exec(url) ?? []
+  return git === undefined ? undefined : { git, ref, subdirectory }
 }
 
 /** `flash-attn` for `…/flash_attn-2.8-cp311-linux_x86_64.whl`, and `tool` for `…/tool.git` or `…/tool/archive/main.zip`. */

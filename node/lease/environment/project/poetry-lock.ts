@@ -10,6 +10,7 @@ import type { Wanted } from './extras.ts'
 import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { needsWith, projectNeeds } from './pyproject.ts'
+import { Sources } from './sources.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
 const Package = z.looseObject({
@@ -23,7 +24,15 @@ const Package = z.looseObject({
   files: z.array(File).optional(),
   dependencies: PoetryTable,
   extras: z.record(z.string(), z.array(z.string())).default({}),
-  source: z.looseObject({ type: z.string(), url: z.string().default('') }).optional()
+  source: z
+    .looseObject({
+      type: z.string(),
+      url: z.string().default(''),
+      reference: z.string().optional(),
+      resolved_reference: z.string().optional(),
+      subdirectory: z.string().optional()
+    })
+    .optional()
 })
 const PoetryLock = z.looseObject({
   package: z.array(Package).default([]),
@@ -46,13 +55,17 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
   const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
   const file = packagesOf({ packages, needs, sets, python }, wanted)
   refuseStale(packages, own === undefined ? needs : needsWith(own, file.chosen), 'poetry lock')
-  return { ...file, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
+  const { indexUses } = new Sources(dirname(path))
+  return { ...file, indexUses, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
 }
 
 function fromOf({ name, source }: z.infer<typeof Package>): LockedPackage['from'] {
   if (source === undefined || /^(legacy|pypi)$/i.test(source.type)) return undefined
   if (source.type === 'directory' || source.type === 'file') return local(normalName(name), source.url)
-  return { problem: source.type === 'git' ? FROM_GIT : FROM_URL }
+  const { url, subdirectory, reference, resolved_reference: ref = reference } = source
+  return source.type === 'git'
+    ? { problem: FROM_GIT, origin: { git: url, ref, subdirectory } }
+    : { problem: FROM_URL, origin: { url, subdirectory } }
 }
 
 function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {

@@ -1,15 +1,16 @@
 /** Reads what a project needs from `pyproject.toml`: the table `project`, or that of Poetry. */
+import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/wish-format.ts'
-import { type Declared, itself, type ProjectFile } from './declared.ts'
+import { type Declared, isVendor, itself, type ProjectFile } from './declared.ts'
 import { chooseSets, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
 import { pythonWithin } from './python-version.ts'
-import { declaredBy } from './pip-lines.ts'
+import { declaredBy, dynamicProject, hasSetupDependencies } from './pip-lines.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { type PackageSource, Sources } from './sources.ts'
 
@@ -25,11 +26,13 @@ const Pyproject = z.looseObject({
       name: z.string().optional(),
       'requires-python': z.string().optional(),
       dependencies: z.array(z.string()).default([]),
+      dynamic: Texts,
       scripts: Scripts,
       'optional-dependencies': Lines
     })
     .optional(),
   'dependency-groups': Lines,
+  'build-system': z.looseObject({ requires: Texts }).optional(),
   tool: z
     .looseObject({
       uv: z
@@ -146,6 +149,28 @@ export function defaultGroups(path: string, all: readonly string[]): string[] {
   return all.filter((name) => name !== 'dev' && isDefault(name))
 }
 
+/** Builds take their requirements from the provider's index, where a namesake could stand in for one with a source. */
+export function refuseBuildSources(dir: string): void {
+  const path = join(dir, 'pyproject.toml')
+  if (!existsSync(path)) return
+  const sources = new Sources(dir)
+  const needs = readProject(path)['build-system']?.requires.flatMap((line) => declaredBy(line, dir)) ?? []
+  const own = needs
+    .flatMap((each) => sources.place(each, []))
+    .find(({ problem, indexes: { pinned } = {} }) => problem ?? (pinned && !isVendor(pinned)))
+  if (own !== undefined)
+    throw new Error(`its build needs ${own.name} from a source of its own: depend on a wheel of it`)
+}
+
+/** Whether only a build can tell what the project needs. */
+function hasDynamicNeeds(path: string, { extras }: Wanted): boolean {
+  const { project, tool } = readProject(path)
+  if (Object.keys(tool?.poetry?.dependencies ?? {}).length > 0) return false
+  if (project === undefined) return hasSetupDependencies(dirname(path))
+  if (extras.length > 0 && project.dynamic.includes('optional-dependencies')) return true
+  return project.dynamic.includes('dependencies') && tool?.setuptools?.dynamic?.dependencies === undefined
+}
+
 /** Reads a project without a lock. */
 export async function readPyproject(path: string, wanted: Wanted): Promise<ProjectFile> {
   const dir = dirname(path)
@@ -155,10 +180,19 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
     path,
     sets.flatMap((set) => (set.kind === 'group' ? set.name : []))
   )
+  const isDynamic = hasDynamicNeeds(path, wanted)
+  const builtExtras = isDynamic
+    ? wanted.extras.filter((extra) => !sets.some((set) => normalName(set.name) === normalName(extra)))
+    : []
+  const own = isDynamic ? [dynamicProject(dir, builtExtras)] : name === undefined ? [] : [itself(name)]
   const taken = chooseSets(
     sets.map((set) => ({ ...set, direct: namesOf(set.needs), all: new Set(namesOf(set.needs)) })),
     new Set(namesOf(needs)),
-    { ...wanted, groups: [...wanted.groups, ...groups] }
+    {
+      ...wanted,
+      extras: wanted.extras.filter((extra) => !builtExtras.includes(extra)),
+      groups: [...wanted.groups, ...groups]
+    }
   )
   const chosen = taken.map(setLabel)
   const sources = new Sources(dir)
@@ -187,7 +221,8 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
     [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
   )
   return {
-    packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...(name === undefined ? [] : [itself(name)])],
+    packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...own],
+    indexUses: sources.indexUses,
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
     overrides: overrides.flatMap((each) =>
       bound.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line

@@ -19,7 +19,7 @@ const uvLock = (source: string): string =>
 [[package]]\nname = "study"\nsource = { virtual = "." }\ndependencies = [{ name = "lab" }, { name = "tqdm" }]`
 const withTqdm = (line: string) => ({ 'requirements.txt': `tqdm\n${line}\n` })
 
-test('a package from a folder, a URL or git is refused if the program imports it, and never taken from an index', async (t) => {
+test('a package from a folder, a URL or git that is not supplied is refused if the program imports it, and never taken from an index', async (t) => {
   const sourced = (source: string) => project('"lab", "tqdm"', `[tool.uv.sources]\nlab = { ${source} }`)
   const cases: Array<Record<string, string>> = [
     withTqdm('-e git+https://me:secret@git.example/team/lab.git@v1#egg=lab'),

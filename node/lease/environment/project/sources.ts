@@ -5,12 +5,24 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { type Declared, FROM_GIT, FROM_URL, indexesFor, isPypi, local, pytorchOptions } from './declared.ts'
+import {
+  askedAs,
+  type Declared,
+  FROM_GIT,
+  FROM_URL,
+  hashesIn,
+  type IndexUse,
+  indexesFor,
+  isPypi,
+  local,
+  pytorchOptions
+} from './declared.ts'
 import { holds, MACHINES } from './machines.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),
   url: z.string().default('https://pypi.org/simple'),
+  default: z.boolean().default(false),
   explicit: z.boolean().default(false),
   priority: z.string().default('primary'),
   secondary: z.boolean().default(false)
@@ -18,6 +30,10 @@ const Index = z.looseObject({
 /** Where one package comes from, in the words of uv or Poetry. */
 export const PackageSource = z.looseObject({
   git: z.string().optional(),
+  rev: z.string().optional(),
+  tag: z.string().optional(),
+  branch: z.string().optional(),
+  subdirectory: z.string().optional(),
   url: z.string().optional(),
   path: z.string().optional(),
   file: z.string().optional(),
@@ -65,6 +81,7 @@ export class Sources {
   readonly searched: string[] = []
   /** Settings of uv that choose other versions than providers do. */
   readonly ignored = new Set<string>()
+  readonly indexUses: IndexUse[] = []
   readonly #byName = new Map<string, PackageSource[]>()
   readonly #urls = new Map<string, string>()
   readonly #members = new Map<string, string>()
@@ -90,7 +107,15 @@ export class Sources {
         const member = join(folder, dirname(file))
         this.#members.set(normalName(settingsOf(member).project?.name ?? ''), relative(dir, member) || '.')
       }
-      this.#addIndexes({ ...uv, index: [...uv.index, ...poetry.source, ...pdm.source] })
+      // A primary source of Poetry turns PyPI off, unless that is listed too.
+      const primary = poetry.source.map((each) => ({
+        ...each,
+        default: each.priority === 'primary' && !each.secondary && !poetry.source.some(({ url }) => isPypi(url))
+      }))
+      this.#addIndexes({
+        ...uv,
+        index: [...uv.index, ...primary, ...pdm.source.map((each) => ({ ...each, default: each.name === 'pypi' }))]
+      })
       for (const settings of [uv.pip, ...uvFileOf(folder)]) this.#addIndexes(settings)
     }
   }
@@ -109,8 +134,13 @@ export class Sources {
         (extra === undefined || chosen.includes(`extra ${extra}`)) &&
         (group === undefined || chosen.includes(`group ${group}`))
     )
-    const foreign = fitting.flatMap((source) => this.#foreign(name, source) ?? [])
-    if (foreign.length > 0) return foreign.slice(0, 1)
+    const foreign = fitting.flatMap((source) => {
+      const found = this.#foreign(name, source)
+      const [bare, asked] = line.replace(/\s+--hash.*/, '').split(';')
+      const markers = [asked, source.marker].flatMap((each) => (each === undefined ? [] : `(${each.trim()})`))
+      return found === undefined ? [] : askedAs(found, markers.length === 0 ? line : `${bare};${markers.join(' and ')}`)
+    })
+    if (foreign.length > 0) return fitting.every(({ marker }) => marker !== undefined) ? foreign : foreign.slice(0, 1)
     // Providers take the newest version of all indexes, which could be that of PyPI.
     const [torch] = TORCH.test(name) ? this.searched : []
     const usual = torch === undefined ? declared.indexes : { pinned: torch }
@@ -145,9 +175,17 @@ export class Sources {
       .map((each) => ({ ...each, isMention: true }))
   }
 
-  #foreign(name: string, { git, url, path, file, workspace }: PackageSource): Declared | undefined {
-    if (git !== undefined) return { name, line: '', problem: FROM_GIT }
-    if (url !== undefined) return { name, line: '', problem: FROM_URL }
+  #foreign(name: string, source: PackageSource): Declared | undefined {
+    const { git, rev, tag, branch, subdirectory, url, path, file, workspace } = source
+    if (git !== undefined)
+      return {
+        name,
+        line: '',
+        problem: FROM_GIT,
+        origin: { git: git.replace(/^git\+/, ''), ref: rev ?? tag ?? branch, subdirectory }
+      }
+    if (url !== undefined)
+      return { name, line: '', problem: FROM_URL, origin: { url, subdirectory, hashes: hashesIn(url) } }
     const folder = path ?? file ?? this.#members.get(name)
     if (folder !== undefined) return local(name, folder)
     return workspace ? { name, line: '', problem: 'it is a member of the workspace' } : undefined
@@ -159,12 +197,20 @@ export class Sources {
       if (pytorchOptions(url).length > 0) this.searched.push(url)
       else if (!isPypi(url)) this.#common[kind].push(url)
     }
-    for (const { name, url, explicit, priority, secondary } of settings.index) {
+    const use = (role: IndexUse['role'], url: string | undefined, name = ''): void => {
+      if (url !== undefined && !isPypi(url)) this.indexUses.push({ url, name, role })
+    }
+    for (const { name, url, explicit, priority, secondary, default: isDefault } of settings.index) {
+      const isExplicit = explicit || priority === 'explicit' || priority === 'supplemental'
+      use(isExplicit ? 'explicit' : isDefault ? 'default' : 'first', url, name)
       this.#urls.set(name.toLowerCase(), url)
       // Poetry asks a supplemental source only for what PyPI lacks, which then fails by name.
-      if (explicit || priority === 'explicit' || priority === 'supplemental') continue
+      if (isExplicit) continue
       add(secondary || priority === 'secondary' ? 'extra' : 'main', url)
     }
+    use('default', settings['index-url'])
+    for (const url of settings['extra-index-url']) use('first', url)
+    for (const url of settings['find-links']) use('links', url)
     // uv takes a package from the first index that has it, and asks the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
     for (const url of settings['find-links']) add('extra', url)

@@ -102,7 +102,13 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   const names = new Set(
     overruled.flatMap((name) => (typeof name !== 'string' || name === 'ray' || isIdle(name) ? [] : name))
   )
-  return { ...file, options, packages: all, overrides: [...names].flatMap((name) => overridesOf(name, all)) }
+  return {
+    ...file,
+    options,
+    indexUses: sources?.indexUses ?? [],
+    packages: all,
+    overrides: [...names].flatMap((name) => overridesOf(name, all))
+  }
 }
 
 /** What the lock has made of an override. Providers resolve again, and would go by what other packages ask for. */
@@ -138,8 +144,18 @@ function needOf({ name, version, source, marker, extra }: z.infer<typeof Depende
 function fromOf(row: Package, fromDir: (folder: string) => string): LockedPackage['from'] {
   if ('registry' in row.source) return undefined
   const folder = folderOf(row)
-  if (folder === undefined) return { problem: 'git' in row.source ? FROM_GIT : FROM_URL }
-  return local(normalName(row.name), fromDir(folder))
+  if (folder !== undefined) {
+    const found = local(normalName(row.name), fromDir(folder))
+    // uv installs only the dependencies of a virtual package.
+    return 'virtual' in row.source || found.folder === '.' ? { ...found, origin: undefined } : found
+  }
+  const { git, url, subdirectory } = z.record(z.string(), z.coerce.string()).parse(row.source)
+  if (git === undefined) return { problem: FROM_URL, origin: { url, subdirectory } }
+  const [, address, query, ref] = /^([^?#]*)(\?[^#]*)?(?:#(.*))?$/.exec(git) ?? []
+  return {
+    problem: FROM_GIT,
+    origin: { git: address, ref, subdirectory: new URLSearchParams(query).get('subdirectory') ?? undefined }
+  }
 }
 
 /** @param fromDir gives a path of the lock as the project's folder sees it */

@@ -14,6 +14,8 @@ import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../../environment/
 import { CHANGES_NOTE, digestOfText, packagesId } from '../../environment/layer-names.ts'
 import type { Layers, UsedLayer } from '../../environment/layers/layers.ts'
 import { parseLock } from '../../environment/packages/requirements.ts'
+import { splitLock } from '../../environment/packages/source-builder.ts'
+import type { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import type { StoredWheel } from '../../environment/layers/wheel-store.ts'
 import type { WheelMembers } from '../../environment/layers/wheels.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -32,6 +34,7 @@ export interface LeaseEnvironmentOptions
   python?: () => Promise<OtherPython | undefined>
   client: Pick<TransferClient, 'fetchBlob' | 'fetchLock' | 'wheelHolders'>
   privileged: Pick<Privileged, 'attachVenv'>
+  sources?: Pick<LeaseSourceBuilds, 'builder' | 'lines'>
   onPreparing?: LeaseContext['onPreparing']
   /** Called with what the person should know of the packages, before the program starts. */
   onNote?: (line: string) => void
@@ -139,28 +142,57 @@ export class LeaseEnvironment {
       return await this.#attach({})
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
-    const { lock, text, isForeign } = await this.#findLock(layers, requirements, driver, indexes)
+    const { text, isForeign, ...resolved } = await this.#findLock(layers, requirements, driver, indexes)
+    let lock = this.#takeBuilds(resolved.lock)
     if (gpus !== undefined && cards !== undefined) checkGpus(parseLock(lock), gpus, cards)
     this.#known = lock
-    this.#lock.resolve(lock)
+    this.#lock.resolve(resolved.lock)
     const members = this.#otherMembers()
     const name = this.#options.name
     const packages = this.#packagesId(requirements)
     const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, ...members }
     const used = await this.#options.timeStep('environment', async () => {
-      const found = await layers.use(want, this.#emit, signal)
+      const found = await layers.use(want, this.#emit, signal).catch(async (error: unknown) => {
+        // A file that is its own lock was never resolved, so a missing wheel shows only now.
+        const builder = this.#builder
+        const isMissing =
+          error instanceof LayerError && (error.code === LayerErrorCode.missing || error.code === LayerErrorCode.hash)
+        if (builder === undefined || !isMissing || layers.locks.pinned(text) === undefined) throw error
+        const built = await layers.locks
+          .findWithBuilds({ digest: packages, text, indexes }, builder, signal)
+          .catch((other: unknown) => {
+            throw builder.failures.length > 0 ? other : error
+          })
+        lock = this.#takeBuilds(built.lock)
+        return await layers.use({ ...want, lock }, this.#emit, signal)
+      })
       this.#used = found
       await this.#attach(found)
-      this.#mayReplaceRayPackages = found.replacesRayPackages
+      this.#mayReplaceRayPackages = found.replacesRayPackages || Boolean(this.#options.sources?.lines.length)
       return found
     })
-    const changes = driver === this.#options.self ? await layers.locks.changes(packages) : []
+    const changes = driver === this.#options.self ? (resolved.changes ?? (await layers.locks.changes(packages))) : []
+    for (const failure of this.#builder?.failures ?? []) this.#options.onNote?.(`swarm: ${failure}`)
     if (changes.length > 0) this.#options.onNote?.(`${CHANGES_NOTE}${changes.join('; ')}`)
     emit('environment:ready', {
       lock: digestOfText(lock),
       wasBuilt: used.wasBuilt,
       ...(changes.length === 0 ? {} : { changes })
     })
+  }
+
+  /** Undefined unless all members can build source packages. */
+  get #builder(): LeaseSourceBuilds['builder'] | undefined {
+    return this.#options.info()?.buildsSources === true ? this.#options.sources?.builder : undefined
+  }
+
+  /** Returns the lock of the shared wheels. */
+  #takeBuilds(text: string): string {
+    const { sources } = this.#options
+    if (sources === undefined) return text
+    const { lock, builds } = splitLock(text)
+    sources.lines = builds
+    return lock
   }
 
   #packagesId({ sha256 }: Blob): string {
@@ -199,12 +231,14 @@ export class LeaseEnvironment {
     requirements: Blob,
     lead: PeerId | undefined,
     indexes: IndexNeeds
-  ): Promise<{ lock: string; text: string; isForeign: boolean }> {
+  ): Promise<{ lock: string; text: string; isForeign: boolean; changes?: string[] }> {
     const { self, signal, timeStep } = this.#options
     const digest = this.#packagesId(requirements)
     const { architectures = [] } = this.#options.info() ?? {}
     const recent = lead === self ? await locks.recent(digest, architectures) : undefined
-    if (recent !== undefined) return { lock: recent, text: '', isForeign: false }
+    const builder = this.#builder
+    const mayImprove = builder !== undefined && (await locks.changes(digest)).length > 0
+    if (recent !== undefined && !mayImprove) return { lock: recent, text: '', isForeign: false }
     const fromLead =
       lead === undefined || lead === self
         ? undefined
@@ -215,11 +249,13 @@ export class LeaseEnvironment {
     const text = await this.#fetchFile(requirements)
     const pinned = locks.pinned(text)
     if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
-    const lock = await timeStep(
-      'environment lock',
-      async () => await locks.find({ digest, text, indexes, architectures }, this.#emit, signal)
+    const file = { digest, text, indexes, architectures }
+    const found = await timeStep('environment lock', async () =>
+      builder === undefined
+        ? { lock: await locks.find(file, this.#emit, signal) }
+        : await locks.findOrBuild(file, builder, this.#emit, signal)
     )
-    return { lock, text, isForeign: false }
+    return { ...found, text, isForeign: false }
   }
 
   /**

@@ -36,6 +36,8 @@ import type { PythonSource } from './python.ts'
 
 /** What the work of a lease needs to know from the peer's state, because no effect contains it. */
 export interface LeaseInfo {
+  /** Whether all members can build source packages. */
+  buildsSources?: boolean
   requester: PeerId
   driver: PeerId | undefined
   /** All members, this one included. Undefined before the Commit. */

@@ -29,6 +29,7 @@ import { LeaseReports } from './reports.ts'
 import { LeaseResults } from './results.ts'
 import { LeaseSaving } from './saving.ts'
 import { LeaseSetup } from './setup.ts'
+import { LeaseSourceBuilds } from '../../runtime/source-builds.ts'
 import { LeaseUsage } from './usage.ts'
 import type { LeaseInfo, WorkOptions } from './options.ts'
 
@@ -55,6 +56,7 @@ export interface LeaseParts extends LocalLease {
   /** Installs the job's Python if necessary. Undefined if it is the provider's own. */
   python: () => Promise<OtherPython | undefined>
   environment: LeaseEnvironment
+  sources: LeaseSourceBuilds
   image: LeaseImage
   door: LeaseJobApi
   /** Absent on a node that cannot fetch data sets. */
@@ -154,6 +156,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     door.own.add(data.route)
     door.mesh.add(data.meshRoute)
   }
+  const sources = new LeaseSourceBuilds(preparation, signals.signal)
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
@@ -175,8 +178,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
     }),
     cards: new LeaseGpus({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
+    sources,
     environment: new LeaseEnvironment({
       ...context,
+      sources,
       layers: options.layers,
       python,
       onNote: (line) => files.notes.push(line)

@@ -1,8 +1,8 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import { LayerError } from '../../../../lease/environment/errors.ts'
-import type { FoundProject } from '../../../../lease/environment/project/packages.ts'
+import type { FoundProject, ProjectOptions } from '../../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../../lease/environment/project/script-metadata.ts'
 import { isPlace } from '../../../../files/data/address.ts'
 import { given } from '../../../../core/given.ts'
@@ -24,7 +24,7 @@ type ProjectFields = Pick<
   Submission,
   'requirements' | 'packages' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
 > &
-  Partial<Pick<Submission, 'env'>> & {
+  Partial<Pick<Submission, 'source' | 'env'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
     needs?: object | undefined
   }
@@ -55,13 +55,22 @@ export async function withProject<T extends ProjectFields>(
   const isScriptAlone = prefersScript === true && (script?.dependencies.length ?? 0) > 0
   const wantsPackages = detects && !isReplaced && !isScriptAlone
   const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
+  if (job.source !== undefined && 'dir' in job.source) without.push(...(job.source.without ?? []))
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
-  const project = await findProject(dir, job.command, { ...options, added, script, setup: job.setup }).catch(
-    asUsageError
-  )
+  const named =
+    job.requirements === undefined || isInImage ? undefined : await namedFile(job.requirements, dir).catch(asUsageError)
+  const project = await findProject(dir, job.command, {
+    ...options,
+    added,
+    script,
+    setup: job.setup,
+    named,
+    env: process.env
+  }).catch(asUsageError)
   const { packages, usesSrc, command, unused } = project
   const notes = unused === undefined || unused.why === NOT_NEEDED ? [] : [`${unused.from}: ${unused.why}`]
+  notes.push(...(project.unfetched ?? []).map(plain))
   const { projectPython, scriptPython } = await import('../../../../lease/environment/project/python-version.ts')
   const ofProject = detects ? await projectPython(dir) : undefined
   const isOwnPython = prefersScript === true || ofProject?.python === undefined
@@ -93,10 +102,16 @@ export async function withProject<T extends ProjectFields>(
   })
   const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
   return {
-    job: { ...job, ...found },
+    job: { ...job, ...found, ...(named && { requirements: undefined }) },
     project: { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds }) },
     notes
   }
+}
+
+async function namedFile(path: string, dir: string): Promise<ProjectOptions['named']> {
+  const { readNamedFile } = await import('../../../../lease/environment/project/named-file.ts')
+  const file = await readNamedFile(path, dir, process.env)
+  return file && { from: basename(path), file }
 }
 
 function asUsageError(cause: unknown): never {
@@ -120,6 +135,7 @@ export function packageLines({
   packages,
   notInstalled,
   leftOut,
+  unfetched = [],
   unused,
   unmetPython,
   cpuBuilds = []
@@ -140,7 +156,9 @@ export function packageLines({
       : [
           `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
         ]),
-    ...(leftOut.length === 0 ? [] : [`skipped, because providers install only wheels from their index: ${names}`]),
+    ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
+    ...unfetched.map(plain),
+    ...(leftOut.length === 0 ? [] : [`skipped, because providers cannot install them: ${names}`]),
     ...(notInstalled === undefined ? [] : [`the project itself is not installed: ${plain(notInstalled)}`]),
     ...(unused === undefined ? [] : [`${unused.from} is not used: ${plain(unused.why)}`]),
     ...(unmetPython === undefined

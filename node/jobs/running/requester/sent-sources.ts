@@ -1,0 +1,51 @@
+/** Adds the packages that the requester has fetched to a job's archive. */
+import { createReadStream, createWriteStream } from 'node:fs'
+import { stat, utimes } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { createZstdCompress } from 'node:zlib'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
+import { SENT_FOLDER, takeSendLines } from '../../../lease/environment/packages/supplied.ts'
+
+/** @param packages the text of a job's packages @throws LayerError requirements */
+export async function withSentSources<T extends { file: string; blob: Blob }>(
+  archive: T,
+  packages: string | undefined,
+  maxBytes: number
+): Promise<T> {
+  const folders = [...new Set(takeSendLines(packages).sent.map(({ folder }) => folder))]
+  if (folders.length === 0) return archive
+  const { writeEntries } = await import('../../../files/archive/write-tar.ts')
+  const { decompressZstd } = await import('../../../files/archive/zstd.ts')
+  const { entriesIn } = await import('../../../lease/environment/project/source-store.ts')
+  async function* entries(): AsyncGenerator<Buffer> {
+    for (const [at, folder] of folders.entries()) {
+      const inside = `${SENT_FOLDER}/${basename(folder)}`
+      const names = await entriesIn(join(folder, inside)).catch(() => {
+        throw new LayerError(
+          LayerErrorCode.requirements,
+          `the fetched packages in ${folder} cannot be read: submit the job again`
+        )
+      })
+      await utimes(folder, new Date(), new Date()).catch(() => {})
+      const parents = (at === 0 ? [SENT_FOLDER, inside] : [inside]).map((path) => ({
+        path,
+        type: 'folder' as const,
+        sizeBytes: 0
+      }))
+      const files = names.map((entry) => ({ ...entry, path: `${inside}/${entry.path}` }))
+      yield* writeEntries(folder, [...parents, ...files], { files: 0, bytes: 0, leftOut: [] })
+    }
+    yield* decompressZstd()(createReadStream(archive.file))
+  }
+  const file = `${archive.file}-with-sources`
+  await pipeline(entries, createZstdCompress(), createWriteStream(file, { mode: 0o600 }))
+  const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
+  if (blob.sizeBytes <= maxBytes) return { ...archive, file, blob }
+  throw new LayerError(
+    LayerErrorCode.requirements,
+    `with its packages from git, URLs, paths and private indexes, the upload exceeds ${maxBytes / 2 ** 20} MiB: list fewer with --requirements FILE, or use --image`
+  )
+}

@@ -1,0 +1,265 @@
+/** Resolves and builds source packages with uv. That runs their code, so all of it happens in the job's own sandbox. */
+import { posix } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import * as z from 'zod'
+import { LayerError, LayerErrorCode } from '../errors.ts'
+import { quoted } from './pip.ts'
+import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
+import { formatLock, type LockEntry, normalName } from './requirements.ts'
+import { SENT_FOLDER, type Supplied } from './supplied.ts'
+import { checkReached, UV, type UvEnd } from './uv.ts'
+import { resolveSources } from './uv-resolve.ts'
+import type { Terms } from './wish-format.ts'
+
+export interface BuildSandbox {
+  workDir: string
+  /** A directory for files that are no results of the job. */
+  scratchDir: string
+  /** Runs `sh -c SCRIPT PYTHON ARGS` with the package index in uv's variables. */
+  run: (doing: string, script: string, args: string[]) => Promise<{ code: number | null; output: string }>
+}
+
+type Files = Record<string, string>
+
+const File = z.looseObject({
+  url: z.string().optional(),
+  path: z.string().optional(),
+  hashes: z.looseObject({ sha256: z.string().regex(/^[0-9a-f]{64}$/) })
+})
+const Package = z.looseObject({
+  name: z.string().transform(normalName),
+  version: z.string().default(''),
+  wheels: z.array(File).default([]),
+  sdist: File.optional(),
+  archive: File.partial().optional(),
+  directory: z.looseObject({ path: z.string(), editable: z.boolean().default(false) }).optional()
+})
+type Package = z.infer<typeof Package>
+const Pylock = z.looseObject({ packages: z.array(Package).default([]) })
+
+const MAX_FAILED_BUILDS = 20
+const LAST_LINES = 25
+const BUILD = '# swarm: build '
+/** The upload has no `.git`. The project's version does not matter for finding its dependencies. */
+const ANY_VERSION = 'export SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0\n'
+const FAILED = /Failed to (?:download and )?build `([\w.-]+)==/
+const NAMES_URL = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)[^`]*`[\w.-]+ @ (?!file:)/
+
+/** Splits what the lead sends into the lock of the shared wheels and the lines that each member builds. */
+export function splitLock(text: string): { lock: string; builds: string[] } {
+  const [lock = '', ...builds] = text.split(BUILD)
+  return { lock, builds: builds.map((line) => line.trim()) }
+}
+
+export class SourceBuilder {
+  /** What could not be built, for the job's summary. */
+  readonly changes: string[] = []
+  /** The last lines of those builds. */
+  readonly failures: string[] = []
+  readonly #sandbox: BuildSandbox
+  readonly #wheelsOnly = new Set<string>()
+  readonly #skipped: string[] = []
+  #supplied: Supplied[] = []
+  #sdists: NonNullable<Terms['sdists']> = []
+  #packages: Package[] = []
+  #overridesUrls = false
+  #lacksVersion = false
+
+  constructor(sandbox: BuildSandbox) {
+    this.#sandbox = sandbox
+  }
+
+  /** Adds the packages that came with the job to every resolution. */
+  async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
+    this.#sdists = sdists
+    for (const each of supplied) {
+      if (each.kind === 'choice') await this.#choose(each)
+      else this.#supplied.push(each)
+    }
+  }
+
+  /** Resolves, and tries the builds. A package that fails to build is limited to its wheels, and uv is asked again. */
+  async compile(files: Files, withoutRay: boolean, flags = ''): Promise<UvEnd<LockEntry[]>> {
+    for (let round = 0; ; round++) {
+      const limits = [...this.#wheelsOnly].map((name) => ` --only-binary=${quoted(name)}`).join('')
+      const script = resolveSources(`${flags} --overrides overrides.txt${limits}`, withoutRay)
+      let end = await this.#run(
+        'resolving the source packages',
+        `${this.#lacksVersion ? ANY_VERSION : ''}${script}`,
+        this.#withSupplied(files)
+      )
+      if (end.code === 0) {
+        this.#packages = packagesIn(end.output)
+        const lines = this.#packages.flatMap((each) => this.#buildLine(each))
+        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --reinstall --target trial')
+        if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
+      }
+      if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return end
+    }
+  }
+
+  /** The text for the other members. @param lock the final entries of the last resolution */
+  format(lock: readonly LockEntry[]): string {
+    const isKept = (each: Package): boolean => entryOf(each).length === 0 || lock.some(({ name }) => name === each.name)
+    const built = this.#packages.filter((each) => each.wheels.length === 0 && isKept(each))
+    const wheels = lock.filter(({ name }) => !built.some((each) => each.name === name))
+    const lines = built.flatMap((each) => this.#buildLine(each))
+    return `${formatLock(wheels)}${lines.map((line) => `${BUILD}${line}\n`).join('')}`
+  }
+
+  /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
+  async install(lines: readonly string[], python: string): Promise<void> {
+    const { code, output } = await this.#install(lines, `--python ${quoted(python)} --reinstall`)
+    if (code !== 0) throw failure('a source package cannot be built', output, false)
+  }
+
+  async #install(lines: readonly string[], flags: string): ReturnType<BuildSandbox['run']> {
+    const names = lines.map((line) => (line.startsWith('-e ') ? posix.basename(line) : line.split(/[ =]/)[0]))
+    const script = `${UV} pip install --quiet --no-deps --no-sources ${flags} -r builds.txt && rm -rf trial`
+    return await this.#run(`building ${names.join(', ')}`, script, { 'builds.txt': lines.join('\n') })
+  }
+
+  /** Whether another try can avoid a failure. @throws LayerError if the job needs what has failed */
+  #avoid(output: string): boolean {
+    if (NAMES_URL.test(output)) {
+      // An override drops the extras that other packages ask for, so it is the second choice.
+      if (!this.#overridesUrls) return (this.#overridesUrls = true)
+      if (this.#supplied.some(({ isNeeded }) => isNeeded))
+        throw failure(`a package depends on a URL, which providers do not fetch: add --with 'NAME @ URL'`, output)
+    }
+    const [, name] = FAILED.exec(output) ?? []
+    if (name !== undefined && !this.#wheelsOnly.has(name)) {
+      if (/^\s*cause: Failed to fetch/m.test(output)) checkReached(output)
+      this.#wheelsOnly.add(name)
+      this.#report(`${name} failed to build`, output)
+      return true
+    }
+    const blamed = this.#supplied.filter(
+      (each) =>
+        output.includes(`${this.#urlOf(each)}\``) ||
+        (each.name !== undefined && new RegExp(`(?<![\\w/-])${each.name}(\\S*\\s+depends?\\s| @)`).test(output))
+    )
+    const projects = this.#supplied.filter(({ kind }) => kind === 'project')
+    if (
+      projects.length > 0 &&
+      !this.#lacksVersion &&
+      /unable to detect version|Versioning for this project/.test(output)
+    )
+      return (this.#lacksVersion = true)
+    const optional = [...blamed, ...projects].find(({ isNeeded }) => isNeeded !== true)
+    if (optional !== undefined) this.#skip(optional, output)
+    else if (!output.includes('No solution found') || blamed.length > 0) {
+      if (/^\s*(error|cause): Failed to fetch/m.test(output)) checkReached(output)
+      throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
+    }
+    return optional !== undefined
+  }
+
+  #skip(supplied: Supplied, output: string): void {
+    const { name, isNeeded } = supplied
+    if (isNeeded === true) throw failure(`${name ?? 'a package'} cannot be installed`, output)
+    this.#supplied = this.#supplied.filter((each) => each !== supplied)
+    if (name !== undefined) this.#skipped.push(name)
+    this.#report(supplied.kind === 'project' ? 'no dependencies of the project' : `no ${name}`, output)
+  }
+
+  #report(change: string, output: string): void {
+    this.changes.push(change)
+    this.failures.push(`${change}:\n${lastLines(output)}`)
+  }
+
+  /** Lets uv pick the file for this platform. As a path, it cannot lose against a namesake in the index. */
+  async #choose(choice: Supplied): Promise<void> {
+    const script = `rm -f pylock.toml
+${UV} pip compile --quiet --python "$0" --no-deps --no-index --find-links ${quoted(this.#urlOf(choice))} -o pylock.toml choice.txt &&
+exec "$0" -I -c '${PYLOCK_TO_JSON}'`
+    const files = { 'choice.txt': `${choice.name}${choice.range ?? ''}${choice.marker ? ` ; ${choice.marker}` : ''}` }
+    const { code, output } = await this.#run('resolving the source packages', script, files)
+    if (code !== 0) return this.#skip(choice, output)
+    for (const { wheels, sdist } of packagesIn(output)) {
+      const { url = '', path = decodeURIComponent(url) } = wheels[0] ?? sdist ?? {}
+      this.#supplied.push({ ...choice, kind: 'sent', path: posix.join(choice.path, posix.basename(path)) })
+    }
+  }
+
+  #withSupplied(files: Files): Files {
+    const lineOf = (each: Supplied, isConstraint = false): string => {
+      const extras = each.extras?.length ? `[${each.extras.join()}]` : ''
+      const marker = each.marker ? ` ; ${each.marker}` : ''
+      const flag = each.kind === 'sent' || marker !== '' || isConstraint ? '' : '-e '
+      // uv's errors name a package only if its line does.
+      if (each.name !== undefined && each.kind !== 'project')
+        return `${flag}${each.name}${extras} @ ${this.#urlOf(each)}${marker}`
+      return `${flag}${this.#urlOf(each)}${extras}${marker}`
+    }
+    const named = this.#supplied.filter(({ name }) => name !== undefined)
+    const constraints = [
+      ...named.flatMap((each) => (each.isConstraint ? lineOf(each, true) : [])),
+      ...this.#skipped.map((name) => `${name}<0`)
+    ]
+    const added = {
+      'requirements.txt': this.#supplied.flatMap((each) => (each.isConstraint ? [] : lineOf(each))),
+      'constraints.txt': constraints,
+      'own-constraints.txt': constraints,
+      'overrides.txt': this.#overridesUrls ? named.flatMap((each) => (each.kind === 'sent' ? lineOf(each) : [])) : []
+    }
+    const joined = Object.entries(added).map(([name, lines]) => [name, [files[name] ?? '', ...lines].join('\n')])
+    return { ...files, ...Object.fromEntries(joined) }
+  }
+
+  #urlOf({ kind, path }: Supplied): string {
+    const { workDir, scratchDir } = this.#sandbox
+    const root = kind === 'project' || kind === 'editable' ? workDir : `${scratchDir}/sent`
+    return pathToFileURL(posix.resolve(root, path)).href
+  }
+
+  /** Empty for wheels of the index, and for the project, which is installed after its dependencies. */
+  #buildLine(each: Package): string[] {
+    const { name, wheels, sdist, directory, archive } = each
+    if (wheels.length > 0) return []
+    const locked = this.#sdists.flatMap((file) => (file.name === name ? file.sha256 : []))
+    if (sdist !== undefined) {
+      const hashes = locked.length > 0 ? locked : [sdist.hashes.sha256]
+      return [formatLock([{ name, version: each.version, marker: '', hashes }]).trim()]
+    }
+    const relative = (directory ?? archive)?.path
+    if (relative === undefined) throw failure(`${name} comes from a URL: add --with '${name} @ URL'`, '')
+    const path = posix.resolve(this.#sandbox.scratchDir, relative)
+    if (path === this.#sandbox.workDir) return []
+    return [`${directory?.editable === true ? '-e' : `${name} @`} ${pathToFileURL(path).href}`]
+  }
+
+  /** The first run copies the sent packages out of the working directory, where builds would leave results. */
+  async #run(doing: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
+    const { workDir, scratchDir, run } = this.#sandbox
+    const sent = quoted(`${workDir}/${SENT_FOLDER}`)
+    const start = `BUILD=${quoted(scratchDir)}; mkdir -p "$BUILD" && cd "$BUILD" || exit 1
+export UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never UV_CACHE_DIR="$BUILD/cache" UV_LINK_MODE=copy UV_NO_WRAP=1 NO_COLOR=1
+unset PYTHONPATH FORCE_COLOR
+[ -d sent ] || [ ! -d ${sent} ] || cp -RP ${sent} sent || exit 1
+while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
+    return await run(doing, `${start}\n${script}`, Object.entries(files).flat())
+  }
+}
+
+function packagesIn(output: string): Package[] {
+  return readFormat(Pylock, output.split('\n').findLast((line) => line.startsWith('{')) ?? '', "uv's lock").packages
+}
+
+/** Empty unless the package is from the index. */
+function entryOf({ name, version, wheels, sdist }: Package): LockEntry[] {
+  const files = wheels.length > 0 || sdist === undefined ? wheels : [sdist]
+  return files.length === 0 ? [] : [{ name, version, marker: '', hashes: files.map(({ hashes }) => hashes.sha256) }]
+}
+
+/** uv's last error, without the middle of a long build log. */
+function lastLines(output: string): string {
+  const all = output.split('\n').filter((line) => line.trim() !== '')
+  const at = all.findLastIndex((line) => line.startsWith('error: '))
+  const [first = '', ...rest] = all.slice(Math.max(0, at))
+  return [first, ...rest.slice(-LAST_LINES)].join('\n')
+}
+
+function failure(what: string, output: string, isFinal = true): LayerError {
+  return new LayerError(LayerErrorCode.failed, `${what}\n${lastLines(output)}`.trim(), { isFinal })
+}

@@ -1,0 +1,70 @@
+/** The shell script in which uv resolves requirements. Its `$0` is the managed Python, and `$BUILD` has its input files. */
+import { PYLOCK_TO_JSON } from './pylock.ts'
+import { UV } from './uv.ts'
+
+export const REPORT = 'report.json'
+export const ONLY_WHEELS = '--only-binary=:all:'
+/** Lists the releases that uv passed over for lack of a wheel, as `name==version`. */
+export const UNBUILT = 'unbuilt.txt'
+
+/** uv prefers the versions in an output that exists already, and so those of the base. */
+const PREFER_BASE = 'cp "$BUILD/base.toml" pylock.toml'
+
+/**
+ * uv is asked first for what fits the base as it is, which takes the fewest questions to the index. If there is nothing,
+ * it may choose other versions of the base's packages, as far as Ray runs with them. An index that did not answer is not
+ * waited for a second time, nor is a failed build.
+ */
+const WITH_RAY = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
+  cat first.log
+  if grep -qE 'error sending request|Failed to (download and )?build|build backend' first.log; then exit 1; fi
+  ${PREFER_BASE}
+  resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" || exit 1
+}`
+
+/**
+ * Nothing binds a job without Ray to the versions of the base. Otherwise a plain `vllm` could lead to a release that is years
+ * old, only because the newer ones want another numpy.
+ */
+const WITHOUT_RAY = `${PREFER_BASE}
+resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1`
+
+const COMPILE = `${UV} pip compile --quiet --no-header --python "$0"`
+
+/** For each package, the first releases that uv's trace calls incompatible. */
+const PASSED_OVER = `import re
+pairs = re.findall(r"([\\w.+!]+) version\\nTRACE Returning incompatible candidate for package ([\\w.-]+)", open("trace.log").read())
+found = {}
+for version, name in dict.fromkeys(pairs): found.setdefault(name, []).append(version)
+for name, versions in found.items(): print(*(f"{name}=={each}" for each in versions[:8]))`
+
+/**
+ * Where a wheel is missing, uv goes back to older releases and says so only in its trace. That gives no reason, which can
+ * also be the version of Python, so uv is asked about each release.
+ * @param indexFlags those of `flags` that choose indexes
+ */
+export function resolveWheels(flags: string, indexFlags: string, withoutRay: boolean): string {
+  return `cd "$TMPDIR"; BUILD=/build
+export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
+resolve() {
+  RUST_LOG=uv_resolver::candidate_selector=trace ${COMPILE} ${ONLY_WHEELS} -o pylock.toml "$@"${flags} 2> trace.log
+  code=$?
+  grep -vE '^(TRACE|DEBUG) ' trace.log
+  if grep -q 'Returning incompatible' trace.log; then
+    for pin in $("$0" -I -c '${PASSED_OVER}'); do
+      echo "$pin" | ${COMPILE} ${ONLY_WHEELS} --no-deps -${indexFlags} 2>&1 | grep -qE 'no usable wheels|no wheels with' && echo "$pin"
+    done >> /build/${UNBUILT}
+  fi
+  return $code
+}
+${withoutRay ? WITHOUT_RAY : WITH_RAY}
+exec "$0" -I -c '${PYLOCK_TO_JSON}' > /build/${REPORT}`
+}
+
+/** Runs the code of source packages, so it is for a job's own sandbox. Prints the lock as its last line. */
+export function resolveSources(flags: string, withoutRay: boolean): string {
+  return `rm -f pylock.toml
+resolve() { ${COMPILE} --no-sources -o pylock.toml "$@"${flags}; }
+${withoutRay ? WITHOUT_RAY : WITH_RAY}
+exec "$0" -I -c '${PYLOCK_TO_JSON}'`
+}

@@ -1,0 +1,68 @@
+/** Downloads packages on the requester's machine, with the credentials that pip, uv or Poetry would use. */
+import { createHash } from 'node:crypto'
+import { createReadStream, createWriteStream, existsSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { homeFolder } from '../../../core/disk/user-folders.ts'
+import { statusError, type Upstream, upstreamsOf } from '../package-index/upstream.ts'
+
+const TIMEOUT_MS = 30 * 60_000
+
+/** Fills in `${NAME}`, as pip does. */
+export function expanded(address: string, env: NodeJS.ProcessEnv): string {
+  return address.replaceAll(/\$\{([A-Z0-9_]+)\}/g, (whole, name: string) => env[name] ?? whole)
+}
+
+/** The address with the user's login for it, if she has one. @param index its name in `pyproject.toml` */
+export function withLogin(address: string, env: NodeJS.ProcessEnv, index = ''): string {
+  const url = URL.parse(expanded(address, env))
+  if (url === null || url.password !== '' || url.protocol === 'file:') return url?.href ?? address
+  const key = index.toUpperCase().replaceAll(/\W/g, '_')
+  const logins = ['UV_INDEX', 'POETRY_HTTP_BASIC'].map((tool) => [
+    env[`${tool}_${key}_USERNAME`],
+    env[`${tool}_${key}_PASSWORD`]
+  ])
+  const [user, password = ''] = [...logins, netrcLogin(url.hostname, env)].find((each) => each.some(Boolean)) ?? []
+  if (user !== undefined) url.username = encodeURIComponent(user)
+  url.password = encodeURIComponent(password)
+  return url.href
+}
+
+function netrcLogin(host: string, env: NodeJS.ProcessEnv): Array<string | undefined> {
+  const file = env['NETRC'] ?? join(homeFolder(env), '.netrc')
+  const text = existsSync(file) ? readFileSync(file, 'utf8').replaceAll(/^\s*#.*/gm, '') : ''
+  const entry = text.split(/(?:^|\s)(?:machine|default)\s+/).find((each) => each.split(/\s/)[0] === host) ?? ''
+  return [/\slogin\s+(\S+)/, /\spassword\s+(\S+)/].map((field) => field.exec(entry)?.[1]?.replace(/^"(.*)"$/, '$1'))
+}
+
+/** An index, or else a page of links or a file. */
+export function openServer(address: string, isIndex: boolean, env: NodeJS.ProcessEnv): Upstream & Disposable {
+  const places = isIndex
+    ? { PIP_NO_INDEX: '', PIP_INDEX_URL: address, PIP_FIND_LINKS: '' }
+    : { PIP_NO_INDEX: '1', PIP_INDEX_URL: '', PIP_FIND_LINKS: address }
+  const [server] = upstreamsOf({ ...(env as Record<string, string>), ...places, PIP_EXTRA_INDEX_URL: '' }) as [Upstream]
+  return Object.assign(server, { [Symbol.dispose]: () => server.close() })
+}
+
+export async function download(server: Upstream, address: string, file: string): Promise<void> {
+  const url = Object.assign(new URL(address), { username: '', password: '', hash: '' })
+  if (url.protocol === 'file:') return await pipeline(createReadStream(url), createWriteStream(file))
+  const { status, body } = await server.get(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+  if (status !== 200) throw statusError(status)
+  await pipeline(body, createWriteStream(file))
+}
+
+/** Rejects unless the file has one of the hashes, or there are none. */
+export async function checkHash(file: string, hashes: readonly string[] = []): Promise<void> {
+  for (const kind of new Set(hashes.map((each) => each.split(':')[0] ?? ''))) {
+    const hash = createHash(kind)
+    for await (const chunk of createReadStream(file)) hash.update(chunk)
+    if (hashes.includes(`${kind}:${hash.digest('hex')}`)) return
+  }
+  if (hashes.length > 0) throw new Error(`${basename(file)} does not match its hash`)
+}
+
+/** An error's text without URLs, which can hold credentials. */
+export function safeReason(error: unknown): string {
+  return (error as Error).message.replaceAll(/[a-z+]+:\/\/[^\s'"`]+/g, 'its URL')
+}

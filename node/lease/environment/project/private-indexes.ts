@@ -1,0 +1,162 @@
+/** Fetches the packages of a project's private indexes on the requester's machine. Without a lock, her uv chooses them. */
+import { rm, writeFile } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { execa } from 'execa'
+import { findEnvironment } from '../environment.ts'
+import { parseRequirements } from '../packages/requirements.ts'
+import { reasonOf, whyNoUv } from '../packages/uv.ts'
+import { indexId } from '../packages/wish-format.ts'
+import { type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
+import { checkHash, download, openServer, withLogin } from './downloads.ts'
+import { pinnedPython } from './python-version.ts'
+import type { SourceStore } from './source-store.ts'
+
+const TIMEOUT_MS = 5 * 60_000
+const FOR_PROVIDERS = /(-any\.whl|[-.](many)?linux[^-]*(x86_64|aarch64)\.whl|\.tar\.gz|\.zip)$/
+const OLD_PYTHON = /-cp(2\d|3\d|310)-cp|-pp\d/
+
+export class PrivateIndexes {
+  readonly #file: ProjectFile
+  readonly #dir: string
+  readonly #env: NodeJS.ProcessEnv
+  readonly #store: SourceStore
+  readonly #checks = new Map<string, Promise<void>>()
+
+  constructor(file: ProjectFile, dir: string, env: NodeJS.ProcessEnv, store: SourceStore) {
+    this.#file = file
+    this.#dir = dir
+    this.#env = env
+    this.#store = store
+  }
+
+  /** The indexes from which any package may come, also as a dependency. */
+  get searched(): IndexUse[] {
+    const { indexUses = [], isComplete } = this.#file
+    return isComplete ? [] : indexUses.filter(({ url, role }) => role !== 'explicit' && !isVendor(url))
+  }
+
+  /** Fetches a package that is pinned to an index. */
+  async fetchPinned(declared: Declared, url: string): Promise<Declared> {
+    const known = this.#file.indexUses?.find((each) => indexId(each.url) === indexId(url))
+    const index = known ?? { url, role: URL.canParse(url) ? 'explicit' : 'links' }
+    await this.#refuseMirror(index)
+    const [{ text = '', version: locked = '' } = {}] = parseRequirements(declared.line)
+    const [bare = '', marker] = text.split(';')
+    const version = locked || (await this.#resolve([bare], [{ ...index, role: 'default' }], '--no-deps'))[0]?.version
+    const sent = await this.#fetch(index, declared.name, version ?? '', hashesIn(declared.line), marker?.trim())
+    return { ...declared, ...sent, indexes: { pinned: url, isFetched: true } }
+  }
+
+  /** Fetches all that uv takes from the searched indexes. @param lines what is installed, as this machine has it */
+  async fetchSearched(lines: readonly string[], packages: readonly Declared[]): Promise<Declared[]> {
+    for (const index of this.searched) await this.#refuseMirror(index)
+    const fetched: Declared[] = []
+    for (const { name, version, from } of await this.#resolve(lines, this.searched)) {
+      const index = this.searched.find((each) => indexId(this.#address(each)) === indexId(from))
+      if (index === undefined) continue
+      const hashes = packages.flatMap((each) => (each.name === name ? hashesIn(each.line) : []))
+      fetched.push({ name, line: '', isMention: true, ...(await this.#fetch(index, name, version, hashes)) })
+    }
+    return fetched
+  }
+
+  /** A mirror would have all packages uploaded with every job, torch too. Providers prove those by their hashes. */
+  async #refuseMirror(index: IndexUse): Promise<void> {
+    const check = async (): Promise<void> => {
+      using server = this.#open(index)
+      if ((await server.list('pip', AbortSignal.timeout(15_000))).length > 0) throw new Error('it also mirrors PyPI')
+    }
+    if (!this.#checks.has(index.url)) this.#checks.set(index.url, check())
+    await this.#checks.get(index.url)
+  }
+
+  async #fetch(
+    index: IndexUse,
+    name: string,
+    version: string,
+    hashes: string[],
+    marker?: string
+  ): Promise<Pick<Declared, 'supplied' | 'sentFrom'>> {
+    using server = this.#open(index)
+    const files = (await server.list(name, AbortSignal.timeout(TIMEOUT_MS))).filter(
+      ({ filename }) =>
+        versionOf(filename) === withoutZeros(version) && FOR_PROVIDERS.test(filename) && !OLD_PYTHON.test(filename)
+    )
+    const { id, folder } = await this.#store.add(async (into) => {
+      let kept = 0
+      for (const { filename, url } of files) {
+        const file = join(into, basename(filename))
+        await download(server, url, file)
+        await checkHash(file, hashes).then(
+          () => kept++,
+          async () => await rm(file)
+        )
+      }
+      if (kept === 0)
+        throw new Error(
+          `it has no file of ${name} ${version} ${files.length === 0 ? 'for Linux' : 'with the locked hash'}`
+        )
+    })
+    return { supplied: { name, kind: 'choice', path: id, marker, isConstraint: true }, sentFrom: folder }
+  }
+
+  #address({ url, name }: IndexUse): string {
+    const address = withLogin(url, this.#env, name)
+    return URL.canParse(address) ? address : pathToFileURL(resolve(this.#dir, address)).href
+  }
+
+  #open(index: IndexUse): ReturnType<typeof openServer> {
+    return openServer(this.#address(index), index.role !== 'links', this.#env)
+  }
+
+  async #resolve(
+    lines: readonly string[],
+    indexes: readonly IndexUse[],
+    ...flags: string[]
+  ): Promise<Array<Record<'name' | 'version' | 'from', string>>> {
+    const managed = await findEnvironment()
+    const uv = managed === undefined || whyNoUv(managed) !== undefined ? 'uv' : join(managed.path, 'bin', 'uv')
+    const having = (role: IndexUse['role']): string[] =>
+      indexes.flatMap((each) => (each.role === role ? this.#address(each) : []))
+    const defaults = having('default')
+    const usual = this.#env['UV_DEFAULT_INDEX'] ?? this.#env['UV_INDEX_URL'] ?? this.#env['PIP_INDEX_URL']
+    // Other users of this machine can read arguments, but not variables.
+    const env = {
+      ...{ ...this.#env, UV_INDEX_URL: undefined, UV_EXTRA_INDEX_URL: undefined, UV_NO_WRAP: '1' },
+      UV_DEFAULT_INDEX: defaults.at(-1) ?? usual,
+      UV_INDEX: [...having('first'), ...defaults.slice(0, -1)].join(' ') || undefined,
+      UV_FIND_LINKS: having('links').join() || undefined
+    }
+    const cwd = await this.#store.scratch()
+    const { options, overrides = [] } = this.#file
+    await writeFile(
+      join(cwd, 'limits.txt'),
+      options.flatMap((line) => (line.startsWith('-c ') ? line.slice(3) : [])).join('\n')
+    )
+    await writeFile(join(cwd, 'overrides.txt'), overrides.join('\n'))
+    const python = (await pinnedPython(this.#dir)) ?? this.#file.python ?? '3.11'
+    const words = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --color never --python-platform linux --python-version ${python}`
+    const end = await execa(uv, [...words.split(' '), ...flags], {
+      cwd,
+      env,
+      extendEnv: false,
+      input: lines.join('\n'),
+      timeout: TIMEOUT_MS,
+      reject: false
+    })
+    if (end.code === 'ENOENT') throw new Error('without a lock file, this machine needs uv: pip install uv')
+    if (end.failed) throw new Error(reasonOf(end.stderr))
+    const pins = end.stdout.matchAll(/^([\w.-]+)==(\S+).*\n\s+# from (\S+)/gm)
+    return [...pins].map(([, name = '', version = '', from = '']) => ({ name, version, from }))
+  }
+}
+
+function versionOf(filename: string): string {
+  const parts = filename.replace(/\.(tar\.gz|zip)$/, '').split('-')
+  return withoutZeros(parts.at(filename.endsWith('.whl') ? 1 : -1) ?? '')
+}
+
+function withoutZeros(version: string): string {
+  return version.replace(/(\.0)+$/, '')
+}

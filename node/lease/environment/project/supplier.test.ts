@@ -1,0 +1,124 @@
+import { execFileSync } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { basename, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { takeSendLines } from '../packages/supplied.ts'
+import { wishIn, withWish } from '../packages/wish-format.ts'
+import { projectFolder } from './_project.ts'
+import { readNamedFile } from './named-file.ts'
+import { findProject } from './packages.ts'
+import { entriesIn } from './source-store.ts'
+
+const WHEEL = 'lab-1-py3-none-any.whl'
+const lock = (lab: string): string => `[[package]]\nname = "lab"\nversion = "1"\n${lab}
+[[package]]\nname = "study"\nsource = { virtual = "." }\ndependencies = [{ name = "lab" }]`
+
+/** What providers get of a project whose program imports `lab`. */
+async function send(t: ExecutionContext, project: Record<string, string>, own: Record<string, string> = {}) {
+  const env = { PATH: process.env['PATH'], HOME: projectFolder(t, {}), ...own }
+  const found = await findProject(projectFolder(t, { 'a.py': 'import lab', ...project }), ['python', 'a.py'], { env })
+  const { text, sent } = takeSendLines(found.packages?.text)
+  const files: Record<string, string> = {}
+  for (const { folder } of sent)
+    for (const { path, type } of await entriesIn(folder))
+      if (type === 'file') files[basename(path)] = readFileSync(join(folder, path), 'utf8')
+  return { ...found, text, files, wish: wishIn(withWish('', text)) }
+}
+
+/** An index with one wheel, for the user `me` with the password `secret`. */
+async function privateHost(t: ExecutionContext): Promise<string> {
+  const pages: Record<string, string> = { '/simple/lab/': `<a href="/${WHEEL}">${WHEEL}</a>`, [`/${WHEEL}`]: 'code' }
+  const server = createServer(({ url = '', headers }, response) => {
+    if (headers.authorization !== `Basic ${btoa('me:secret')}`) response.writeHead(401).end()
+    else response.writeHead(url in pages ? 200 : 404, { 'content-type': 'text/html' }).end(pages[url])
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void server.close())
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+test('a git dependency is sent at its locked commit, without its address and history', async (t) => {
+  const cwd = projectFolder(t, { 'lab.py': 'locked' })
+  const git = (...words: string[]): string =>
+    execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...words], { cwd, encoding: 'utf8' })
+  git('init', '-qb', 'main')
+  git('add', '.')
+  git('commit', '-qm', 'first')
+  const commit = git('rev-parse', 'HEAD').trim()
+  writeFileSync(join(cwd, 'lab.py'), 'newer')
+  git('commit', '-qam', 'second')
+  const poetry = `[[package]]\nname = "lab"\nversion = "1"\n[package.source]\ntype = "git"\nurl = "file://${cwd}"\nreference = "main"\nresolved_reference = "${commit}"`
+  for (const [name, content] of Object.entries({
+    'uv.lock': lock(`source = { git = "file://${cwd}?branch=main#${commit}" }`),
+    'poetry.lock': poetry,
+    'requirements.txt': `lab @ git+file://${cwd}@${commit}`
+  })) {
+    const { files, text, wish } = await send(t, { [name]: content })
+    t.deepEqual([Object.keys(files), files['lab.py']], [['.git_archival.txt', 'lab.py'], 'locked'], name)
+    t.false(text.includes(cwd))
+    t.true(wish?.needsBuilds)
+  }
+  await t.throwsAsync(send(t, { 'requirements.txt': `lab @ git+file://${cwd}@gone` }), { message: /needs lab .*gone/ })
+})
+
+test('a URL is fetched with credentials that stay here, and must match its hash', async (t) => {
+  const line = `lab @ http://me:\${TOKEN}@${await privateHost(t)}/${WHEEL}#sha256=`
+  const ask = async (content: string, TOKEN: string) =>
+    await send(t, { 'requirements.txt': `${line}${hash('sha256', content)}` }, { TOKEN })
+  const { files, text } = await ask('code', 'secret')
+  t.deepEqual(files, { [WHEEL]: 'code' })
+  t.notRegex(text, /secret|127\.0/)
+  await t.throwsAsync(ask('other', 'secret'), { message: /needs lab .*does not match its hash/ })
+  await t.throwsAsync(ask('code', 'wrong'), { message: /needs lab .*401/ })
+})
+
+test('a locked package of a private index is fetched with the login of uv or .netrc', async (t) => {
+  const url = `http://${await privateHost(t)}/simple`
+  const project = {
+    'pyproject.toml': `[[tool.uv.index]]\nname = "our-lab"\nurl = "${url}"\nexplicit = true`,
+    'uv.lock': lock(
+      `source = { registry = "${url}" }\nwheels = [{ url = "${WHEEL}", hash = "sha256:${hash('sha256', 'code')}" }]`
+    )
+  }
+  const HOME = projectFolder(t, { '.netrc': 'machine 127.0.0.1\nlogin me\npassword secret' })
+  const logins: Array<Record<string, string>> = [
+    { HOME },
+    { UV_INDEX_OUR_LAB_USERNAME: 'me', UV_INDEX_OUR_LAB_PASSWORD: 'secret' }
+  ]
+  for (const login of logins) {
+    const { files, text } = await send(t, project, login)
+    t.deepEqual(files, { [WHEEL]: 'code' })
+    t.notRegex(text, /secret|127\.0/)
+  }
+  const { unfetched, wish } = await send(t, project)
+  t.regex(unfetched?.join() ?? '', /401/)
+  t.like(wish, { supplied: undefined, sources: [{ isFetched: undefined }] })
+})
+
+test('a directory outside the upload is sent without its ignored files', async (t) => {
+  const lab = projectFolder(t, { 'setup.py': 'setup(name="lab")', '.gitignore': 'notes', notes: '' })
+  t.deepEqual(Object.keys((await send(t, { 'requirements.txt': lab })).files), ['.gitignore', 'setup.py'])
+  await t.throwsAsync(send(t, { 'requirements.txt': `lab @ ${projectFolder(t, { notes: '' })}` }), {
+    message: /no pyproject\.toml or setup\.py/
+  })
+})
+
+test('providers find the dependencies that only a build can tell', async (t) => {
+  const projects: Array<Record<string, string>> = [
+    { 'setup.py': 'setup(install_requires=NEEDS)' },
+    { 'pyproject.toml': '[build-system]', 'setup.cfg': '[options]\ninstall_requires = lab' },
+    { 'pyproject.toml': '[project]\nname = "study"\ndynamic = ["dependencies"]' },
+    { 'requirements.txt': '-e .', 'setup.py': 'setup(install_requires=NEEDS)' }
+  ]
+  for (const project of projects)
+    t.like(await send(t, project), { unused: undefined, wish: { needsBuilds: true, supplied: [{ kind: 'project' }] } })
+})
+
+test('a requirements file with paths is refused if it has an option that would be ignored', async (t) => {
+  const dir = projectFolder(t, { 'r.txt': './lab\n--no-binary tqdm' })
+  await t.throwsAsync(readNamedFile(join(dir, 'r.txt'), dir, {}), { message: /line 2: '--no-binary'/ })
+})

@@ -1,0 +1,52 @@
+/** Gives the builder of source packages the job's sandbox. */
+import { readFile, stat } from 'node:fs/promises'
+import { SourceBuilder } from '../environment/packages/source-builder.ts'
+import { indexVariables } from '../sandbox/index-variables.ts'
+import { Inside } from '../sandbox/spec.ts'
+import type { DriverExit } from './driver.ts'
+
+/** The lease's preparation, as far as builds use it. */
+interface Preparation {
+  add: (stage: 'sources', step: { isWanted: () => boolean; run: () => Promise<void> }) => void
+  tryRun: (command: {
+    doing: string
+    argv: string[]
+    env: Record<string, string>
+  }) => Promise<Pick<DriverExit, 'code' | 'summary' | 'lastLines'> & { logFile: string }>
+}
+
+/** The job's code writes the log, so its size is not trusted. */
+const MAX_OUTPUT_BYTES = 16 * 2 ** 20
+
+export class LeaseSourceBuilds {
+  readonly builder: SourceBuilder
+  /** What this member builds once the shared wheels are there. */
+  lines: readonly string[] = []
+  readonly #opened = Promise.withResolvers<unknown>()
+
+  constructor(preparation: Preparation, signal: AbortSignal) {
+    this.#opened.promise.catch(() => {})
+    signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
+    this.builder = new SourceBuilder({
+      workDir: Inside.work,
+      scratchDir: '/tmp/swarm-sources',
+      run: async (doing, script, args) => {
+        await this.#opened.promise
+        const argv = ['/bin/sh', '-c', script, `${Inside.runtime}/bin/python`, ...args]
+        const { code, summary, lastLines, logFile } = await preparation.tryRun({ doing, argv, env: indexVariables() })
+        const isLong = (await stat(logFile)).size > MAX_OUTPUT_BYTES
+        const output = isLong ? lastLines.join('\n') : await readFile(logFile, 'utf8')
+        return { code, output: code === 0 || code === 1 ? output : `${output}\n${summary}` }
+      }
+    })
+    preparation.add('sources', {
+      isWanted: () => this.lines.length > 0,
+      run: async () => await this.builder.install(this.lines, `${Inside.environment}/bin/python`)
+    })
+  }
+
+  /** @param inputs resolve once the sandbox has the working directory, the system packages and the package index */
+  openAfter(inputs: ReadonlyArray<Promise<void>>): void {
+    Promise.all(inputs).then(this.#opened.resolve, this.#opened.reject)
+  }
+}
