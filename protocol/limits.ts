@@ -37,6 +37,8 @@ export const MAX_BUSY_MS = 60_000
 export const WAITING_MS = MAX_BUSY_MS + 10_000
 /** How long units are kept for a requester that was called. */
 export const CALL_MS = 2_000
+/** Most slots that one remote requester has at a provider. Each job needs several of their connection's streams. */
+export const MAX_SLOTS_PER_REQUESTER = 32
 
 // Holds, and the attempts of a job
 

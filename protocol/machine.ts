@@ -151,6 +151,8 @@ export type Command =
 export interface ProviderSettings {
   offering: boolean
   units: UnitOffer[]
+  /** How many packed jobs may share the CPU unit. Default: every job gets the whole unit. */
+  maxSlots?: number
   region: string
   name: string
   priceMicroPerGpuHour: number
@@ -360,6 +362,8 @@ export type Effect =
       epoch: number
       requester: PeerId
       units: UnitOffer[]
+      /** What is reserved for a packed job. `units` is then the unit that it shares. */
+      slot?: UnitOffer
       archive: Blob
       job: JobId
       attempt: number

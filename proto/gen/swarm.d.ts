@@ -704,6 +704,9 @@ export namespace swarm {
         /** Requirements features. */
         features: string[];
 
+        /** Requirements packed. */
+        packed?: (boolean|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -816,6 +819,9 @@ export namespace swarm {
 
             /** Requirements features */
             features?: (string[]|null);
+
+            /** Requirements packed */
+            packed?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1194,6 +1194,7 @@ Requirements.prototype.image = null;
 Requirements.prototype.forget = null;
 Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
+Requirements.prototype.packed = null;
 
 let $oneOfFields;
 
@@ -1206,6 +1207,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_relayCommit", {
 get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_packed", {
+get: $util.oneOfGetter($oneOfFields = ["packed"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1268,6 +1275,8 @@ writer.uint32(192).bool(message.relayCommit);
 if (message.features != null && message.features.length)
 for (let i = 0; i < message.features.length; ++i)
 writer.uint32(202).string(message.features[i]);
+if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
+writer.uint32(208).bool(message.packed);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1514,6 +1523,13 @@ message.features = [];
 message.features.push(reader.stringVerify());
 continue;
 }
+case 26: {
+if (wireType !== 0)
+break;
+message.packed = reader.bool();
+message._packed = "packed";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1676,6 +1692,8 @@ object.features = $Array(message.features.length);
 for (let j = 0; j < message.features.length; ++j)
 object.features[j] = message.features[j];
 }
+if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
+object.packed = message.packed;
 return object;
 };
 

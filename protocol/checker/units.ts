@@ -1,4 +1,5 @@
 /** Checks of units, holds and leases. */
+import { overlaps } from '../fit/slots.ts'
 import type { LogLine, Numbered, RecordType, Report, Rule } from './rule.ts'
 import { leaseOf, recordsOf, unitsOf, valueAt } from './rule.ts'
 
@@ -37,7 +38,7 @@ const newUnits = () => ({
 type Units = ReturnType<typeof newUnits>
 
 /**
- * I1: a unit has at most one running lease. I2: its epochs increase. I3: nothing happens under an old epoch. I8: holds
+ * I1: a unit has at most one running lease, and none while its slots have any. I2: its epochs increase. I3: nothing happens under an old epoch. I8: holds
  * end in time.
  */
 export function createUnitsRule(report: Report, slackMs: number): Rule {
@@ -124,8 +125,8 @@ function checkRunning(units: Units, entry: Numbered, report: Report): void {
 
 function occupy(where: Units['working'], { line, at }: Numbered, what: string, report: Report): void {
   for (const unit of unitsOf(line)) {
-    const other = where.get(unit)
-    if (other !== undefined && other.key !== keyOf(line))
+    const [, other] = [...where].find(([taken, { key }]) => overlaps(taken, unit) && key !== keyOf(line)) ?? []
+    if (other !== undefined)
       report('I1', `unit ${unit} is ${what} for ${other.key} and ${keyOf(line)} at once`, other.at, at)
     where.set(unit, { key: keyOf(line), at })
   }

@@ -5,6 +5,7 @@ import { type Mismatch, mismatch } from './mismatch.ts'
 export const Feature = {
   conda: 'conda',
   mpi: 'mpi',
+  packing: 'packing',
   setup: 'setup',
   sourceBuilds: 'builds',
   venv: 'venv'

@@ -1,6 +1,7 @@
 /** Ranks bids. `gang.ts` chooses the group of providers that forms a gang. */
 import { toString } from 'uint8arrays/to-string'
 import { fromString } from 'uint8arrays/from-string'
+import { neighboursOf } from '../fit/slots.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { JobId, Requirements } from '../messages/messages.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
@@ -114,6 +115,7 @@ function trialFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[]
   }
   const [trial = best] = rows
     .filter(({ priceMicroPerHour }) => priceMicroPerHour <= best.priceMicroPerHour)
+    .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
     .sort((a, b) => hopedSteps(a) - hopedSteps(b))
   if (!isNew(trial) || hopedSteps(trial) >= hopedSteps(known)) return rows
   // With the order of the best one, it is also the first choice among providers with other versions.
@@ -126,6 +128,8 @@ function byOrder({ order: a }: RankedBid, { order: b }: RankedBid): number {
 
 /** More than any other order. */
 const LATE = 1e15
+/** Each job on a shared unit counts more than any time: an emptier machine has spare cores, and replicas should not fail together. */
+const NEIGHBOUR = 1e9
 
 /** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
 export function isTie(a: Estimate, b: Estimate): boolean {
@@ -133,9 +137,10 @@ export function isTie(a: Estimate, b: Estimate): boolean {
 }
 
 function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView): RankedBid['order'] {
-  const soon = { first: completionSteps(row), second: row.priceMicroPerHour }
+  const steps = completionSteps(row) + NEIGHBOUR * neighboursOf(row.bid.units)
+  const soon = { first: steps, second: row.priceMicroPerHour }
   const costMicro = (row.priceMicroPerHour * row.runMs) / 3_600_000
-  const cheap = { first: Math.round(costMicro), second: completionSteps(row) }
+  const cheap = { first: Math.round(costMicro), second: steps }
   if (withinMs === undefined) return prefer === Preference.cheap ? cheap : soon
   const latestMs = row.completionMs + Math.max(0, (row.expected?.mostMs ?? 0) - row.runMs)
   // Whoever is probably late comes after all that are not.

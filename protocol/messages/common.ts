@@ -148,6 +148,8 @@ export interface Requirements {
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */
   forget?: boolean
+  /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
+  packed?: boolean | undefined
   /** What providers have to support, see `Feature`. */
   features?: string[]
   /** Members have to show relays `Commit.relayCommit` in place of the Commit. */

@@ -1,4 +1,5 @@
 /** Which units of this provider are free, which an attempt could take, and how much of their use is signed. */
+import { wholeUnitOf } from '../fit/slots.ts'
 import type { ProviderSettings } from '../machine.ts'
 import type { UnitId, UnitOffer, UsageReceipt } from '../messages/messages.ts'
 import { LeasePhase, takesUnits } from './lease-phases.ts'
@@ -17,25 +18,9 @@ export function isTested({ testing = [] }: ProviderSettings): (unit: UnitOffer) 
 }
 
 /** Units without a hold or lease. */
-export function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
-  const taken = new Set(rows(turn).flatMap((row) => (takesUnits(row.phase) ? unitIds(row) : [])))
+function idleUnits(turn: Turn, settings: ProviderSettings): UnitOffer[] {
+  const taken = new Set(rows(turn).flatMap((row) => (takesUnits(row.phase) ? unitIds(row).map(wholeUnitOf) : [])))
   return settings.units.filter((unit) => !taken.has(unit.unit))
-}
-
-/** Free units, and units of holds that this attempt would take because its gang hash is larger (README, section 6). */
-export function reachableUnits(turn: Turn, settings: ProviderSettings, asking: Attempt): UnitOffer[] {
-  const free = freeUnits(turn, settings)
-  const weaker = rows(turn).flatMap((row) => (isWeaker(turn, row, asking) ? unitIds(row) : []))
-  if (weaker.length === 0) return free
-  return settings.units.filter(
-    (unit) => free.includes(unit) || (weaker.includes(unit.unit) && !isTested(settings)(unit))
-  )
-}
-
-/** Adds the units of orphaned leases. Only an Award ends such a lease, so a bid must come first. */
-export function addOrphaned(turn: Turn, settings: ProviderSettings, reachable: readonly UnitOffer[]): UnitOffer[] {
-  const orphaned = new Set(rows(turn).flatMap((row) => (isOrphan(turn, row) ? unitIds(row) : [])))
-  return settings.units.filter((unit) => reachable.includes(unit) || orphaned.has(unit.unit))
 }
 
 /**

@@ -49,10 +49,15 @@ export class WorkTable {
   }
 
   /** Prepares work. False if it is already prepared. */
-  prepare({ lease, epoch, units }: About & { units: readonly UnitOffer[] }): boolean {
+  prepare({
+    lease,
+    epoch,
+    units,
+    slot
+  }: About & { units: readonly UnitOffer[]; slot?: UnitOffer | undefined }): boolean {
     const name = nameOf({ lease, epoch })
     if (this.#works.has(name)) return false
-    const names = units.map(({ unit }) => unit)
+    const names = slot === undefined ? units.map(({ unit }) => unit) : [slot.unit]
     const idle = { members: [], running: false, driver: false, stopping: false }
     this.#works.set(name, { lease, epoch, units: names, ...idle })
     return true

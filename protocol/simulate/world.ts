@@ -1,4 +1,5 @@
 /** What surrounds a simulated node besides the network: its sandboxes, its disk and its directory. */
+import { overlaps } from '../fit/slots.ts'
 import type { Effect, LeaseKey, Report } from '../machine.ts'
 import { EndCause, type JobId, type Outcome, type Output, type PeerId } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
@@ -90,8 +91,8 @@ export class World {
     })
   }
 
-  #prepare({ lease, epoch, units }: Extract<Effect, { type: 'prepareWork' }>): void {
-    if (!this.#works.prepare({ lease, epoch, units })) return
+  #prepare({ lease, epoch, units, slot }: Extract<Effect, { type: 'prepareWork' }>): void {
+    if (!this.#works.prepare({ lease, epoch, units, slot })) return
     if (this.#options.faulty() && this.#chance(20)) return this.#failLater(lease, epoch, EndCause.preparing)
     const publicKey = this.#options.rng.bytes(4)
     this.#later(50, 800, {
@@ -117,7 +118,10 @@ export class World {
     const work = this.#works.start({ lease, epoch })
     if (work === undefined) return
     for (const other of this.#works.all) {
-      const shared = other !== work && other.running ? other.units.filter((unit) => work.units.includes(unit)) : []
+      const shared =
+        other !== work && other.running
+          ? other.units.filter((unit) => work.units.some((own) => overlaps(own, unit)))
+          : []
       if (shared.length > 0)
         this.#options.fail(`I1 ${this.self}: ${shared.join()} runs ${other.lease} and ${lease} at once`)
     }

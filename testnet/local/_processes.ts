@@ -19,8 +19,9 @@ import { until } from './process.ts'
  * @param name cgroup of one lease; by default all
  */
 export function processesOf(peer: string, fits: (argv: string[]) => boolean, name = ''): ProcessId[] {
-  const cgroup = `/swarm-${ownerName(peer)}/${name}`
-  return identifyAll(allPids().filter((pid) => inCgroup(pid, cgroup) && fits(commandLine(pid))))
+  const cgroup = `/swarm-${ownerName(peer)}/`
+  const isInside = (pid: number): boolean => inCgroup(pid, cgroup + name) || inCgroup(pid, `${cgroup}packed/${name}`)
+  return identifyAll(allPids().filter((pid) => isInside(pid) && fits(commandLine(pid))))
 }
 
 /** The process `python main.py` of an attempt, without the tools that start it. */

@@ -8,7 +8,7 @@ import { probeTcp, listeningPorts } from '../../node/machine/privileged/_lab.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { isAlive, identify } from '../../node/machine/privileged/host/process-table.ts'
 import { FAILING, CONNECTING, WAITING } from './_programs.ts'
-import { waitForExit, signalProgram } from './_processes.ts'
+import { programOf, waitForExit, signalProgram } from './_processes.ts'
 import { type CommandResult, Running, withTimeout } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
@@ -22,7 +22,7 @@ const A100 = { models: ['a100'], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
 let stage: Stage
 const OFFERS: Array<Record<string, string>> = [
   { SWARM_CLAIM_GPUS: 'A100:80GB:2', SWARM_CPUS: '2', SWARM_MEMORY_MIB: '3000', SWARM_REGION: 'double' },
-  { SWARM_REGION: 'solo' },
+  { SWARM_REGION: 'solo', SWARM_MEMORY_MIB: '2048' },
   { SWARM_REGION: 'closed', SWARM_ALLOW: '' }
 ]
 test.before(async () => {
@@ -145,6 +145,42 @@ it(`${NEEDS} if all providers are busy, the exit code is 121; with --wait the pr
     events.map(({ event }) => event),
     ['waiting:called', 'job:leased']
   )
+  await stage.expectNothingLeft(t)
+  stage.checkHistory(t)
+})
+
+const HOLDING = `
+import os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+held = b"x" * (int(os.environ["MIB"]) << 20)
+print("holding", flush=True)
+signal.sigwait([signal.SIGUSR1])
+`
+
+it(`${NEEDS} jobs with --memory share a machine, and one that exceeds it is evicted only when the machine is full`, async (t) => {
+  const { requester } = stage
+  const start = (memory: string, mib: number): Running =>
+    stage.start(requester, [
+      ...`run --region solo --ray none --cpus 0.5 --memory ${memory} --env MIB=${mib}`.split(' '),
+      ...['--working-dir', stage.folder(HOLDING), '--output', stage.output(), '--', 'python', 'main.py']
+    ])
+  const greedy = start('100MiB', 900)
+  await greedy.waitFor('stdout', /holding/)
+  const small = start('100MiB', 10)
+  await small.waitFor('stdout', /holding/)
+  const finish = async (running: Running): Promise<void> => {
+    signalProgram(programOf(stage.peerOf(stage.providers[1]!), await running.job(), 1)!)
+    t.is((await running.ended).code, 0, running.stderr)
+  }
+  await finish(small)
+  t.notRegex(greedy.stderr, /out of memory/)
+
+  const large = start('1800MiB', 1300)
+  const { code, stderr } = await withTimeout(greedy.ended, () => `the eviction:\n${large.stderr}`)
+  t.is(code, 137, stderr)
+  t.regex(stderr, /out of memory: it used \d+ MiB with 100 MiB reserved.*--memory/)
+  await large.waitFor('stdout', /holding/)
+  await finish(large)
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
 })

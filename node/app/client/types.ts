@@ -326,6 +326,8 @@ export interface ProgramJob {
           minCompute?: string | undefined
         }
       | undefined
+    /** whether a job without GPUs may share a machine with other jobs */
+    packed?: boolean | undefined
     perNode?: boolean | undefined
     egress?: '' | 'internet' | undefined
     minNodes?: number | undefined
@@ -1102,6 +1104,8 @@ export interface Operations {
               minCompute?: string | undefined
             }
           | undefined
+        /** whether a job without GPUs may share a machine with other jobs */
+        packed?: boolean | undefined
         perNode?: boolean | undefined
         egress?: '' | 'internet' | undefined
         minNodes?: number | undefined
@@ -1514,6 +1518,8 @@ export interface Operations {
               minCompute?: string | undefined
             }
           | undefined
+        /** whether a job without GPUs may share a machine with other jobs */
+        packed?: boolean | undefined
         perNode?: boolean | undefined
         egress?: '' | 'internet' | undefined
         minNodes?: number | undefined
@@ -2425,6 +2431,8 @@ export interface Operations {
                   minCompute?: string | undefined
                 }
               | undefined
+            /** whether a job without GPUs may share a machine with other jobs */
+            packed?: boolean | undefined
             perNode?: boolean | undefined
             egress?: '' | 'internet' | undefined
             minNodes?: number | undefined

@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream'
 import type { Stream } from '@libp2p/interface'
+import { MAX_SLOTS_PER_REQUESTER } from '../../../protocol/limits.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
@@ -32,6 +33,8 @@ const MAX_STREAMS = 256
 /** The same for TCP connections into leases. One page in a browser opens many. */
 const MAX_CONNECTIONS_PER_PEER = 128
 const MAX_CONNECTIONS = 1024
+/** These stay open while a job runs. They count separately, so that a requester with many jobs here can still send requests. */
+const FEEDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage']
 /** How long a peer may take to send its request. */
 const REQUEST_MS = 10_000
 
@@ -72,6 +75,7 @@ export class TransferServer {
   #options: ServerOptions
   #requests = new Slots(MAX_PER_PEER, MAX_STREAMS)
   #connections = new Slots(MAX_CONNECTIONS_PER_PEER, MAX_CONNECTIONS)
+  #feeds = new Slots(FEEDS.length * MAX_SLOTS_PER_REQUESTER, MAX_CONNECTIONS)
   #stopping = new AbortController()
   /** The streams of requesters that are in their jobs, or about to get in. */
   #attached = new Set<Stream>()
@@ -129,6 +133,8 @@ export class TransferServer {
     const { job, attempt } = request
     if (!isAllowed(this.#options.access, request, from))
       throw new TransferError(TransferErrorCode.refused, `${request.kind} of ${job}/${attempt} is not for this peer`)
+    using feed = FEEDS.includes(request.kind) ? this.#feeds.take(from) : undefined
+    if (feed !== undefined) slot.free()
     const { local } = this.#options
     switch (request.kind) {
       case 'promise':

@@ -1,4 +1,5 @@
 /** Shows jobs and leases of the peer's state as people see them, without IO. */
+import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
@@ -204,5 +205,5 @@ function leasePhase(phase: LeasePhase): LeaseView['phase'] {
 /** The units that are held or leased now. */
 export function leasedUnits({ provider }: PeerState): Set<UnitId> {
   const rows = Object.values(provider.table.leases).filter(({ phase }) => takesUnits(phase))
-  return new Set(rows.flatMap(({ grant }) => grant.units.map(({ unit }) => unit)))
+  return new Set(rows.flatMap(({ grant }) => grant.units.map(({ unit }) => wholeUnitOf(unit))))
 }

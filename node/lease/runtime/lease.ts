@@ -254,7 +254,8 @@ export class RayLease {
 
   #programSpec(given: DriverOptions): ExecSpec {
     const { image, argv, own } = given
-    const options = { ...given, own: { ...threadVariables(argv, this.#options.limits.cpus, image?.variables), ...own } }
+    const { cpus, slot } = this.#options.limits
+    const options = { ...given, own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own } }
     if (image === undefined) return driverSpec(options, { ...this.#environment(), ...this.#elastic }, this.#ambient)
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.

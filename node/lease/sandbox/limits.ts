@@ -1,4 +1,6 @@
 /** How the memory of a lease is divided between the parts of its sandbox. */
+import { neighboursOf } from '../../../protocol/fit/slots.ts'
+import type { UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { Limits } from '../../machine/privileged/verbs.ts'
 
 const MIB = 1024 * 1024
@@ -41,6 +43,14 @@ export function leaseLimits(memoryMib: number, cpus: number): Limits {
   const shmMib = Math.max(Math.floor(memoryMib * SHM_SHARE), Math.ceil(SMALLEST_OBJECT_STORE_BYTES / MIB / STORE_SHARE))
   const pids = LEAST_PIDS + Math.ceil(PIDS_PER_CORE * cpus)
   return { memoryMib, cpus, pids, shmMib, tmpMib: Math.floor(memoryMib * TMP_SHARE) }
+}
+
+/**
+ * The limits of a packed job, which may use all that is idle of its unit. Threads beyond the cores that a job gets slow it
+ * down, so it has fewer of them on a fuller machine.
+ */
+export function slotLimits(unit: Limits, slot: UnitOffer): Limits {
+  return { ...unit, slot: { cpus: slot.cpus, threads: Math.max(slot.cpus, unit.cpus / (1 + neighboursOf([slot]))) } }
 }
 
 /** The size of Ray's object store. It leaves a little of /dev/shm to other programs. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { type CgroupLayout, Cgroups, detectLayout, memoryVersion, ownCgroups } from './cgroup.ts'
 import { DELEGATED } from './cgroup-delegation.ts'
+import { jobMemory } from './eviction.ts'
 import { readUsage } from './usage.ts'
 
 const LIMITS = { memoryMib: 512, cpus: 1.5, pids: 100, shmMib: 1, tmpMib: 1 }
@@ -27,6 +28,23 @@ test('each limit is set in the hierarchy that has its controller: pure v2', (t) 
   t.is(read('swarm-a/0123456789/memory.max'), String(512 * 1024 * 1024))
   t.is(read('swarm-a/0123456789/cpu.max'), '150000 100000')
   t.is(read('swarm-a/0123456789/pids.max'), '100')
+})
+
+test('packed jobs share their unit by weight, and are found after a restart', (t) => {
+  const root = folder(t)
+  writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids\n')
+  const layout = detectLayout(`cgroup2 ${root} cgroup2 rw 0 0`)
+  for (const cpus of [1, 3])
+    new Cgroups(layout).create(`swarm-a/x${cpus}`, { ...LIMITS, cpus: 4, slot: { cpus, threads: cpus } }, [])
+  const read = (file: string): string => readFileSync(join(root, 'swarm-a/packed', file), 'utf8')
+  for (const parent of ['../..', '..', '.']) t.is(read(`${parent}/cgroup.subtree_control`), '+memory +pids +cpu')
+  for (const group of ['.', 'x1']) t.is(read(`${group}/cpu.max`), '400000 100000')
+  t.is(Number(read('x3/cpu.weight')) / Number(read('x1/cpu.weight')), 3)
+  const restarted = new Cgroups(layout)
+  t.true(restarted.jobs('a').includes('x1'))
+  t.is(restarted.visibleFolders('swarm-a/x1')[0]?.hostDir, join(root, 'swarm-a/packed/x1'))
+  writeFileSync(join(root, 'swarm-a/packed/x1/memory.stat'), 'anon 2097152\nfile 9999999\nshmem 1048576\nanon_thp 5\n')
+  t.is(jobMemory(restarted).usedMib('swarm-a/x1'), 3)
 })
 
 test('each limit is set in the hierarchy that has its controller: v1 with and without v2', (t) => {

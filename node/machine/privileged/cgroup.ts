@@ -4,8 +4,9 @@
  * alone.
  */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { delegatedFolder, moveIntoLeaf } from './cgroup-delegation.ts'
+import { type CgroupSetting, jobSettings, poolSettings } from './cgroup-limits.ts'
 import { PrivilegedError } from './error.ts'
 import { signalProcess, identify } from './host/process-table.ts'
 import type { Limits } from './verbs.ts'
@@ -67,11 +68,8 @@ export function memoryVersion(layout: CgroupLayout): 'v2' | 'v1' | 'none' {
   return memory === undefined ? 'none' : memory.version === 2 ? 'v2' : 'v1'
 }
 
-/**
- * Device numbers that a job may open besides its GPUs: null, zero, full, random, urandom, tty, ptmx and
- * pseudo-terminals.
- */
-const BASIC_DEVICES = ['c 1:3', 'c 1:5', 'c 1:7', 'c 1:8', 'c 1:9', 'c 5:0', 'c 5:2', 'c 136:*']
+/** The cgroup between the owner's and those of packed jobs, which keeps them together within their unit. */
+const POOL = 'packed'
 
 /**
  * The cgroups of this process's jobs: inside its service if systemd has delegated that, and otherwise at the root of each
@@ -107,26 +105,36 @@ export class Cgroups {
   /** Makes a job's cgroup in every hierarchy and sets its limits. `devices` are `c MAJOR:MINOR`. */
   create(path: string, limits: Limits, devices: string[]): void {
     try {
-      for (const mount of this.#mounts()) {
-        if (mount === this.layout.unified) this.#enableControllers(mount, path)
-        mkdirSync(join(mount, path), { recursive: true })
-      }
-      this.#allowAllCores(path)
-      for (const [name, version, file, ...values] of settingsOf(limits, devices)) {
-        const controller = this.layout.controllers[name]
-        const target = join(controller?.mount ?? '', path, file)
-        if (controller?.version !== version || (OF_SWAP.test(file) && !existsSync(target))) continue
-        for (const value of values) writeFileSync(target, value)
-      }
+      if (limits.slot !== undefined) this.#make(dirname(inPool(path)), poolSettings(limits))
+      this.#make(limits.slot === undefined ? path : inPool(path), jobSettings(limits, devices))
     } catch (cause) {
       throw new PrivilegedError('sandbox-failed', `cannot set up the job's cgroup: ${(cause as Error).message}`, cause)
     }
   }
 
+  #make(path: string, settings: readonly CgroupSetting[]): void {
+    for (const mount of this.#mounts()) {
+      if (mount === this.layout.unified) this.#enableControllers(mount, path)
+      mkdirSync(join(mount, path), { recursive: true })
+    }
+    this.#allowAllCores(path)
+    for (const [name, version, file, ...values] of settings) {
+      const controller = this.layout.controllers[name]
+      const target = join(controller?.mount ?? '', path, file)
+      if (controller?.version !== version || (OF_SWAP.test(file) && !existsSync(target))) continue
+      for (const value of values) writeFileSync(target, value)
+    }
+  }
+
+  /** Where a job's cgroup is below the mounts. It is read from there, so that it is known after a crash too. */
+  locate(path: string): string {
+    return this.#mounts().some((mount) => existsSync(join(mount, inPool(path)))) ? inPool(path) : path
+  }
+
   /** `cgroup.procs` of each hierarchy. A process joins the job's cgroup by writing its pid to all of them. */
   procsFiles(path: string): string[] {
     return this.#limitingMounts()
-      .map((mount) => join(mount, path, 'cgroup.procs'))
+      .map((mount) => join(mount, this.locate(path), 'cgroup.procs'))
       .filter((file) => existsSync(file))
   }
 
@@ -137,13 +145,13 @@ export class Cgroups {
   visibleFolders(path: string): Array<{ hostDir: string; inside: string }> {
     const { unified, controllers, cpuset } = this.layout
     if (controllers.memory?.version === 2 && unified !== undefined)
-      return [{ hostDir: join(unified, path), inside: '/sys/fs/cgroup' }]
+      return [{ hostDir: join(unified, this.locate(path)), inside: '/sys/fs/cgroup' }]
     const own = VISIBLE.flatMap((name) => {
       const controller = controllers[name]
       return controller?.version === 1 ? [[name, controller.mount] as const] : []
     })
     const all = cpuset === undefined ? own : [...own, ['cpuset', cpuset] as const]
-    return all.map(([name, mount]) => ({ hostDir: join(mount, path), inside: `/sys/fs/cgroup/${name}` }))
+    return all.map(([name, mount]) => ({ hostDir: join(mount, this.locate(path)), inside: `/sys/fs/cgroup/${name}` }))
   }
 
   /** Pids in the job's cgroup, zombies included. */
@@ -157,7 +165,7 @@ export class Cgroups {
     const memory = this.layout.controllers.memory
     if (memory === undefined) return 0
     const file = memory.version === 2 ? 'memory.events' : 'memory.oom_control'
-    const match = /^oom_kill ([0-9]+)$/m.exec(readText(join(memory.mount, path, file)))
+    const match = /^oom_kill ([0-9]+)$/m.exec(readText(join(memory.mount, this.locate(path), file)))
     return match === null ? 0 : Number(match[1])
   }
 
@@ -176,12 +184,15 @@ export class Cgroups {
     if (!(await until(() => this.#killOnce(path) && this.#removeOnce(path), REMOVE_MS, 4))) {
       throw new PrivilegedError('destroy-incomplete', `cgroup ${path} stays busy`)
     }
-    for (const mount of this.#mounts()) attempt(() => rmdirSync(join(mount, dirname(path))))
+    for (const parent of [dirname(inPool(path)), dirname(path)])
+      for (const mount of this.#mounts()) attempt(() => rmdirSync(join(mount, parent)))
   }
 
   /** Names of all jobs of this owner that have a cgroup. The kernel's own files beside them are listed too. */
   jobs(owner: string): JobName[] {
-    const here = this.#mounts().flatMap((mount) => namesIn(join(mount, `swarm-${owner}`)))
+    const here = this.#mounts().flatMap((mount) =>
+      ['', POOL].flatMap((pool) => namesIn(join(mount, `swarm-${owner}`, pool)))
+    )
     return [...here, ...(this.#earlier?.jobs(owner) ?? [])]
   }
 
@@ -190,7 +201,7 @@ export class Cgroups {
    * processes do, which `populated` reports.
    */
   #killOnce(path: string): boolean {
-    const unified = this.layout.unified === undefined ? undefined : join(this.layout.unified, path)
+    const unified = this.layout.unified === undefined ? undefined : join(this.layout.unified, this.locate(path))
     if (unified !== undefined) attempt(() => writeFileSync(join(unified, 'cgroup.kill'), '1'))
     const alive = this.pids(path)
       .map(identify)
@@ -233,8 +244,9 @@ export class Cgroups {
   }
 
   #folders(path: string): string[] {
+    const located = this.locate(path)
     return this.#mounts()
-      .map((mount) => join(mount, path))
+      .map((mount) => join(mount, located))
       .filter((folder) => existsSync(folder))
   }
 
@@ -253,27 +265,8 @@ export class Cgroups {
 /** Kernels that do not count swapped memory lack these files. */
 const OF_SWAP = /swap|memsw/
 
-/** The limits of a job: a controller in one version, a file of it, and what is written there. */
-function settingsOf(
-  limits: Limits,
-  devices: readonly string[]
-): Array<[name: Controller, version: 1 | 2, file: string, ...values: string[]]> {
-  const bytes = String(Math.floor(limits.memoryMib) * 1024 * 1024)
-  const pids = String(limits.pids)
-  const quota = String(Math.max(1000, Math.round(limits.cpus * 100_000)))
-  return [
-    ['memory', 2, 'memory.max', bytes],
-    ['memory', 2, 'memory.swap.max', '0'],
-    ['memory', 1, 'memory.limit_in_bytes', bytes],
-    ['memory', 1, 'memory.memsw.limit_in_bytes', bytes],
-    ['pids', 2, 'pids.max', pids],
-    ['pids', 1, 'pids.max', pids],
-    ['cpu', 2, 'cpu.max', `${quota} 100000`],
-    ['cpu', 1, 'cpu.cfs_period_us', '100000'],
-    ['cpu', 1, 'cpu.cfs_quota_us', quota],
-    ['devices', 1, 'devices.deny', 'a'],
-    ['devices', 1, 'devices.allow', ...[...BASIC_DEVICES, ...devices].map((entry) => `${entry} rw`)]
-  ]
+function inPool(path: string): string {
+  return join(dirname(path), POOL, basename(path))
 }
 
 function isController(name: string): name is Controller {

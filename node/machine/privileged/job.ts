@@ -222,7 +222,7 @@ export class Job {
   /** What the job takes of the cores, the memory and the network. */
   usage(): JobUsage {
     const traffic = this.#sandbox && readTraffic(this.#sandbox.init.pid)
-    return { ...readUsage(this.#host.cgroups.layout, this.names.cgroup), ...traffic }
+    return { ...readUsage(this.#host.cgroups.layout, this.#host.cgroups.locate(this.names.cgroup)), ...traffic }
   }
 
   /** Closes all sockets inside, and ends the processes that this node has in the namespace. */

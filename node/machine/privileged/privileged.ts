@@ -1,4 +1,5 @@
 /** Implements the verbs of `verbs.ts`, as root on Linux. */
+import { jobMemory, MemoryGuard } from './eviction.ts'
 import { probe } from './capabilities.ts'
 import { checkCidr, checkHost, checkMtu, checkNetwork, checkPath, checkPeers, checkPort, checkRelay } from './check.ts'
 import { run } from './host/command.ts'
@@ -38,6 +39,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
   checkOwner(owner)
   const jobs = new Jobs(options)
   const relays = new Relays(owner, jobs.hostShell)
+  const guard = new MemoryGuard(jobMemory(jobs.cgroups))
   const power = new PowerLimits(stateDir, smi)
   const egress = new EgressCheck()
   return {
@@ -128,10 +130,12 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
 
     nameHosts: (name, hosts) => jobs.inTurn(name, async ({ names }) => writeHosts(names, hosts)),
     oomKills: async (name) => jobs.cgroups.oomKills(jobs.get(name).names.cgroup),
+    guardMemory: (name, reservation) => guard.watch(name, jobs.get(name).names.cgroup, reservation),
     usage: async (name) => jobs.get(name).usage(),
     diskUsageMib: async (name) => await jobs.get(name).diskUsageMib(),
 
     async destroy(name) {
+      guard.forget(name)
       await jobs.destroy(name)
       await power.giveBack(name)
     },

@@ -115,6 +115,16 @@ export interface Limits {
   pids: number
   shmMib: number
   tmpMib: number
+  /** For a packed job, whose other limits are those of the shared unit: its own cores, and how many threads suit it. */
+  slot?: { cpus: number; threads: number }
+}
+
+/** The memory that is reserved for a packed job, and that of the unit which it shares. */
+export interface MemoryReservation {
+  reservedMib: number
+  unitMib: number
+  /** Called once, before the job's largest process is killed. */
+  onEvicted: (usedMib: number) => void
 }
 
 /** A GPU that the lease owns, as device nodes. */
@@ -380,6 +390,8 @@ export interface Privileged {
    * hide the death of its child.
    */
   oomKills?(name: JobName): Promise<number>
+  /** Until the job is destroyed, evicts it if it exceeds its reservation while the unit has no memory left. */
+  guardMemory?(name: JobName, reservation: MemoryReservation): void
 
   /** How much time on the cores and how much memory the job takes. */
   usage?(name: JobName): Promise<JobUsage>

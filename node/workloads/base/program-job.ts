@@ -22,6 +22,11 @@ export async function withPinnedSystem(node: PinningNode, job: ProgramJob): Prom
   return { ...job, ...given(pinned) }
 }
 
+/** For comparing jobs. Packing changes no result, and the same command did not ask for it in 0.3.0. */
+export function withoutPacking(job: ProgramJob): ProgramJob {
+  return { ...job, needs: { ...job.needs, packed: undefined } }
+}
+
 /** Its data sets, and the file of its image. They travel by themselves, and are not packed with the folder of the program. */
 export async function filesBeside({ data = [], image }: Pick<ProgramJob, 'data' | 'image'>): Promise<string[]> {
   const sets = data.flatMap(({ path }) => (path === undefined || !isPlace(path) ? [] : path))

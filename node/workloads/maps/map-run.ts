@@ -334,7 +334,13 @@ export class MapRun implements Run<MapView> {
 
   #note(ready: number): string {
     const trouble = ready === 0 && this.#workers.trouble !== '' ? `the last worker ended: ${this.#workers.trouble}` : ''
-    return [this.#state.trouble, this.#collector.trouble || this.#workers.diskTrouble, this.#checker.trouble, trouble]
+    return [
+      this.#state.trouble,
+      this.#collector.trouble || this.#workers.diskTrouble,
+      this.#checker.trouble,
+      trouble,
+      this.#workers.waitsFor
+    ]
       .filter((part) => part !== '')
       .join('; ')
   }

@@ -62,7 +62,12 @@ export class StepRun implements Run<StepsView> {
 
   get view(): StepsView {
     return {
-      ...viewOf(this.setup, this.#options.maps, (job) => knownJob(this.#options.node, job)),
+      ...viewOf(
+        this.setup,
+        this.#options.maps,
+        (job) => knownJob(this.#options.node, job),
+        () => this.#options.node.jobs()
+      ),
       ...(this.#state.trouble === '' ? {} : { note: this.#state.trouble }),
       version: this.#version
     }

@@ -49,7 +49,15 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   }
 
   protected override viewOf(setup: StepsSetup): StepsView {
-    return { ...viewOf(setup, this.#maps(setup.name), () => undefined), version: setup.end?.at ?? setup.openedAt }
+    return {
+      ...viewOf(
+        setup,
+        this.#maps(setup.name),
+        () => undefined,
+        () => []
+      ),
+      version: setup.end?.at ?? setup.openedAt
+    }
   }
 
   /**

@@ -2,6 +2,7 @@
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
+import { waitingText } from '../base/waiting-text.ts'
 import type { MapView } from '../maps/setup.ts'
 import { readBy } from './order.ts'
 import { type StepsSetup, StepsState, type StepsView, type StepView } from './setup.ts'
@@ -12,17 +13,19 @@ import { given } from '../../core/given.ts'
 export function viewOf(
   setup: StepsSetup,
   maps: Pick<StepMaps, 'nameOf' | 'viewOf'>,
-  jobOf: (job: JobId) => JobView | undefined
+  jobOf: (job: JobId) => JobView | undefined,
+  jobs: () => readonly JobView[]
 ): Omit<StepsView, 'version'> {
   const { name, output, openedAt, end, warnings } = setup
   const steps = setup.steps.map((step): StepView => {
     const { phase, reason, provider, startedAt, endedAt, pieces, jobId, map } = step
     const view = jobId === undefined || step.phase !== StepPhase.running ? undefined : jobOf(jobId)
     return {
-      ...{ name: step.name, phase, reason, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
+      ...{ name: step.name, phase, ...given({ provider, output: step.output, startedAt, endedAt, pieces }) },
       ...given({ job: jobId, provider: view && providerOf(view) }),
       after: [...new Set([...step.after, ...readBy(step)])],
       doing: view?.phase ?? '',
+      reason: waitingText(step.job, view, jobs) || reason,
       ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })
     }
   })

@@ -68,6 +68,7 @@ export class Service implements Backends, Workload {
     this.replicas = new ReplicaSet({
       ...{ node, folder, results, now },
       setup: () => this.setup,
+      isPacked: true,
       wanted: () => this.scaler.wanted,
       onChange: () => this.#onChange(),
       giveUp: async (failure) => await this.#giveUp(failure)

@@ -1,5 +1,7 @@
 /** Estimates how many trials can run at once, and decides how long to wait while no provider takes one. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { Feature } from '../../../protocol/fit/features.ts'
+import { sharedUnitFor, slotCount } from '../../../protocol/fit/slots.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import {
@@ -124,9 +126,11 @@ async function availableLeases(
   const leases = new Map<string, number>()
   for (const { peer, advert } of providers) {
     if (audience?.includes(peer) === false) continue
-    const { name, units } = advert
+    const { name, units, versions } = advert
+    const shared = sharedUnitFor(needs, units)
+    const isPacked = shared !== undefined && versions.features?.includes(Feature.packing) === true
     // A machine without GPUs has one unit.
-    const count = Math.floor(units.length / (needs.gpus?.count ?? 1))
+    const count = isPacked ? slotCount(needs, shared) : Math.floor(units.length / (needs.gpus?.count ?? 1))
     if (count > 0) leases.set(name, (leases.get(name) ?? 0) + count)
   }
   return leases

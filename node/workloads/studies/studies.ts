@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
-import { filesBeside, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
+import { filesBeside, type ProgramJob, withoutPacking, withPinnedSystem } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -154,7 +154,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
 
 /** What a running study goes by, besides its program. */
 function asText(setup?: StudySetup): string {
-  return JSON.stringify([setup?.plan, setup?.job, setup?.reportTimeoutMs])
+  return JSON.stringify([setup?.plan, setup && withoutPacking(setup.job), setup?.reportTimeoutMs])
 }
 
 /** Studies of earlier versions do not know how a value was written. */

@@ -21,16 +21,16 @@ import { bidFor, withBid } from '../bids.ts'
 import { driverMismatch } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { udpWord } from '../../fit/udp.ts'
-import { selectUnits, unitMismatch } from '../../fit/units.ts'
+import { unitMismatch } from '../../fit/units.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { Attempt, LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Turn } from '../turn.ts'
-import { addOrphaned, idleUnits, isTested, isWeaker, reachableUnits, rows } from '../units.ts'
+import { isOrphan, isWeaker, rows } from '../units.ts'
 import { dequeue } from '../waiting.ts'
 import { isAtHome } from './waiting-order.ts'
-import { keptMs, waitInLine, withoutKept } from './waiting-calls.ts'
+import { keptMs, unitsFor, waitInLine } from './waiting-calls.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import {
   environmentProblem,
@@ -70,15 +70,18 @@ export function onJobOffer(turn: Turn, message: MessageOf<'jobOffer'>, via: 'gos
 function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
   const { requester: from } = asking
   const settings = turn.state.live.settings as ProviderSettings
-  const reachable = reachableUnits(turn, settings, asking)
-  const select = (free: UnitOffer[]): UnitOffer[] | undefined =>
-    selectUnits(body.needs, withoutKept(turn, asking, body.needs, free), settings.units)
-  const units = select(reachable) ?? select(addOrphaned(turn, settings, reachable))
+  const select = (yields?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
+    unitsFor(turn, offered, asking, body.needs, yields)
+  const isWeak = (row: LeaseRow): boolean => isWeaker(turn, row, asking)
+  // A slot beside the holds preempts none of them.
+  const slot = body.needs.packed === true ? select() : undefined
+  // Only an Award ends an orphaned lease, so a bid must come first.
+  const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(turn, row))
   if (units === undefined) {
     const busy = busyReason(turn, asking)
     const inLine = waitInLine(turn, asking, body, busy.retryAfterMs ?? 0)
     if (via === 'gossip') return
-    const isWaiting = select([...reachable, ...idleUnits(turn, settings).filter(isTested(settings))]) !== undefined
+    const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
     return isWaiting ? undefined : turn.send(from, refusal('jobOffer', body, { ...busy, ...inLine }))
   }
   dequeue(turn, asking)

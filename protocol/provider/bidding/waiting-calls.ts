@@ -4,10 +4,10 @@
  */
 import { CALL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../machine.ts'
-import { selectUnits } from '../../fit/units.ts'
+import { isSlot } from '../../fit/slots.ts'
 import type { JobOffer, MessageOf, Refusal, Requirements, UnitOffer } from '../../messages/messages.ts'
-import { freeUnits } from '../units.ts'
-import { type Attempt, type Introducer, leaseKey } from '../state.ts'
+import { allocate, takenUnits } from '../allocation.ts'
+import { type Attempt, type Introducer, type LeaseRow, leaseKey } from '../state.ts'
 import { settled, withRun } from '../strangers-share.ts'
 import { timerKey, type Turn } from '../turn.ts'
 import {
@@ -22,6 +22,7 @@ import {
   updateLine,
   type Waiting
 } from '../waiting.ts'
+import { backfillRule } from './backfill.ts'
 import { firstOf, isAtHome, type Next } from './waiting-order.ts'
 
 /**
@@ -48,12 +49,15 @@ export function callWaiting(turn: Turn): void {
 function nextFor(turn: Turn, settings: ProviderSettings): Next | undefined {
   const { waiting, calls } = lineOf(turn)
   if (waiting.length === 0) return undefined
-  const kept = new Set(calls.flatMap(({ units }) => units))
-  const free = freeUnits(turn, settings).filter(({ unit }) => !kept.has(unit))
-  if (free.length === 0) return undefined
+  const taken = takenUnits(turn, calls)
+  if (settings.units.every(({ unit }) => taken.some((each) => each.unit === unit))) return undefined
+  const isHeldBack = backfillRule(turn, settings)
+  const fitting = waiting.filter(
+    (entry) => isThere(turn, entry) && allocate(settings, entry.needs, taken) !== undefined
+  )
   return firstOf(
     turn,
-    waiting.filter((entry) => isThere(turn, entry) && selectUnits(entry.needs, free, settings.units) !== undefined)
+    fitting.filter((entry) => !isHeldBack(entry, entry.needs))
   )
 }
 
@@ -68,9 +72,7 @@ function call(turn: Turn, settings: ProviderSettings, { entry, isShare, introduc
   const { calls, waiting, draw } = lineOf(turn)
   // One that could not be called keeps its place until it comes.
   const isFirst = firstOf(turn, waiting)?.entry === entry
-  const kept = new Set(calls.flatMap(({ units }) => units))
-  const free = freeUnits(turn, settings).filter(({ unit }) => !kept.has(unit))
-  const units = (selectUnits(needs, free, settings.units) ?? []).map(({ unit }) => unit)
+  const units = (allocate(settings, needs, takenUnits(turn, calls)) ?? []).map(({ unit }) => unit)
   const untilMono = turn.at.monoMs + CALL_MS
   dequeue(turn, entry)
   const made: Call = { requester, job, attempt, needs, units, untilMono, isShare, introduced, hasCome: false }
@@ -101,24 +103,34 @@ export function waitInLine(turn: Turn, asking: Attempt, offer: JobOffer, retryAf
   return { retryAfterMs: afterMs }
 }
 
+/** The units that an attempt can get now, if any. @param yields holds and leases that would end for it */
+export function unitsFor(
+  turn: Turn,
+  settings: ProviderSettings,
+  asking: Attempt,
+  needs: Requirements,
+  yields?: (row: LeaseRow) => boolean
+): UnitOffer[] | undefined {
+  const units = allocate(settings, needs, takenUnits(turn, bindingCalls(turn, asking, needs), yields))
+  return units === undefined || backfillRule(turn, settings)(asking, needs) ? undefined : units
+}
+
 /**
- * The units that an attempt can get of these: those that are kept for others are left out. Nothing is kept from this
+ * The calls of others whose units an attempt cannot get. Nothing is kept from this
  * machine's owner and her friends. Gangs do not keep units from each other: two of them could wait for each other's for
  * ever, so their hashes decide (README, section 6).
  */
-export function withoutKept(turn: Turn, asking: Attempt, needs: Requirements, units: UnitOffer[]): UnitOffer[] {
+function bindingCalls(turn: Turn, asking: Attempt, needs: Requirements): readonly Call[] {
   const { calls } = lineOf(turn)
-  if (calls.length === 0) return units
+  if (calls.length === 0) return calls
   const isHome = isAtHome(turn, asking.requester)
-  const binding = calls.filter(
+  return calls.filter(
     (each) =>
       each.untilMono > turn.at.monoMs &&
       !isSameJob(each, asking) &&
       !(isHome && !isAtHome(turn, each.requester)) &&
       !(needs.nodes > 1 && each.needs.nodes > 1)
   )
-  const kept = new Set(binding.flatMap((each) => each.units))
-  return kept.size === 0 ? units : units.filter(({ unit }) => !kept.has(unit))
 }
 
 /** How long units are still kept for others, for each call. */
@@ -130,15 +142,17 @@ export function keptMs(turn: Turn): number[] {
  * A requester gets a hold, so it waits no more. A stranger's run counts from now on. Returns who has introduced it, if that is
  * why it was called.
  */
-export function endWait(turn: Turn, asking: Attempt): Introducer | undefined {
+export function endWait(turn: Turn, asking: Attempt, granted: readonly UnitOffer[]): Introducer | undefined {
   if (turn.state.live.line === undefined) return undefined
   dequeue(turn, asking)
   const { calls, share } = lineOf(turn)
   const called = calls.find((each) => isSameJob(each, asking))
   if (called === undefined) return undefined
+  // The slot may have another number than the reserved one, and must not count twice.
+  const units = called.units.some(isSlot) ? granted.map(({ unit }) => unit) : called.units
   const lease = leaseKey(asking.job, asking.attempt)
   updateLine(turn, {
-    calls: calls.map((each) => (each === called ? { ...each, hasCome: true } : each)),
+    calls: calls.map((each) => (each === called ? { ...each, units, hasCome: true } : each)),
     ...(called.isShare ? { share: withRun(share, lease, called.needs) } : {})
   })
   return called.introduced

@@ -38,8 +38,16 @@ export function firstOf(turn: Turn, waiting: readonly Waiting[]): Next | undefin
   return isTheirs ? next(drawn(turn, short), true) : { ...next(owed), introduced: introducer(turn, owed) }
 }
 
+type Asking = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
+
+/** The class of a job in this order. A higher one comes first. */
+export function priorityOf(turn: Turn, entry: Asking): number {
+  if (entry.requester === turn.options.self) return 3
+  return isAtHome(turn, entry.requester) ? 2 : Number(roomIn(turn, entry) > 0)
+}
+
 /** The room of a peer itself, else that of the one that introduced it, as far as the introduction goes. */
-function roomIn(turn: Turn, entry: Waiting): number {
+function roomIn(turn: Turn, entry: Asking): number {
   const { requester, needs, introduced } = entry
   const own = roomFor(turn, requester, needs)
   if (own > 0 || introduced === undefined || introduced.untilAt <= turn.at.wallMs) return own

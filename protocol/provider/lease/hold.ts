@@ -15,13 +15,13 @@ import {
 } from '../../messages/messages.ts'
 import { validBids } from '../bids.ts'
 import { endLease } from './ending.ts'
-import { selectUnits } from '../../fit/units.ts'
+import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
 import { archiveProblem, busyReason, requestProblem } from '../bidding/offer.ts'
-import { freeUnits, isWeaker, reachableUnits, rows, unitIds, isOrphan } from '../units.ts'
+import { isWeaker, rows, unitIds, isOrphan } from '../units.ts'
 import { type Attempt, attemptKey, type Introducer, type LeaseRow, leaseKey } from '../state.ts'
 import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
-import { endWait, withoutKept } from '../bidding/waiting-calls.ts'
+import { endWait, unitsFor } from '../bidding/waiting-calls.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
@@ -114,11 +114,13 @@ function grantOrRefuse(turn: Turn, message: MessageOf<'award'>, asking: Attempt)
   const { needs } = message.body
   const older = rows(turn).find((row) => row.job === asking.job && isWeaker(turn, row, asking) && isOlder(row, asking))
   if (older !== undefined) dropHold(turn, older, RefusalCode.superseded, 'hold:released')
-  const select = (free: UnitOffer[]): UnitOffer[] | undefined =>
-    selectUnits(needs, withoutKept(turn, asking, needs, free), settings.units)
-  const units = select(freeUnits(turn, settings)) ?? select(reachableUnits(turn, settings, asking))
+  const isWeak = (row: LeaseRow): boolean => isWeaker(turn, row, asking)
+  const units = unitsFor(turn, settings, asking, needs) ?? unitsFor(turn, settings, asking, needs, isWeak)
   if (units !== undefined) {
-    return grantHold(turn, message, units, endWait(turn, asking))
+    const introduced = endWait(turn, asking, units)
+    for (const row of displacedBy(turn, settings, units, isWeak))
+      dropHold(turn, row, RefusalCode.preempted, 'hold:preempted')
+    return grantHold(turn, message, units, introduced)
   }
   reclaimOrphans(turn, message, settings)
   refuse(turn, asking, busyReason(turn, asking))
@@ -137,10 +139,6 @@ function grantHold(
   const { job, attempt, trace, name, needs, archive } = body
   const settings = turn.state.live.settings as ProviderSettings
   const wanted = new Set(units.map(({ unit }) => unit))
-  for (const row of rows(turn)) {
-    if (row.phase !== LeasePhase.held || !unitIds(row).some((unit) => wanted.has(unit))) continue
-    dropHold(turn, row, RefusalCode.preempted, 'hold:preempted')
-  }
   const epoch = nextEpoch(turn)
   const lease = leaseKey(job, attempt)
   const grant: LeaseGrant = {
@@ -167,7 +165,9 @@ function grantHold(
     mono: turn.at.monoMs
   })
   turn.send(from, grant)
-  const work = { lease, epoch, requester: from, units, archive, job, attempt, trace, egress: needs.egress }
+  const [shared, [slot]] = [sharedUnit(settings, needs), units]
+  const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
+  const work = { lease, epoch, requester: from, ...place, archive, job, attempt, trace, egress: needs.egress }
   const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }
   turn.effects.push({ type: 'prepareWork', ...work, ...python, ...(needs.ray === NO_RAY ? { withoutRay: true } : {}) })
   turn.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
@@ -207,15 +207,9 @@ export function expireHolds(turn: Turn): void {
  * since the old work must end first.
  */
 function reclaimOrphans(turn: Turn, { body }: MessageOf<'award'>, settings: ProviderSettings): void {
-  const orphans = rows(turn).filter((row) => isOrphan(turn, row))
-  const units = new Set([...freeUnits(turn, settings).map(({ unit }) => unit), ...orphans.flatMap(unitIds)])
-  const chosen = selectUnits(
-    body.needs,
-    settings.units.filter(({ unit }) => units.has(unit)),
-    settings.units
-  )
-  for (const row of orphans) {
-    if (!chosen?.some(({ unit }) => unitIds(row).includes(unit))) continue
+  const yields = (row: LeaseRow): boolean => isOrphan(turn, row)
+  const chosen = allocate(settings, body.needs, takenUnits(turn, [], yields)) ?? []
+  for (const row of displacedBy(turn, settings, chosen, yields)) {
     endLease(turn, row, EndCause.lapsed, 'its units were asked for after it had lapsed')
   }
 }

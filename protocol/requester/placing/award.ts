@@ -1,11 +1,12 @@
 /** Awards and grants: from a plan to the holds of a whole gang. */
+import { neighboursOf } from '../../fit/slots.ts'
 import { GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
 import { bidFault } from '../../market/bid.ts'
 import { isTie } from '../../market/ranker.ts'
 import { sharedPython, versionGroups } from '../../fit/versions.ts'
 import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
-import { failAttempt, release } from '../attempt.ts'
+import { failAttempt, release, retryAttempt } from '../attempt.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
 import { type Job, memberOf, type PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -88,6 +89,9 @@ export function onAwardTimeout(turn: Turn, job: Job): void {
   fail(turn, job, [...silent, ...Object.keys(refusals)], outcomeOf(EndCause.noProvider, detail), true)
 }
 
+/** Long enough for another job to commit and release its spares. */
+const REBID_MS = 300
+
 function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   const { grants, refused: refusals } = turn.live(job.job)
   const left = job.awards.filter((peer) => refusals[peer] === undefined).length
@@ -95,12 +99,18 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   const group = groupOf(granted(turn, job), nodes, job.spec.needs)
   if (group === undefined) return
   const worst = group.at(-1)?.from ?? ''
-  const open = job.awards
-    .slice(0, job.awards.indexOf(worst))
-    .some((peer) => grants[peer] === undefined && refusals[peer] === undefined && isBetter(job, peer, worst))
+  const isAwaited = (peer: PeerId): boolean => grants[peer] === undefined && refusals[peer] === undefined
+  const open = group.some(({ body }) => neighboursOf(body.units) > 0)
+    ? job.awards.some(isAwaited)
+    : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
   const graceMs = restartsOf(job) > 0 ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
   if (open && !graceOver) return turn.timer(graceMs, job.job, 'grants')
-  commitGang(turn, job.job, group)
+  const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(turn, job)
+  if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0)) return commitGang(turn, job.job, group)
+  // Other jobs hold the spares too. New bids show where they have stayed.
+  release(turn, job, job.awards, EndCause.released)
+  const waitMs = REBID_MS + turn.at.rng.below(REBID_MS)
+  retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
 /**
@@ -113,12 +123,21 @@ function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
   return a.isTrial === true || a.failedAgoMs !== b.failedAgoMs || !isTie(a, b)
 }
 
-/** Grants that were not refused later, in rank order. */
+/**
+ * Grants that were not refused later, in rank order. Jobs that are placed at the same time all see the same empty machine,
+ * so a provider that has become fuller since its bid comes after the spares.
+ */
 function granted(turn: Turn, job: Job): Array<Signed<LeaseGrant>> {
   const { grants, refused: refusals } = turn.live(job.job)
-  return job.awards.flatMap((peer) =>
-    grants[peer] === undefined || refusals[peer] !== undefined ? [] : [grants[peer]]
-  )
+  return job.awards
+    .flatMap((peer) => (grants[peer] === undefined || refusals[peer] !== undefined ? [] : [grants[peer]]))
+    .sort((a, b) => newNeighbours(job, a) - newNeighbours(job, b))
+}
+
+/** How many jobs have come to a provider's unit between its bid and its grant. */
+function newNeighbours(job: Job, { from, body }: Signed<LeaseGrant>): number {
+  const offered = job.plan.find(({ peer }) => peer === from)?.units ?? []
+  return Math.max(0, neighboursOf(body.units) - neighboursOf(offered.map((unit) => ({ unit }))))
 }
 
 /** The best n grants whose versions fit together, in rank order. */

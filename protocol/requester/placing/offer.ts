@@ -8,6 +8,7 @@ import {
   MAX_BUSY_MS,
   OFFER_TTL_MS
 } from '../../limits.ts'
+import { neighboursOf } from '../../fit/slots.ts'
 import { offerTopics } from '../../advert/keys.ts'
 import type { Command, Report } from '../../machine.ts'
 import { oneInFor } from '../../market/answers.ts'
@@ -162,7 +163,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     turn.emit(job, 'job:offered-to-all', { bids: bids.length })
     return turn.exitTimer(id)
   }
-  if (isEarly && mayBeJoined(turn, job, choice)) return turn.timer(BID_GRACE_MS, id, 'window')
+  if (isEarly && (mayBeJoined(turn, job, choice) || mayBeEmptier(turn, job, choice)))
+    return turn.timer(BID_GRACE_MS, id, 'window')
   const funnel: Funnel = { ...funnelOf(turn.live(id), bids.length, job.spec.needs), ...excludedBids(choice) }
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
@@ -240,11 +242,17 @@ function mayBeJoined(turn: Turn, job: Job, { ranked, nodes, excludedByUdp }: Pla
 
 /**
  * Whether more bids could lead to a better gang: one with as many members as the job asks for, and without peers that
- * failed it.
+ * failed it or share their unit with other jobs.
  */
 function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
   if (ranked === undefined || nodes < job.spec.needs.nodes) return true
-  return ranked.slice(0, nodes).some(({ peer }) => hasFailed(job, peer))
+  return ranked.slice(0, nodes).some(({ peer, bid }) => hasFailed(job, peer) || neighboursOf(bid.units) > 0)
+}
+
+/** Whether to wait a moment for providers that have not answered, because the best ones so far already run other jobs. */
+function mayBeEmptier(turn: Turn, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
+  if (!ranked.slice(0, nodes).some(({ bid }) => neighboursOf(bid.units) > 0)) return false
+  return turn.at.monoMs - turn.live(job.job).publishedMonoMs < GOSSIP_GRACE_MS && !allAnswered(turn, job)
 }
 
 /** Bids of this attempt that fit the job, from providers that it may go to. */

@@ -16,10 +16,12 @@ export function progressText({
   leftMicro = 0,
   note
 }: MapView): string {
-  const ready = workers.filter(({ state }) => state === 'ready').length
+  const ready = workers.filter(({ state }) => state === 'ready')
+  const providers = new Set(ready.map(({ provider }) => provider)).size
+  const packed = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
   const parts = [
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
-    ready === 0 ? startText(workers) : count(ready, 'provider'),
+    providers === 0 ? startText(workers) : `${packed}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
     ...(spentMicro + leftMicro === 0 ? [] : [costText({ spentMicro, leftMicro })]),
     ...(note === '' ? [] : [plain(note)])

@@ -34,14 +34,14 @@ const DOING: Readonly<Record<string, string>> = {
 export function stateText({ phase, doing, reason }: StepView): string {
   const why = reason === '' ? '' : `: ${plain(reason)}`
   if (phase !== StepPhase.running) return `${phase}${why}`
-  return DOING[doing] ?? 'starting'
+  return `${DOING[doing] ?? 'starting'}${doing === 'waiting' ? why : ''}`
 }
 
 /** How far a map is, and what keeps it: `, 12 of 100 pieces done`. */
-function piecesText({ phase, pieces, reason }: StepView): string {
+function piecesText({ phase, doing, pieces, reason }: StepView): string {
   if (pieces === undefined || phase !== StepPhase.running) return ''
   const failed = pieces.failed === 0 ? '' : `, ${pieces.failed} failed`
-  return `, ${pieces.done} of ${pieces.pieces} pieces done${failed}${reason === '' ? '' : `: ${plain(reason)}`}`
+  return `, ${pieces.done} of ${pieces.pieces} pieces done${failed}${reason === '' || doing === 'waiting' ? '' : `: ${plain(reason)}`}`
 }
 
 function painted({ colors }: Sink, step: StepView): string {

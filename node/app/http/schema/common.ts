@@ -59,6 +59,7 @@ export const Needs = z
   .object({
     ...required,
     gpus: Gpus.optional(),
+    packed: z.boolean().optional().describe('whether a job without GPUs may share a machine with other jobs'),
     perNode: perNode.default(false),
     egress: egress.default(Egress.none),
     minNodes: minNodes.default(0)

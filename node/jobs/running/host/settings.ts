@@ -25,6 +25,8 @@ export function providerSettings(config: Config, host: Host, self: string, versi
   return {
     ...hostSettings(config, host, version),
     offering: config.offer && host.missing.length === 0,
+    // Each job takes one of these ports.
+    maxSlots: config.meshPorts.last - config.meshPorts.first + 1 - (host.resources?.gpus.length ?? 0),
     region: config.region,
     name: config.name,
     priceMicroPerGpuHour: config.priceMicroPerGpuHour,
@@ -54,7 +56,7 @@ export function hostSettings(
       ...driverVersions(resources),
       indexes: true,
       forgets: true,
-      features: config.build === true ? [Feature.setup, Feature.sourceBuilds] : [],
+      features: [Feature.packing, ...(config.build === true ? [Feature.setup, Feature.sourceBuilds] : [])],
       relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),

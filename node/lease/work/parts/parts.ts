@@ -164,7 +164,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const parts: LeaseParts = {
     setup,
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
-    ray: new LeaseRay({ ...context, network }),
+    ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
     attachments: new LeaseAttachments({
       ...context,

@@ -6,7 +6,7 @@ import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts
 import { type RayNode, START_TIMEOUT_MS } from '../../runtime/lease.ts'
 import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
 import { RayPort } from '../../runtime/ray/ports.ts'
-import { leaseLimits } from '../../sandbox/limits.ts'
+import { leaseLimits, slotLimits } from '../../sandbox/limits.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { LeaseNetwork } from './network.ts'
 import type { LeaseContext } from './parts.ts'
@@ -19,6 +19,7 @@ export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'e
   /** The devices of the units. Claimed units have none. */
   devices: ReadonlyMap<string, GpuDevice>
   network: LeaseNetwork
+  onEvicted: (error: Error) => void
 }
 
 /** How to start Ray on this member. */
@@ -45,15 +46,27 @@ export class LeaseRay {
   async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
     const { ray, name, devices, effect, info } = this.#options
     const total = (field: 'memoryMib' | 'cpus'): number => effect.units.reduce((sum, unit) => sum + unit[field], 0)
+    const limits = leaseLimits(total('memoryMib'), total('cpus'))
+    const { slot } = effect
     await ray.prepare({
       ...folders,
       name,
-      limits: leaseLimits(total('memoryMib'), total('cpus')),
+      limits: slot === undefined ? limits : slotLimits(limits, slot),
       gpus: effect.units.flatMap(({ unit }) => devices.get(unit) ?? []),
       gpuCount: effect.units.filter(isGpu).length,
       withoutRay: effect.withoutRay === true,
       isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true
     })
+    if (slot !== undefined) this.#guardMemory(slot.memoryMib, limits.memoryMib)
+  }
+
+  #guardMemory(reservedMib: number, unitMib: number): void {
+    const { privileged, name } = this.#options
+    const onEvicted = (usedMib: number): void => {
+      const used = `it used ${Math.ceil(usedMib)} MiB with ${reservedMib} MiB reserved`
+      this.#options.onEvicted(new Error(`out of memory: ${used}, and other jobs needed the rest`))
+    }
+    privileged.guardMemory?.(name, { reservedMib, unitMib, onEvicted })
   }
 
   /**

@@ -36,9 +36,9 @@ export async function createSandbox(
   nameServer?: string
 ): Promise<Sandbox> {
   const gpu = await gpuAccess(spec.gpus, names.folder)
+  cgroups.create(names.cgroup, spec.limits, gpu.devices)
   const inSys = [...gpu.args, ...limitArguments(cgroups, names)]
   const args = bwrapArguments(names, uid, spec, inSys, await bwrapTakesSize(), nameServer)
-  cgroups.create(names.cgroup, spec.limits, gpu.devices)
   const { argv, env, logFile } = spec
   const before = [tool('nsenter'), `--net=${names.namespacePath}`, ...newClocks()]
   const first = { argv, env, cwd: '/ray', uid, groups: gpu.groups, stdout: logFile, stderr: logFile }

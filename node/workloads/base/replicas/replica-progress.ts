@@ -58,7 +58,7 @@ export class ReplicaProgress {
 }
 
 /** Why no provider is free, with the user's own jobs: often they have them all, and only the user can end those. */
-function crowdText(funnel: JobView['funnel'] | undefined, jobs: readonly JobView[]): string {
+export function crowdText(funnel: JobView['funnel'] | undefined, jobs: readonly JobView[]): string {
   const busy = funnel?.refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
   if (busy === 0) return ''
   const crowd = `: ${busy} that would fit ${busy === 1 ? 'is' : 'are'} busy`

@@ -35,6 +35,8 @@ export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   setup: () => ReplicaSetSetup
   /** How many replicas there should be. */
   wanted: () => number
+  /** Whether replicas without GPUs share machines even if their job does not say so. */
+  isPacked?: boolean
   /** Monotonic, ms. */
   now: () => number
   onChange: () => void
@@ -203,7 +205,7 @@ export class ReplicaSet {
     const { signal } = this.#left
     try {
       if (this.#ends > 0) await delay(Math.min(MAX_PAUSE_MS, PAUSE_MS * 2 ** (this.#ends - 1)), undefined, { signal })
-      const { node, folder, results, setup } = this.#options
+      const { node, folder, results, setup, isPacked = false } = this.#options
       const plan = setup()
       const { name, job, generation, port, openedAt } = plan
       const env = { ...(await folder.env()) }
@@ -214,7 +216,11 @@ export class ReplicaSet {
       this.#submittedAt = Math.max(this.#submittedAt + 1, openedAt, Date.now())
       const submitted = await node.submit({
         ...job,
-        needs: { ...job.needs, maxPriceMicroPerGpuHour },
+        needs: {
+          ...job.needs,
+          maxPriceMicroPerGpuHour,
+          ...(isPacked && job.needs.gpus === undefined ? { packed: true } : {})
+        },
         origin: { ...job.origin, isReplica: true },
         name,
         env,

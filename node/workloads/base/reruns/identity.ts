@@ -6,7 +6,7 @@ import { hash } from 'node:crypto'
 import { jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
-import { type PinningNode, type ProgramJob, withPinnedSystem } from '../program-job.ts'
+import { type PinningNode, type ProgramJob, withoutPacking, withPinnedSystem } from '../program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 
 export type IdentityNode = PinningNode &
@@ -103,7 +103,9 @@ export interface RunParts {
 
 /** @param more what else decides about the result */
 export function identityOf({ job, contents, env, code }: RunParts, ...more: unknown[]): string {
-  const fields = Object.entries(job).filter(([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name))
+  const fields = Object.entries(withoutPacking(job)).filter(
+    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS].includes(name)
+  )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...more])
 }

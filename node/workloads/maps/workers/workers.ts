@@ -6,7 +6,8 @@ import type { WorkloadFolder } from '../../base/workload-folder.ts'
 import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
-import type { PinningNode } from '../../base/program-job.ts'
+import { knownJob, type PinningNode } from '../../base/program-job.ts'
+import { waitingText } from '../../base/waiting-text.ts'
 import type { Turn } from '../../base/replicas/load.ts'
 import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
 import { ReplicaSet } from '../../base/replicas/replica-set.ts'
@@ -119,6 +120,14 @@ export class Workers {
   /** Whether one waits because all providers are busy. */
   get isCrowded(): boolean {
     return this.#replicas.all.some(({ isCrowdedOut }) => isCrowdedOut)
+  }
+
+  /** What the map waits for while no worker has a provider, or ''. */
+  get waitsFor(): string {
+    const { node, setup } = this.#options
+    if (this.placed > 0) return ''
+    const texts = this.#replicas.all.map(({ id }) => waitingText(setup.job, knownJob(node, id), () => node.jobs()))
+    return texts.find((text) => text !== '') ?? ''
   }
 
   get views(): WorkerView[] {

@@ -26,5 +26,6 @@ export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsI
   const needs = readPart('needs', flags, label)
   if (flags.minNodes !== undefined) whole(label('minNodes'), flags.minNodes, 1, needs.nodes)
   const minima = readPart('gpus', flags, label)
+  if (flags.gpus === undefined && flags.memory !== undefined) return { ...needs, gpus: undefined, packed: true }
   return { ...needs, gpus: flags.gpus === undefined ? undefined : { ...gpus(label('gpus'), flags.gpus), ...minima } }
 }

@@ -1,0 +1,26 @@
+/** Says what the job of a map or step waits for while all providers are busy. */
+import { RefusalCode } from '../../../protocol/messages/messages.ts'
+import { JobPhase, type JobView } from '../../jobs/job.ts'
+import type { ProgramJob } from './program-job.ts'
+import { crowdText } from './replicas/replica-progress.ts'
+
+const MB_PER_MIB = 1.048_576
+
+/**
+ * `needs a provider with 2 cores and 4 GB free: 1 that would fit is busy`. Empty if the job does not wait for that.
+ * @param jobs all jobs of this node
+ */
+export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {
+  if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return ''
+  if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return ''
+  const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`
+  const hint = needs.gpus === undefined && needs.packed !== true ? '; set --memory to share a machine' : ''
+  return `needs ${providers} with ${freeText(needs)}${crowdText(job.funnel, jobs())}${hint}`
+}
+
+function freeText({ gpus, packed, cpus, memoryMib }: ProgramJob['needs']): string {
+  if (gpus !== undefined) return gpus.count === 1 ? 'a free GPU' : `${gpus.count} free GPUs`
+  if (packed !== true) return 'no other CPU job'
+  const gb = Number(((memoryMib * MB_PER_MIB) / 1000).toFixed(2))
+  return `${cpus} ${cpus === 1 ? 'core' : 'cores'} and ${gb} GB free`
+}

@@ -1,0 +1,69 @@
+/**
+ * Packed jobs share a CPU unit (README, section 6.3). Each leases a slot, such as `cpu:0/2`, with the cores and memory that
+ * it asked for. To receipts, proofs and older peers a slot is a unit like any other.
+ */
+import type { Requirements, UnitId, UnitOffer } from '../messages/messages.ts'
+import { isGpu } from './units.ts'
+
+export type SlotNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'packed'>
+/** A unit or slot that somebody has. */
+export type Taken = Pick<UnitOffer, 'unit' | 'cpus' | 'memoryMib'>
+
+const SLOT = /^(cpu:\d+)\/(\d{1,4})$/
+/** Sums of fractions of cores are not exact. */
+const CORE_TOLERANCE = 1e-9
+
+/** The unit that a slot is part of. Any other id is returned as it is. */
+export function wholeUnitOf(unit: UnitId): UnitId {
+  return SLOT.exec(unit)?.[1] ?? unit
+}
+
+export function isSlot(unit: UnitId): boolean {
+  return SLOT.test(unit)
+}
+
+/** About how many other jobs shared the unit when these were offered: a slot's number is at least their count. */
+export function neighboursOf(units: ReadonlyArray<Pick<Taken, 'unit'>>): number {
+  return Number(SLOT.exec(units[0]?.unit ?? '')?.[2] ?? 0)
+}
+
+/** The unit in which a job takes a slot. Undefined if it takes whole units, as it does if it would leave nothing over. */
+export function sharedUnitFor(needs: SlotNeeds, units: readonly UnitOffer[]): UnitOffer | undefined {
+  if (needs.packed !== true || needs.gpus !== undefined || !(needs.cpus > 0 && needs.memoryMib > 0)) return undefined
+  return units.find((unit) => !isGpu(unit) && needs.cpus < unit.cpus && needs.memoryMib < unit.memoryMib)
+}
+
+/** How many such jobs fit into an empty unit. */
+export function slotCount(needs: SlotNeeds, { cpus, memoryMib }: UnitOffer): number {
+  return Math.floor(Math.min((cpus + CORE_TOLERANCE) / needs.cpus, memoryMib / needs.memoryMib))
+}
+
+/** A slot of `whole` with an unused number. `fitsBeside` says whether there is room for it. */
+export function nextSlot({ cpus, memoryMib }: SlotNeeds, whole: UnitOffer, taken: readonly Taken[]): UnitOffer {
+  const used = new Set(taken.flatMap(({ unit }) => (wholeUnitOf(unit) === whole.unit ? [unit] : [])))
+  let number = used.size
+  while (used.has(`${whole.unit}/${number}`)) number++
+  return { ...whole, unit: `${whole.unit}/${number}`, cpus, memoryMib }
+}
+
+/** Whether two units or slots cannot be leased at the same time, whatever their sizes. */
+export function overlaps(one: UnitId, other: UnitId): boolean {
+  return one === other || wholeUnitOf(one) === other || wholeUnitOf(other) === one
+}
+
+/** Whether a provider can lease `wanted` while `taken` are in use. */
+export function fitsBeside(
+  wanted: Taken,
+  taken: readonly Taken[],
+  { units, maxSlots = 0 }: { units: readonly UnitOffer[]; maxSlots?: number }
+): boolean {
+  if (taken.some(({ unit }) => overlaps(unit, wanted.unit))) return false
+  if (!isSlot(wanted.unit)) return true
+  const whole = units.find(({ unit }) => unit === wholeUnitOf(wanted.unit))
+  if (whole === undefined) return false
+  const slots = [wanted, ...taken.filter(({ unit }) => wholeUnitOf(unit) === whole.unit)]
+  const total = (field: 'cpus' | 'memoryMib'): number => slots.reduce((sum, slot) => sum + slot[field], 0)
+  return (
+    slots.length <= maxSlots && total('cpus') <= whole.cpus + CORE_TOLERANCE && total('memoryMib') <= whole.memoryMib
+  )
+}

@@ -1,0 +1,57 @@
+/** Chooses the units, or the slot, that a job gets beside the holds, leases and reservations of others. */
+import { fitsBeside, nextSlot, sharedUnitFor, type Taken } from '../fit/slots.ts'
+import { selectUnits } from '../fit/units.ts'
+import type { ProviderSettings } from '../machine.ts'
+import type { Requirements, UnitOffer } from '../messages/messages.ts'
+import { takesUnits } from './lease-phases.ts'
+import type { LeaseRow } from './state.ts'
+import type { Turn } from './turn.ts'
+import { isTested, rows } from './units.ts'
+import type { Call } from './waiting.ts'
+
+/** What holds, leases and these calls occupy. @param yields rows that do not count */
+export function takenUnits(turn: Turn, calls: readonly Call[], yields?: (row: LeaseRow) => boolean): Taken[] {
+  const taken: Taken[] = rows(turn).flatMap((row) => (takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []))
+  for (const { units, needs } of calls)
+    for (const unit of units)
+      if (!taken.some((each) => each.unit === unit)) taken.push({ unit, cpus: needs.cpus, memoryMib: needs.memoryMib })
+  return taken
+}
+
+/** The unit in which this provider gives a job a slot, if it does. */
+export function sharedUnit({ units, maxSlots = 0 }: ProviderSettings, needs: Requirements): UnitOffer | undefined {
+  return maxSlots > 1 ? sharedUnitFor(needs, units) : undefined
+}
+
+/** What one node of a job would lease while `taken` are in use. Undefined if it does not fit. */
+export function allocate(
+  settings: ProviderSettings,
+  needs: Requirements,
+  taken: readonly Taken[]
+): UnitOffer[] | undefined {
+  const isTesting = isTested(settings)
+  const shared = sharedUnit(settings, needs)
+  if (shared === undefined) {
+    const free = settings.units.filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))
+    return selectUnits(needs, free, settings.units)
+  }
+  const slot = nextSlot(needs, shared, taken)
+  return !isTesting(shared) && fitsBeside(slot, taken, settings) ? [slot] : undefined
+}
+
+/** Those of the rows that yield which have to end, so that `units` can be leased. */
+export function displacedBy(
+  turn: Turn,
+  settings: ProviderSettings,
+  units: readonly UnitOffer[],
+  yields: (row: LeaseRow) => boolean
+): LeaseRow[] {
+  const staying = takenUnits(turn, [], yields)
+  const displaced: LeaseRow[] = []
+  for (const row of rows(turn).filter(yields)) {
+    if (units.every((unit) => fitsBeside(unit, [...staying, ...row.grant.units], settings)))
+      staying.push(...row.grant.units)
+    else displaced.push(row)
+  }
+  return displaced
+}

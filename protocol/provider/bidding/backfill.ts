@@ -1,0 +1,80 @@
+/**
+ * Whether a packed job may pass a queued job that needs more of the CPU unit than is free (README, section 6.3). If all could,
+ * the large job would starve. If none could, one that waits behind an idle service would block the machine.
+ */
+import { isGpu } from '../../fit/units.ts'
+import { MAX_SLOTS_PER_REQUESTER, WAITING_MS } from '../../limits.ts'
+import type { ProviderSettings } from '../../machine.ts'
+import type { Requirements } from '../../messages/messages.ts'
+import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
+import { takesUnits } from '../lease-phases.ts'
+import type { Attempt } from '../state.ts'
+import type { Turn } from '../turn.ts'
+import { rows } from '../units.ts'
+import { isSameJob, lineOf, type Waiting } from '../waiting.ts'
+import { priorityOf } from './waiting-order.ts'
+
+/** A queued job without GPUs. */
+interface Queued extends Waiting {
+  fits: boolean
+  priority: number
+  /** The longest term of a job that may pass it. */
+  passingTermMs: number
+}
+
+/** Returns a test of whether a job gets no slot now even if there is room. */
+export function backfillRule(
+  turn: Turn,
+  settings: ProviderSettings
+): (asking: Attempt, needs: Requirements) => boolean {
+  const { waiting, calls } = lineOf(turn)
+  let queued: Queued[] | undefined
+  return (asking, needs) => {
+    if (sharedUnit(settings, needs) === undefined) return false
+    if (hasMostSlots(turn, asking)) return true
+    if (calls.some((call) => isSameJob(call, asking))) return false
+    queued ??= queuedJobs(turn, settings)
+    const own = waiting.find((entry) => isSameJob(entry, asking)) ?? { ...asking, needs, sinceMono: Infinity }
+    const priority = priorityOf(turn, own)
+    const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
+      packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
+    return queued.some((other) => {
+      const isOlder = other.priority === priority && other.sinceMono < own.sinceMono
+      // It is called first. If it lost the strangers' draw, the unit would have drained for nothing.
+      if (other.fits) return isOlder && other.againMono === undefined && isLarger(other.needs)
+      return (isOlder || other.priority > priority) && needs.termMs > other.passingTermMs
+    })
+  }
+}
+
+function hasMostSlots(turn: Turn, { requester }: Attempt): boolean {
+  if (requester === turn.options.self) return false
+  const own = rows(turn).filter(
+    (row) => row.requester === requester && takesUnits(row.phase) && !row.grant.units.some(isGpu)
+  )
+  return own.length >= MAX_SLOTS_PER_REQUESTER
+}
+
+function queuedJobs(turn: Turn, settings: ProviderSettings): Queued[] {
+  const { waiting, calls } = lineOf(turn)
+  const taken = takenUnits(turn, calls)
+  return waiting
+    .filter(({ askedMono }) => turn.at.monoMs - askedMono < WAITING_MS)
+    .filter((entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && hasMostSlots(turn, entry)))
+    .map((entry) => ({
+      ...entry,
+      fits: allocate(settings, entry.needs, taken) !== undefined,
+      priority: priorityOf(turn, entry),
+      passingTermMs: passingTermMs(turn, settings, entry)
+    }))
+}
+
+/** While leases that began before it was queued block a job anyway, others may pass it if their terms are no longer. */
+function passingTermMs(turn: Turn, settings: ProviderSettings, entry: Waiting): number {
+  const earlier = rows(turn).filter(
+    ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)
+  )
+  const taken = earlier.flatMap(({ grant }) => grant.units)
+  if (allocate(settings, entry.needs, taken) !== undefined) return 0
+  return Math.max(0, ...earlier.map(({ needs }) => needs.termMs))
+}
