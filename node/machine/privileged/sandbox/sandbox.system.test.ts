@@ -46,14 +46,15 @@ real(
     )
     const files = await sandboxes.sh(
       name,
-      'ls -A /home /root /etc/shadow /var/lib; ls /work; cat /etc/hosts; cat /proc/1/environ; ls /sys; ls -ld /ray /tmp /dev/shm; df /tmp /dev/shm | tail -2'
+      'ls -A /home /root /etc/shadow /var/lib; ls /work; cat /etc/hosts; cat /proc/1/environ; ls /sys; echo /sys/class/* /sys/class/net/*; ls -ld /ray /tmp /dev/shm; df /tmp /dev/shm | tail -2'
     )
     t.regex(files.output, /train\.py/)
     t.regex(files.output, new RegExp(`127\\.0\\.0\\.1 localhost swarm-${name}`))
     for (const path of ['/home', '/root', '/etc/shadow', '/var/lib']) {
       t.regex(files.output, new RegExp(`'${path}': No such file`))
     }
-    t.regex(files.output, /^fs$/m, '/sys has nothing but the limits of the job')
+    t.regex(files.output, /^fs$/m, '/sys has the limits of the job')
+    t.regex(files.output, /^\/sys\/class\/net \S+\/lo \S+\/swarm0$/m, 'and no device of the host')
     t.regex(files.output, /environ: Permission denied/)
     t.regex(files.output, /drwx------ .* \/ray/)
     process.stdin.end('go\n')

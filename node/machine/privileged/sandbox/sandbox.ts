@@ -9,7 +9,7 @@ import { checkExists } from '../check.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuAccess } from '../gpu/gpu.ts'
-import type { Names } from '../names.ts'
+import { type Names, TUNNEL_LINK } from '../names.ts'
 import { launch, type Launched } from './launch.ts'
 import { APART, bindArguments, etcArguments, folderArguments, makeRayFolder, systemArguments } from '../system-files.ts'
 import { newClocks, unnamedArguments } from './unnamed.ts'
@@ -52,6 +52,18 @@ function limitArguments(cgroups: Cgroups, names: Names): string[] {
   return [...parents, ...folders.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside])]
 }
 
+/** The names of the job's own network interfaces. UCX, the transport of MPICH, finds them only by these links. */
+function interfaceArguments(): string[] {
+  const devices = '/sys/devices/virtual/net'
+  return [
+    ...folderArguments('/sys/class', '/sys/class/net', '/sys/devices', '/sys/devices/virtual', devices),
+    ...['lo', TUNNEL_LINK].flatMap((link) => [
+      ...folderArguments(`${devices}/${link}`),
+      ...['--symlink', `${devices}/${link}`, `/sys/class/net/${link}`]
+    ])
+  ]
+}
+
 /** All arguments of bwrap except for the command. Throws `bad-argument` for paths that do not exist. */
 function bwrapArguments(
   names: Names,
@@ -76,6 +88,7 @@ function bwrapArguments(
     ...['--proc', '/proc', ...unnamedArguments(names), '--dev', '/dev'],
     ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
     ...inSys,
+    ...interfaceArguments(),
     ...folderArguments(...ATTACHABLE, IMAGE_ROOT, IMAGE_CHANGES),
     ...binds.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside]),
     ...(spec.venv === undefined ? [] : venvArguments(spec.venv)),
