@@ -4,6 +4,7 @@ Most launchers read variables (`node/lease/work/rank-variables.ts`). accelerate 
 come first on the command line, so that the user's own count.
 """
 
+import functools
 import os
 import re
 import sys
@@ -12,6 +13,8 @@ import tempfile
 # The first release whose launcher can do without SSH.
 _DEEPSPEED_WITHOUT_SSH = (0, 14, 5)
 _THIS_MACHINE = ("localhost", "127.", "[::1]")
+# Set to MASTER_PORT once this process or a parent of it has joined a process group there.
+_USED_PORT = "SWARM_USED_MASTER_PORT"
 
 
 def prepare(argv, words=()):
@@ -20,6 +23,49 @@ def prepare(argv, words=()):
         _prepare(argv, _name(argv, words))
     except Exception as error:
         _say(f"could not adjust the launcher's flags: {error!r}")
+
+
+def prepare_embedded_accelerate(module):
+    """For commands such as `trl sft`, which call `accelerate.commands.launch` as a library."""
+    make_parser = getattr(module, "launch_command_parser", None)
+    if make_parser is None:
+        return
+
+    @functools.wraps(make_parser)
+    def launch_command_parser(*args, **settings):
+        parser = make_parser(*args, **settings)
+        parse = parser.parse_args
+
+        def parse_args(args=None, namespace=None):
+            # Accelerate's own command parses `sys.argv`, which has the flags already.
+            if args is None:
+                return parse(args, namespace)
+            argv = ["accelerate", "launch", *args]
+            prepare(argv)
+            return parse(argv[2:], namespace)
+
+        parser.parse_args = parse_args
+        return parser
+
+    module.launch_command_parser = launch_command_parser
+
+
+def note_process_group(module):
+    """A command that parses Transformers' `TrainingArguments` joins a process group before it launches its workers."""
+    original = module.init_process_group
+
+    @functools.wraps(original)
+    def init_process_group(*args, **settings):
+        os.environ[_USED_PORT] = os.environ.get("MASTER_PORT", "")
+        return original(*args, **settings)
+
+    module.init_process_group = init_process_group
+
+
+def _avoid_used_port():
+    port = os.environ["MASTER_PORT"]
+    if os.environ.get(_USED_PORT) == port:
+        os.environ["MASTER_PORT"] = os.environ["PET_MASTER_PORT"] = str(int(port) + 1)
 
 
 def _name(argv, words):
@@ -36,6 +82,7 @@ def _prepare(argv, name):
     nodes = int(os.environ["NNODES"])
     if nodes < 2:
         return
+    _avoid_used_port()
     flags = launcher(_given(argv[first:]), nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
     argv[first:first] = flags
     if flags and launcher is not _torchrun:
