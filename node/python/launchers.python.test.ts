@@ -132,3 +132,34 @@ test('launchers that are started as modules get the same flags', async (t) => {
 test('if each member trains for itself, launchers get no flags', async (t) => {
   t.deepEqual((await launch('accelerate launch train.py', { env: { WORLD_SIZE: '1' } })).argv, ['launch', 'train.py'])
 })
+
+test('a command that joins a process group and then calls accelerate gives its workers the flags and another port', async (t) => {
+  const tool = (before: string) => ({
+    'torch/__init__.py': '',
+    'torch/distributed/distributed_c10d.py': 'def init_process_group(): pass',
+    'accelerate/__init__.py': '',
+    'accelerate/commands/launch.py': 'class launch_command_parser:\n  def parse_args(self, args, _=None): return args',
+    trl: `import json
+from torch.distributed.distributed_c10d import init_process_group
+from accelerate.commands.launch import launch_command_parser
+${before}
+print(json.dumps(launch_command_parser().parse_args(['sft.py'])))`
+  })
+  const rest = ['--num_machines', '2', '--num_processes', '4', 'sft.py']
+  t.deepEqual((await launch('trl sft', { files: tool('') })).argv, [...PLACE, ...rest])
+  const joined = await launch('trl sft', { files: tool('init_process_group()') })
+  t.deepEqual(joined.argv, [...PLACE.slice(0, -1), '20051', ...rest])
+})
+
+const IN_MPI = { SWARM_MPI_HOSTS: '100.64.0.1,100.64.0.2', PMI_RANK: '3', PMI_SIZE: '4', MPI_LOCALRANKID: '1' }
+
+test('a process of MPICH has its own RANK, and not the copy of its launcher', async (t) => {
+  const files = { 'a.py': 'import json, os; print(json.dumps([os.environ["RANK"], os.environ["WORLD_SIZE"]]))' }
+  const { argv } = await launch('a.py', { rank: 0, gpus: 1, files, env: { ...IN_MPI, MPI_LOCALNRANKS: '2' } })
+  t.deepEqual(argv, ['3', '4'])
+})
+
+test('an MPI world on one of two providers stops', async (t) => {
+  const message = /all MPI processes on 1 of the 2 providers.*SWARM_MPI=local/
+  await t.throwsAsync(launch('a.py', { env: { ...IN_MPI, MPI_LOCALNRANKS: '4' } }), { code: 1, message })
+})

@@ -216,3 +216,21 @@ it(`${NEEDS} no program starts if the setup script fails on another member, howe
     t.notRegex(stdout, /began/)
   }
 })
+
+/** Calls the launch agent as `mpirun` does. `launchers.system.test.ts` has the real ones. */
+const LAUNCHING = `
+import os, socket, subprocess
+first, second = open(os.environ['HYDRA_HOST_FILE']).read().split()
+there = subprocess.run([os.environ['HYDRA_LAUNCHER_EXEC'], second, 'echo $SWARM_NODE_RANK $SECRET;', 'exit 7'], capture_output=True, text=True)
+print('from', os.environ['SWARM_NODE_RANK'], 'code', there.returncode, there.stdout + there.stderr)
+if os.environ['SWARM_NODE_RANK'] == '1': print('closed:', socket.create_connection((first, 20082), 30).recv(1) == b'')
+`
+
+it(`${NEEDS} only the first member can start MPI's daemons on the others`, async (t) => {
+  const flags = ['--nodes', '2', '--per-node', '--ray', 'none', '--quiet', '--env', 'SECRET=theirs']
+  const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(LAUNCHING, flags))
+  t.is(code, 0, stderr)
+  t.regex(stdout, /^from 0 code 7 1 theirs$/m)
+  t.regex(stdout, /^from 1 code 126 .*second MPI world\. Remove --per-node/m)
+  t.regex(stdout, /^closed: True$/m)
+})

@@ -62,7 +62,9 @@ export class LeaseStart {
       // An image can bring a new /work, and saved files can belong in its WORKDIR.
       const files = Promise.all([steps.work, door, image, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
-      const prepared = files.then(async () => await this.#prepare(env, inputs))
+      const prepared = files
+        .then(async () => await this.#prepare(env, inputs))
+        .then(async () => await parts.mpi.open(env))
       // A setup script runs after the start. No program is ahead of it, and checkpoints wait for it.
       if (!parts.setup.isWanted) void this.#startProgramAhead(prepared).catch(() => {})
       // What an earlier attempt saved is newer than what the preparation writes.

@@ -101,3 +101,12 @@ test('an image of Alpine gets no GPUs, because there is no CUDA for it', (t) => 
   for (const name of ['library/python:3.12-slim', 'frolvlad/alpine-glibc:latest', 'me/alpineski:1'])
     t.notThrows(() => refuseWithGpus({ name: `docker.io/${name}` }), name)
 })
+
+test('only an MPI world across providers needs providers that can launch it', async (t) => {
+  const features = async (nodes: number, command: string[], env = {}) =>
+    (await demands(t, { needs: { ...needs, nodes }, command, env })).all[0].needs.features ?? []
+  t.deepEqual(await features(2, ['bash', '-c', 'cd a&&/usr/bin/mpiexec ./a']), ['mpi'])
+  t.deepEqual(await features(1, ['mpirun', './a']), [])
+  t.deepEqual(await features(2, ['mpirun', './a'], { SWARM_MPI: 'local' }), [])
+  t.deepEqual(await features(2, ['python', 'mpirun.py']), [])
+})

@@ -2,6 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Feature } from '../../../../protocol/fit/features.ts'
+import { isMpiLocal, namesMpiLauncher } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/machine.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
@@ -92,13 +93,20 @@ export interface PackedParts {
   wishes: readonly [Wish, ...Wish[]]
 }
 
+/** On an older provider, `mpirun` would use that provider alone and succeed. */
+function withMpi({ needs, command, env }: JobSubmission): JobSubmission['needs'] {
+  const spansProviders = needs.nodes > 1 && namesMpiLauncher(command) && !isMpiLocal(env)
+  return spansProviders ? { ...needs, features: [...(needs.features ?? []), Feature.mpi] } : needs
+}
+
 /** What the job asks for with each of its wishes. */
 export function demandsOf(
   submission: JobSubmission,
   { archive, data, image, packages, wishes }: PackedParts,
   self: PeerId
 ): [Demands, ...Demands[]] {
-  const { needs, command, family } = submission
+  const { command, family } = submission
+  const needs = withMpi(submission)
   const common = (requirements: Digest): Requirements => ({
     ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
     family: family ?? familyOf({ command, requirements }, self),

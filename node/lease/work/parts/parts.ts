@@ -18,6 +18,7 @@ import { LeaseEgress } from './egress.ts'
 import { LeaseEnvironment } from './environment.ts'
 import { LeaseFiles } from './files.ts'
 import { LeaseImage } from './image.ts'
+import { LeaseMpi } from '../../mpi/launch.ts'
 import { LeaseNetwork } from './network.ts'
 import { LeasePorts } from './ports.ts'
 import { LeasePreparation } from './preparation.ts'
@@ -51,6 +52,7 @@ export interface LeaseParts extends LocalLease {
   program: LeaseProgram
   preparation: LeasePreparation
   attachments: LeaseAttachments
+  mpi: LeaseMpi
   ports: LeasePorts
   cards: LeaseGpus
   /** Installs the job's Python if necessary. Undefined if it is the provider's own. */
@@ -131,8 +133,20 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onNote: (line) => files.notes.push(line),
     gpuCount: effect.units.filter(isGpu).length
   })
+  const attachments: LeaseAttachments = new LeaseAttachments({
+    ...context,
+    async variables() {
+      setup.wasEntered = true
+      return mpi.withVariables(await program.surroundings())
+    }
+  })
+  const mpi = new LeaseMpi({
+    ...context,
+    network,
+    openShell: async () => await attachments.open('shell', signals.ended)
+  })
   const program = new LeaseProgram({
-    ...{ ...context, image, files, network },
+    ...{ ...context, image, files, network, mpi },
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
   const preparation = new LeasePreparation({ ...context, program, files })
@@ -166,13 +180,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
-    attachments: new LeaseAttachments({
-      ...context,
-      async variables() {
-        setup.wasEntered = true
-        return await program.surroundings()
-      }
-    }),
+    attachments,
+    mpi,
     ports: new LeasePorts({
       ...context,
       meshAddress: () => network.members.find(({ peer }) => peer === self)?.address

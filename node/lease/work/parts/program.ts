@@ -17,6 +17,7 @@ import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseImage } from './image.ts'
+import type { LeaseMpi } from '../../mpi/launch.ts'
 import type { LeaseNetwork } from './network.ts'
 import type { LeaseContext } from './parts.ts'
 import { RankLogs } from './ranks.ts'
@@ -48,6 +49,7 @@ export interface LeaseProgramOptions
   files: LeaseFiles
   image: Pick<LeaseImage, 'settings'>
   network: Pick<LeaseNetwork, 'members' | 'peerAt'>
+  mpi?: Pick<LeaseMpi, 'withVariables' | 'command'>
   /** Called with the last lines of another member's process. */
   onLastLines: (peer: PeerId, lastLines: string[]) => void
 }
@@ -197,10 +199,10 @@ export class LeaseProgram {
     return await ray.startDriver({
       held,
       waitsForRay: this.#options.isAheadOfRay(),
-      argv: command,
+      argv: this.#options.mpi?.command(command) ?? command,
       logFile,
       ...(hasMarks ? { stderrFile: `${logFile}.stderr` } : {}),
-      ...surroundings
+      ...(this.#options.mpi?.withVariables(surroundings) ?? surroundings)
     })
   }
 

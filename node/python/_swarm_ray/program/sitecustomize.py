@@ -24,6 +24,12 @@ def _watch_training(optimizer):
     trainings.watch(optimizer)
 
 
+def _register_cluster(clusters):
+    from _swarm_ray import jax_cluster
+
+    jax_cluster.register(clusters)
+
+
 class _Finder:
     """Calls functions with modules that have been imported."""
 
@@ -50,6 +56,12 @@ class _Finder:
 
 
 _on_import = {"ray": _replace_init}
+if "SWARM_MPI_HOSTS" in os.environ or "SWARM_NODE_RANK" in os.environ:
+    _on_import["jax._src.clusters"] = _register_cluster
+if "SWARM_MPI_HOSTS" in os.environ and ("PMI_RANK" in os.environ or "OMPI_COMM_WORLD_RANK" in os.environ):
+    from _swarm_ray import mpi
+
+    mpi.prepare()
 # Set if all members of the job should make one training (`node/lease/work/rank-variables.ts`).
 if "NNODES" in os.environ:
     from _swarm_ray import launchers
@@ -57,5 +69,7 @@ if "NNODES" in os.environ:
     # A program's own Python may be older than 3.10.
     launchers.prepare(sys.argv, getattr(sys, "orig_argv", ()))
     _on_import["torch.optim.optimizer"] = _watch_training
+    _on_import["torch.distributed.distributed_c10d"] = launchers.note_process_group
+    _on_import["accelerate.commands.launch"] = launchers.prepare_embedded_accelerate
 sys.meta_path.insert(0, _Finder(_on_import))
 run_next_sitecustomize(__file__)

@@ -1,0 +1,79 @@
+/** Host files and variables with which `mpirun` starts its processes on all members of a job. */
+import { TUNNEL_LINK } from '../../machine/privileged/names.ts'
+import { Inside } from '../sandbox/spec.ts'
+
+/** Where a member accepts the launch agent's connections, at its mesh address. */
+export const MPI_LAUNCH_PORT = 20_082
+/** In Ray's temporary folder, which an image sees too and which is not checkpointed. */
+export const MPI_FOLDER = `${Inside.temp}/mpi`
+const AGENT = `${MPI_FOLDER}/agent`
+
+export interface MpiPlace {
+  /** The members' mesh addresses. The first one runs `mpirun`, and gets MPI's rank 0. */
+  addresses: readonly string[]
+  /** How many processes Open MPI starts on each member if the command has no `-n`. */
+  slots: number
+  hasGpus: boolean
+}
+
+/** The contents of `MPI_FOLDER`, by file name. */
+export function mpiFiles({ addresses, slots }: MpiPlace): Record<string, string> {
+  const run = `-I -S ${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
+  return {
+    'openmpi-hosts': addresses.map((address) => `${address} slots=${slots}\n`).join(''),
+    // With slots, Hydra would fill the first member before it uses the second.
+    'hydra-hosts': addresses.map((address) => `${address}\n`).join(''),
+    agent: `#!/bin/sh
+for python in ${Inside.runtime}/bin/python python3; do
+  "$python" -I -S -c '' 2> /dev/null && exec "$python" ${run}
+done
+echo 'swarm: MPI on several providers needs python3. Install it in the image' >&2
+sleep 1; kill -9 $PPID
+exit 255
+`
+  }
+}
+
+/** Defaults only: the launcher's flags and the job's own variables take precedence. */
+export function mpiVariables({ addresses, hasGpus }: MpiPlace): Record<string, string> {
+  const hostfile = `${MPI_FOLDER}/openmpi-hosts`
+  return {
+    SWARM_MPI_HOSTS: addresses.join(','),
+    // Without GPUs a sandbox has no CPU topology, and each process would print an error about that.
+    ...(hasGpus ? {} : { HWLOC_COMPONENTS: '-linux' }),
+    // MPICH
+    HYDRA_HOST_FILE: `${MPI_FOLDER}/hydra-hosts`,
+    HYDRA_LAUNCHER: 'rsh',
+    HYDRA_LAUNCHER_EXEC: AGENT,
+    // Open MPI 5
+    PRTE_MCA_prte_default_hostfile: hostfile,
+    PRTE_MCA_plm_ssh_agent: AGENT,
+    PRTE_MCA_plm_ssh_no_tree_spawn: '1',
+    PRTE_MCA_prte_leave_session_attached: '1',
+    PRTE_MCA_rmaps_default_mapping_policy: 'node:OVERSUBSCRIBE',
+    PRTE_MCA_rmaps_default_ranking_policy: 'slot',
+    PRTE_MCA_hwloc_default_binding_policy: 'none',
+    PRTE_MCA_prte_if_include: TUNNEL_LINK,
+    PRTE_MCA_plm: '^slurm',
+    PRTE_MCA_ras: '^slurm',
+    // Open MPI 4
+    OMPI_MCA_orte_default_hostfile: hostfile,
+    OMPI_MCA_plm_rsh_agent: AGENT,
+    OMPI_MCA_plm_rsh_no_tree_spawn: '1',
+    OMPI_MCA_orte_leave_session_attached: '1',
+    // A Slurm script has Slurm's variables, but there is no Slurm.
+    OMPI_MCA_plm: '^slurm',
+    OMPI_MCA_ras: '^slurm',
+    // Spreads the processes evenly, with consecutive ranks on each member.
+    OMPI_MCA_rmaps_base_mapping_policy: 'node:OVERSUBSCRIBE',
+    OMPI_MCA_rmaps_base_ranking_policy: 'slot',
+    // Other jobs share the host's cores.
+    OMPI_MCA_hwloc_base_binding_policy: 'none',
+    // A job with internet access has a second interface, which leads to no member.
+    OMPI_MCA_oob_tcp_if_include: TUNNEL_LINK,
+    OMPI_MCA_btl_tcp_if_include: TUNNEL_LINK,
+    UCX_NET_DEVICES: TUNNEL_LINK,
+    FI_TCP_IFACE: TUNNEL_LINK,
+    FI_SOCKETS_IFACE: TUNNEL_LINK
+  }
+}

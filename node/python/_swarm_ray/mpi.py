@@ -1,0 +1,45 @@
+"""The place of a process that `mpirun` has started."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import NamedTuple
+
+_OPEN_MPI = tuple(f"OMPI_COMM_WORLD_{name}" for name in ("RANK", "SIZE", "LOCAL_RANK", "LOCAL_SIZE"))
+_MPICH = ("PMI_RANK", "PMI_SIZE", "MPI_LOCALRANKID", "MPI_LOCALNRANKS")
+_TORCH = ("RANK", "WORLD_SIZE", "LOCAL_RANK", "LOCAL_WORLD_SIZE")
+_PREPARED = "SWARM_MPI_PREPARED"
+
+
+class Place(NamedTuple):
+    rank: int
+    size: int
+    local_rank: int
+    local_size: int
+
+
+def place() -> Place | None:
+    for names in (_OPEN_MPI, _MPICH):
+        if all(name in os.environ for name in names):
+            return Place(*(int(os.environ[name]) for name in names))
+    return None
+
+
+def prepare() -> None:
+    """Runs once for each MPI process, and not for its children."""
+    own = place()
+    if own is None or _PREPARED in os.environ:
+        return
+    os.environ[_PREPARED] = "1"
+    # With `--per-node` these describe one process for each member, and MPICH copies those of rank 0 to all.
+    of_member = [os.environ.get("SWARM_NODE_RANK", ""), os.environ.get("SWARM_NUM_NODES", ""), "0", "1"]
+    if [os.environ.get(name) for name in _TORCH] == of_member:
+        os.environ.update(zip(_TORCH, map(str, own)))
+    if own.local_size == own.size > 1:
+        nodes = len(os.environ["SWARM_MPI_HOSTS"].split(","))
+        advice = "Remove its host and mapping flags. If this is intended, pass --env SWARM_MPI=local"
+        sys.stderr.write(f"swarm: mpirun put all MPI processes on 1 of the {nodes} providers. {advice}\n")
+        sys.stderr.flush()
+        # Python is still starting, and would report SystemExit as a fatal error of its own.
+        os._exit(1)
