@@ -64,11 +64,6 @@ export interface LeasePreparationOptions extends Pick<LeaseContext, 'signal' | '
   files: Pick<LeaseFiles, 'logDir' | 'notes'>
 }
 
-/** The command that installs into the job's venv: `uv pip install ARGS`. Pass the index's variables with it. */
-export function uvInstall(...args: string[]): string[] {
-  return [`${Inside.runtime}/bin/uv`, 'pip', 'install', '--python', `${Inside.environment}/bin/python`, ...args]
-}
-
 export class LeasePreparation {
   readonly #options: LeasePreparationOptions
   readonly #steps = new Map<PreparationStage, PreparationStep>()
