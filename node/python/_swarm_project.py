@@ -7,8 +7,9 @@ import os
 import subprocess
 import sys
 import tempfile
-import tomllib
 from typing import Any
+
+import tomllib
 
 UV, PYTHON = sys.argv[1:]
 EDITABLE = ("--no-sources", "--no-deps", "--editable", ".")
