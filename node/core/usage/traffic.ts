@@ -84,6 +84,11 @@ export class MonthlyTraffic {
     return this.#used
   }
 
+  get leftBytes(): number {
+    const { limitBytes } = this.#options
+    return limitBytes > 0 ? limitBytes - this.usedBytes : Infinity
+  }
+
   get isUsedUp(): boolean {
     const { limitBytes } = this.#options
     return limitBytes > 0 && this.usedBytes >= limitBytes

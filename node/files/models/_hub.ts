@@ -37,7 +37,7 @@ export interface TestHub {
   asked: string[]
   /** What the store of large files was told of who asks. It must be nothing. */
   leaked: string[]
-  /** Models by repository. A name of a branch leads to the model's commit. */
+  /** Models by repository, and earlier ones by `REPOSITORY@COMMIT`. A name of a branch leads to the model's commit. */
   models: Map<string, TestModel>
   telling: Telling
   /** Refuses the next request to the hub with 429 and these headers. */
@@ -90,7 +90,7 @@ export async function testHub(models: Record<string, TestModel>, port = 0): Prom
     const info = /^\/api\/(?:models\/)?(.+)\/(?:revision|tree)\/([^/]+)$/.exec(pathname)
     const file = /^\/(.+)\/resolve\/([^/]+)\/(.+)$/.exec(pathname)
     const [, repository = '', revision = '', path = ''] = info ?? file ?? []
-    const model = known.get(repository)
+    const model = known.get(`${repository}@${revision}`) ?? known.get(repository)
     if (model === undefined) return void response.writeHead(401, { 'x-error-code': 'RepoNotFound' }).end()
     if (revision !== 'main' && revision !== model.commit)
       return void response.writeHead(404, { 'x-error-code': 'RevisionNotFound' }).end()

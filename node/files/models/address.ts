@@ -57,7 +57,7 @@ export function parsePinned(hub: string): { repository: string; commit: string }
 }
 
 /** Branches such as `refs/pr/1` have slashes, which are written as %2F. */
-function isRevision(text: string): boolean {
+export function isRevision(text: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/.test(text) && !text.includes('..')
 }
 

@@ -2,7 +2,7 @@
  * What a hub says about the files of a repository. Hugging Face's own tells everything in its first answer. Mirrors and
  * caches have only names there, and the rest in the tree of the repository, or in the headers of each file.
  */
-import { valueIn } from '../../core/text/json.ts'
+import { fieldsIn, valueIn } from '../../core/text/json.ts'
 import type { Repository } from './hub-client.ts'
 
 /** Hubs list up to 1000 files in one answer. */
@@ -39,10 +39,10 @@ function isDescribed({ sizeBytes, sha256, git }: HubFile): boolean {
 export async function filesOf(
   repository: Repository,
   revision: string
-): Promise<{ commit: string; files: readonly HubFile[] }> {
+): Promise<{ commit: string; files: readonly HubFile[]; info: Record<string, unknown> }> {
   const url = `${repository.api}/revision/${encodeURIComponent(revision)}?blobs=true`
-  const info = valueIn(await repository.text(url))
-  const { sha, siblings, gated } = (info ?? {}) as { sha?: unknown; siblings?: unknown; gated?: unknown }
+  const { siblings, ...info } = fieldsIn(await repository.text(url)) ?? {}
+  const { sha, gated } = info
   const commit = digestOf(GIT, sha)
   const noList = (): Error =>
     repository.fault(`is not a model hub: its response for ${repository.wanted} lists no files`)
@@ -51,7 +51,7 @@ export async function filesOf(
   if (files === undefined) throw noList()
   const isGated = gated !== undefined && gated !== false && gated !== null
   if (isGated && !repository.hasToken) throw repository.gated()
-  return { commit, files }
+  return { commit, files, info }
 }
 
 /** These files with all that the hub tells about them. @throws ModelError */
@@ -70,7 +70,7 @@ export async function describeFiles(
 }
 
 /** All files of a commit with sizes and digests. Undefined if the hub has no such list. @throws ModelError */
-async function treeOf(repository: Repository, commit: string): Promise<HubFile[] | undefined> {
+export async function treeOf(repository: Repository, commit: string): Promise<HubFile[] | undefined> {
   const url = new URL(`${repository.api}/tree/${commit}?recursive=true`)
   const files: HubFile[] = []
   for (let page = 0; page < MAX_PAGES; page++) {

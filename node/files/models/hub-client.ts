@@ -103,6 +103,17 @@ export class Repository {
     return await this.#named(async () => await contentOf(await this.#client.get(url, request), MAX_ANSWER_BYTES))
   }
 
+  /** Rejects unless the hub would send this file. */
+  async checkAccess(url: string): Promise<void> {
+    const { status, headers } = await this.ask(url, 'HEAD')
+    if (status >= 400) throw this.#refusal(status, headers['x-error-code'])
+  }
+
+  /** The hub as a source for a manifest with one file. */
+  source(manifest: Manifest, url: string): BlobSource {
+    return new WebSource(this.#client, manifest, () => url)
+  }
+
   /** Passes a successful answer to `read`. */
   async read<T>(url: string, read: (answer: WebAnswer) => Promise<T>): Promise<T> {
     return await this.#named(async () => {
@@ -129,16 +140,16 @@ export class Repository {
 
   /** The hub shows it only to people who have accepted its terms. */
   gated(): ModelError {
-    return this.#hidden('is gated: accept its terms at')
+    return this.#hidden('is gated: accept its terms at', 'GatedRepo')
   }
 
   /** @param why what comes before the address of its page */
-  #hidden(why: string): ModelError {
+  #hidden(why: string, code?: string): ModelError {
     const fix = this.hasToken
       ? 'your token has no access to it'
       : "log in with `hf auth login` or set HF_TOKEN. This machine then sends the model's files to the providers; they never receive your token"
     const page = `${this.#client.hub}/${this.#name}`
-    return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${why} ${page}; ${fix}`)
+    return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${why} ${page}; ${fix}`, { cause: code })
   }
 
   #refusal(status: number, code: unknown): ModelError {
@@ -146,7 +157,8 @@ export class Repository {
     if (status === 404)
       return new ModelError(
         ModelErrorCode.unknown,
-        `${name} has no ${this.wanted} with this revision: check both names`
+        `${name} has no ${this.wanted} with this revision: check both names`,
+        { cause: code }
       )
     if (code === 'GatedRepo') return this.gated()
     if (status === 401 || status === 403) return this.#hidden('does not exist, or is private: check its name at')

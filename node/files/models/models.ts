@@ -84,6 +84,16 @@ export class Models {
     return hub === PUBLIC_HUB ? undefined : hub
   }
 
+  /** The hub for leases on this node, without a token. Undefined if it asks none. */
+  get providerHub(): HubClient | undefined {
+    return this.#provider
+  }
+
+  /** A repository that a job of this node has named, read with the user's token. @param hub as `hubOf` gives it */
+  ownRepository(name: string, hub: string | undefined, signal: AbortSignal): Repository {
+    return new Repository(this.#client(hub), name, signal)
+  }
+
   /** The hub as a source for leases on this node. Undefined if it asks none. Throws `BlobError` for a list of no hub. */
   source(manifest: Manifest): BlobSource | undefined {
     return this.#provider?.source(manifest)

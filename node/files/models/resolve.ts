@@ -48,7 +48,7 @@ export async function resolveModel(
 }
 
 /** Hubs know the SHA-256 of large files. A file without one is read, checked against what the hub says, and hashed. */
-async function listFile(
+export async function listFile(
   repository: Repository,
   commit: string,
   { path, sizeBytes, sha256, git }: HubFile

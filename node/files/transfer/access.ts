@@ -26,6 +26,7 @@ export interface Access {
 /** What decides whether a request may be answered. */
 const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'mayFetchWork'> | 'elsewhere'>> = {
   env: 'mayFetchEnv',
+  hub: 'mayFetchEnv',
   ticket: 'mayFetchEnv',
   lock: 'mayFetchLock',
   log: 'mayReadLog',

@@ -31,6 +31,7 @@ import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
 /** Most spans that are read from one member. */
 const MAX_SPANS = 500
+const MAX_HUB_ANSWER_BYTES = 16 * 2 ** 20
 
 /** What a client needs of the network. */
 export interface StreamOpener extends Dialler {
@@ -114,6 +115,11 @@ export class TransferClient {
     if (event.type !== 'banned') return
     const { source: peer, index, expected, got } = event
     this.#emit({ event: 'transfer:liar', job, attempt, peer, sha256: blob.sha256, chunk: index, expected, got })
+  }
+
+  async askHub(requester: PeerId, request: TransferRequest & { kind: 'hub' }, signal: AbortSignal): Promise<unknown> {
+    if (requester === this.#network.self) return await this.#local.hub?.answer(request.job, request.question)
+    return await askJson(this.#network, requester, request, signal, MAX_HUB_ANSWER_BYTES)
   }
 
   /** The variables of a job's program. The caller keeps them in memory. */

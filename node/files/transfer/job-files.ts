@@ -158,6 +158,11 @@ export class JobFiles {
     await rm(this.#file(job, ENV), { force: true })
   }
 
+  /** The commits of the models that the job has loaded by name. */
+  pinsFile(job: JobId): string {
+    return this.#file(job, 'hub-pins.json')
+  }
+
   logFile(job: JobId): string {
     return this.#file(job, 'log')
   }

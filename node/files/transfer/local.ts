@@ -8,7 +8,7 @@ import type { ForgetScope, SignedDeletion } from './deletion.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
-import type { KeepRequest } from './wire.ts'
+import type { HubQuestion, KeepRequest } from './wire.ts'
 
 export interface Local {
   /** Path of a blob in this node's store. */
@@ -21,6 +21,8 @@ export interface Local {
   keep(request: KeepRequest): Promise<KeptResult>
   /** Deletes a job that `from` requested. Absent until the node has started. */
   forget?: (scope: ForgetScope, from: PeerId) => Promise<SignedDeletion>
+  /** Answers a member of an own job about a model. Absent only in tests. */
+  hub?: { answer(job: JobId, question: HubQuestion): Promise<unknown> }
   /** A lease that is prepared or runs here. */
   lease(job: JobId, attempt: number): LocalLease | undefined
 }

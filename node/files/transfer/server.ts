@@ -141,6 +141,8 @@ export class TransferServer {
         return await sendJson(stream, this.#options.promises(request, from))
       case 'env':
         return await sendJson(stream, await local.env(job))
+      case 'hub':
+        return await sendJson(stream, await local.hub?.answer(job, request.question))
       case 'lock':
         return await sendJson(stream, await lockAnswer(local.lease(job, attempt)?.environment.lock))
       case 'spans':

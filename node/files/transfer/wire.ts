@@ -16,6 +16,14 @@ const SHORT_TEXT = z.string().max(128)
 const OF_JOB = { job: z.string().regex(/^j-[0-9a-f]{16}$/), attempt: z.int().min(1) }
 const OF_NO_JOB = { job: z.literal(''), attempt: z.literal(0) }
 
+const OF_REPOSITORY = { repository: z.string().max(256), revision: SHORT_TEXT }
+const HUB_QUESTION = z.discriminatedUnion('ask', [
+  z.object({ ask: z.literal('pin'), ...OF_REPOSITORY, commit: z.string().regex(/^[0-9a-f]{40}$/) }),
+  z.object({ ask: z.literal('list'), ...OF_REPOSITORY }),
+  z.object({ ask: z.literal('file'), ...OF_REPOSITORY, path: z.string() })
+])
+export type HubQuestion = z.infer<typeof HUB_QUESTION>
+
 /**
  * One request. Files (archives, outputs and complete logs) are fetched over `/swarm/blob/1.0.0`.
  */
@@ -73,6 +81,8 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
   /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
   z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
+  /** A member asks the requester about a model, see `job-hub/requester-hub.ts`. Versions up to 0.3.0 do not know it. */
+  z.object({ kind: z.literal('hub'), ...OF_JOB, question: HUB_QUESTION }),
   /** Measures how fast the units of this node are (`node/lease/gpus/meter.ts`). Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('measure'), ...OF_NO_JOB })
 ])

@@ -5,6 +5,7 @@ import { isMapWorker, workerStart } from '../image/map-worker.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { Inside, SERVICES } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
+import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
 
 /** Where programs are if an image does not say so. */
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -15,7 +16,8 @@ function variablesOf(
   { env, own = {} }: Pick<DriverOptions, 'env' | 'own'>,
   hasGpus: boolean
 ): Record<string, string> {
-  const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...env }
+  const ofJob = unlessImageHasHub(env, variables)
+  const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...ofJob }
   // Requesters add the project's `src` as a variable of the job, which must not replace the image's folders.
   const isSrc = env['PYTHONPATH'] === `${Inside.work}/src`
   const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm].filter(Boolean).join(':')

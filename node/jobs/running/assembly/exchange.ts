@@ -21,6 +21,7 @@ import type { InterpreterLink } from './interpreter.ts'
 import type { Connection } from './connection.ts'
 import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
+import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -40,7 +41,11 @@ export function openExchange(
   /** Stops a part when the node is taken down. */
   const stoppedAtEnd = <T extends { stop: () => unknown }>(part: T): T =>
     cleanup.adopt(part, async (one) => void (await one.stop()))
-  const local: Local = { ...localParts(parts, stateOf, work), keep: async (request) => await kept.keep(request) }
+  const local: Local = {
+    ...localParts(parts, stateOf, work),
+    keep: async (request) => await kept.keep(request),
+    hub: new RequesterHub(parts)
+  }
   const access = createAccess(stateOf)
   /** Serves files to others in chunks, and caches data sets between jobs. */
   const bulk = stoppedAtEnd(

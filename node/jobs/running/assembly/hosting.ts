@@ -28,7 +28,7 @@ export async function openHosting(
         machineUsage.addGpus(gpuLevels(host.resources, samples))
       })
       return makeWork({
-        ...{ ...context, host, publicAddresses: () => p2p.publicAddresses() },
+        ...{ ...context, host, traffic: parts.traffic, publicAddresses: () => p2p.publicAddresses() },
         ...(layers && { layers }),
         ...(pythons && { pythons }),
         ...(imageLayers && { images: { registries, packages, layers: imageLayers } }),

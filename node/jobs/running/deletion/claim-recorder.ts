@@ -9,7 +9,7 @@ import { digestOfText, layersFolder } from '../../../lease/environment/layer-nam
 import type { JobClaim } from '../../hosted/claims.ts'
 import type { DeletionParts } from './parts.ts'
 
-const LEASE_EVENTS: ReadonlySet<string> = new Set(['hold:granted', 'lease:granted', 'lease:ended'])
+const LEASE_EVENTS: ReadonlySet<string> = new Set(['hold:granted', 'lease:granted', 'lease:ended', 'hub:file'])
 /** Jobs that need no further packages share this lock, which has no content. */
 export const EMPTY_LOCK: Digest = digestOfText('')
 
@@ -41,7 +41,14 @@ export class ClaimRecorder {
     if (locks.length === 0 && !LEASE_EVENTS.has(event.event)) return
     const row = this.#parts.interpreter.state.provider.table.leases[leaseKey(event.job ?? '', event.attempt ?? 0)]
     if (row === undefined) return
+    if (event.event === 'hub:file') return await this.#claimHubFile(row, event)
     await Promise.all([event.event === 'lease:granted' && this.#dropStale(row), this.#record(row, locks)])
+  }
+
+  async #claimHubFile(row: LeaseRow, event: LogEvent): Promise<void> {
+    const { claims } = this.#parts
+    const digest = String(event['manifest'])
+    await Promise.all([event['isCached'] === false && claims.releaseAll(digest), claims.add(row, { data: [digest] })])
   }
 
   /** Claims on content that was evicted must not keep the copy that this lease is about to bring. */

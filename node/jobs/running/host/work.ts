@@ -20,6 +20,7 @@ export interface WorkContext
     Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {
   config: Config
   host: Host
+  traffic?: WorkOptions['traffic']
   stateOf: () => PeerState
 }
 

@@ -57,6 +57,8 @@ export class LeaseData {
   readonly route: JobApiRoute
   /** Serves the chunks that are here to the nodes of the other members. */
   readonly meshRoute: JobApiRoute
+  /** The files that the job loads by name, which the other members may have too. */
+  hubFiles: Pick<LeaseData, 'holding'> | undefined
   readonly #options: LeaseDataOptions
   #staging: string
   #sets: ArrivingSet[] = []
@@ -74,12 +76,17 @@ export class LeaseData {
     this.#options = options
     this.folder = join(options.folder, 'data')
     this.#staging = join(options.folder, 'arriving')
-    this.route = dataRoute(() => this.#sets.filter((set) => set !== this.#image))
+    this.route = dataRoute(() => this.sets)
     this.meshRoute = {
       prefix: '/blob',
       maxRequests: MAX_BLOB_REQUESTS,
       handle: blobRoute(async (address) => await this.holding(address))
     }
+  }
+
+  /** The sets of `--data`. */
+  get sets(): ArrivingSet[] {
+    return this.#sets.filter((set) => set !== this.#image)
   }
 
   /** Makes the empty folder that is mounted in the sandbox. It is filled later. */
@@ -163,7 +170,7 @@ export class LeaseData {
   /** The chunks of a data set that are here, for the other members. Undefined for sets of other jobs. */
   async holding(address: Digest): Promise<Holding | undefined> {
     const isOfJob = this.#sets.some((set) => set.address === address)
-    return isOfJob ? await this.#options.bulk.cache.find(address) : undefined
+    return isOfJob ? await this.#options.bulk.cache.find(address) : await this.hubFiles?.holding(address)
   }
 
   /**

@@ -112,6 +112,8 @@ export interface WorkOptions {
   bulk?: NodeBlobs
   /** The model hub that this node's owner chose. */
   models?: Models
+  /** What remains of the owner's monthly traffic. Absent only in tests. */
+  traffic?: { readonly leftBytes: number } | undefined
   /** Environments of jobs. Absent if none are built here. */
   layers?: Layers
   /** The versions of Python besides this provider's own. Absent only in tests. */

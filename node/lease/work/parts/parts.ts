@@ -17,6 +17,7 @@ import { LeaseJobApi } from './job-api.ts'
 import { LeaseEgress } from './egress.ts'
 import { LeaseEnvironment } from './environment.ts'
 import { LeaseFiles } from './files.ts'
+import { addHub } from '../lease-hub.ts'
 import { LeaseImage } from './image.ts'
 import { LeaseMpi } from '../../mpi/launch.ts'
 import { LeaseNetwork } from './network.ts'
@@ -171,6 +172,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     door.mesh.add(data.meshRoute)
   }
   const sources = new LeaseSourceBuilds(preparation, signals.signal)
+  addHub(context, { door, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock

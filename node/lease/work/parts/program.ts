@@ -14,6 +14,7 @@ import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import { MARKS_VARIABLE, STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
+import { withHub } from '../../sandbox/hub-variables.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseImage } from './image.ts'
@@ -107,7 +108,7 @@ export class LeaseProgram {
     const { network, effect } = this.#options
     // No proxy knows the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])
-    return withDirectHosts(env, hosts)
+    return withDirectHosts(withHub(env, effect.egress === 'internet'), hosts)
   }
 
   /**

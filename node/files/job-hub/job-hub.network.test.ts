@@ -1,0 +1,197 @@
+import { hash } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { BlobCache } from '../blob/cache.ts'
+import { LocalSource } from '../blob/source.ts'
+import { noise, scratch } from '../data/_sets.ts'
+import { openJobApi } from '../job-api/_listener.ts'
+import { testHub, type TestModel } from '../models/_hub.ts'
+import { Models } from '../models/models.ts'
+import { JobHub, type JobHubOptions } from './job-hub.ts'
+import { RequesterHub } from './requester-hub.ts'
+
+const MIB = 2 ** 20
+const JOB = 'j-0123456789abcdef'
+const COMMIT = 'c0'.repeat(20)
+const WEIGHTS = noise(5 * MIB, 1)
+const OTHER = noise(5 * MIB, 2)
+const FILES = { 'README.md': Buffer.from('card'), 'm.safetensors': WEIGHTS, 'deep/a b.bin': OTHER }
+const MODEL: TestModel = { commit: COMMIT, files: FILES }
+const LARGE = '/a/b/resolve/main/m.safetensors'
+
+const digestOf = async (answer: Response): Promise<string> => hash('sha256', await answer.bytes())
+
+async function setUp(t: ExecutionContext) {
+  const gated = { ...MODEL, isGated: true, token: 'hf_mine' }
+  const hub = await testHub({ 'a/b': MODEL, 'datasets/old': MODEL, 'a/gated': gated })
+  const models = new Models(hub.url)
+  models.useToken('hf_mine')
+  const dir = await scratch(t)
+  const data: Array<{ root: string; hub: string }> = []
+  const files = { get: () => ({ data }), pinsFile: () => join(dir, 'pins.json') }
+  // A new one for each question, as after a restart.
+  const askRequester: JobHubOptions['askRequester'] = async (question) =>
+    await new RequesterHub({ models, files }).answer(JOB, question)
+  t.teardown(() => {
+    models.close()
+    hub.close()
+  })
+
+  async function member(options: Partial<JobHubOptions> = {}, maxBytes = 64 * MIB) {
+    const cache = new BlobCache({ dir: await scratch(t), maxBytes })
+    await cache.open()
+    const ended = new AbortController()
+    const failures: string[] = []
+    const notes: string[] = []
+    const route = new JobHub({
+      ...{ cache, askRequester, client: models.providerHub, signal: ended.signal, patienceMs: 0 },
+      ...{ sets: () => [], members: () => [], isAlone: () => false, trafficLeftBytes: () => Infinity, onUse() {} },
+      onNote: async (text) => void notes.push(text),
+      onFailed({ message }) {
+        failures.push(message)
+        ended.abort()
+      },
+      ...options
+    })
+    const { door, url } = await openJobApi(t)
+    door.add(route)
+    t.teardown(async () => {
+      ended.abort()
+      await cache.close()
+    })
+    const get = async (path: string, init?: RequestInit): Promise<Response> => await fetch(`${url}/hub${path}`, init)
+    const failureOf = async (path: string): Promise<string> => {
+      await t.throwsAsync(get(path), undefined, 'a library could ignore any status')
+      return failures.join()
+    }
+    return { get, failureOf, cache, route, notes }
+  }
+
+  /** As `--data`, for a set that has only the weights. */
+  async function name(text: string): Promise<Pick<JobHubOptions, 'sets'>> {
+    const { address, manifest } = await models.list(text)
+    data.push({ root: address, hub: hub.url })
+    await writeFile(join(dir, 'weights'), WEIGHTS)
+    return { sets: () => [{ manifest: async () => manifest, async whenComplete() {}, path: () => join(dir, 'weights') }] }
+  }
+  return { hub, member, name, askRequester }
+}
+
+for (const telling of ['revision', 'tree', 'headers', 'nowhere'] as const)
+  test(`serves files and ranges of a hub with digests in: ${telling}`, async (t) => {
+    const { hub, member } = await setUp(t)
+    hub.telling = telling
+    const { get } = await member()
+    t.like(Object.fromEntries((await get(LARGE, { method: 'HEAD' })).headers), {
+      'x-repo-commit': COMMIT,
+      etag: `"${hash('sha256', WEIGHTS)}"`,
+      'content-length': String(WEIGHTS.length)
+    })
+    const part = await get('/a/b/resolve/main/deep/a%20b.bin', { headers: { range: 'bytes=-8' } })
+    t.is(await digestOf(part), hash('sha256', OTHER.subarray(-8)))
+    t.is(await (await get('/datasets/old/resolve/main/README.md')).text(), 'card')
+  })
+
+test('lists files, and says what is absent', async (t) => {
+  const { get, notes } = await (await setUp(t)).member()
+  const paths = async (path: string, init?: RequestInit): Promise<string[]> =>
+    ((await (await get(`/api/datasets/old/${path}`, init)).json()) as Array<{ path: string }>).map((each) => each.path)
+  t.deepEqual(await paths('tree/main?recursive=False'), ['README.md', 'm.safetensors', 'deep'])
+  t.true((await paths('tree/main?recursive=True')).includes('deep/a b.bin'))
+  t.deepEqual(await paths('tree/main/deep'), ['deep/a b.bin'])
+  t.deepEqual(await paths('paths-info/main', { method: 'POST', body: 'paths=deep&paths=none' }), ['deep'])
+  t.like(await (await get('/api/models/a/b')).json(), { sha: COMMIT, siblings: [{ rfilename: 'README.md' }] })
+  for (const [path, code] of Object.entries({
+    '/a/b/resolve/main/none': 'EntryNotFound',
+    '/a/b/resolve/v9/README.md': 'RevisionNotFound',
+    '/a/typo/resolve/main/README.md': 'RepoNotFound',
+    '/a/gated/resolve/main/README.md': 'GatedRepo'
+  }))
+    t.is((await get(path, { headers: { authorization: 'Bearer hf_mine' } })).headers.get('x-error-code'), code)
+  t.regex(notes.join(), /--data NAME=hf:a\/gated/)
+})
+
+test('nothing but downloads reaches the hub', async (t) => {
+  const { hub, member } = await setUp(t)
+  const { get } = await member()
+  for (const line of ['POST /api/models/a/b/commit/main', `PUT ${LARGE}`, 'GET /api/whoami-v2', 'GET /api/models?q=x']) {
+    const [method = '', path = ''] = line.split(' ')
+    t.regex(await (await get(path, { method })).text(), /--egress internet/)
+  }
+  t.deepEqual(hub.asked, [])
+})
+
+test('a name keeps its commit for other members when the branch moves', async (t) => {
+  const { hub, member } = await setUp(t)
+  const read = async (): Promise<string> => await (await (await member()).get('/a/b/resolve/main/README.md')).text()
+  t.is(await read(), 'card')
+  hub.models.set(`a/b@${COMMIT}`, MODEL)
+  hub.models.set('a/b', { commit: 'd1'.repeat(20), files: { 'README.md': Buffer.from('new') } })
+  t.is(await read(), 'card')
+})
+
+test('without its requester, only a job on one provider resolves a branch', async (t) => {
+  const { member } = await setUp(t)
+  const askRequester = async (): Promise<never> => await Promise.reject(new Error('offline'))
+  t.is((await (await member({ askRequester, isAlone: () => true })).get('/api/models/a/b')).status, 200)
+  t.regex(await (await (await member({ askRequester })).get('/api/models/a/b')).text(), /keep it online/)
+})
+
+test('weights come from the cache or from another member', async (t) => {
+  const { hub, member } = await setUp(t)
+  const first = await member()
+  await digestOf(await first.get(LARGE))
+  hub.trouble = (_, response) => Boolean(response.writeHead(500).end())
+  const source = new LocalSource('first', async (address) => (await first.route.large.holding(address))!)
+  for (const options of [{ cache: first.cache }, { members: () => [source] }])
+    t.is(await digestOf(await (await member(options)).get(LARGE)), hash('sha256', WEIGHTS))
+})
+
+test('a cached file is not served if the hub lists it but withholds it', async (t) => {
+  const { hub, member } = await setUp(t)
+  const { get, cache } = await member()
+  await digestOf(await get(LARGE))
+  const other = await member({ cache })
+  await other.get('/api/models/a/b')
+  hub.models.set('a/b', { ...MODEL, isGated: true })
+  t.regex(await other.failureOf(LARGE), /is gated/)
+})
+
+test('the token opens only what the job has named', async (t) => {
+  const { hub, member, name, askRequester } = await setUp(t)
+  t.is(await askRequester({ ask: 'list', repository: 'a/gated', revision: 'main' }), null)
+  t.deepEqual(hub.asked, [])
+  const some = await member(await name('hf:a/gated/*.safetensors'))
+  t.is(await digestOf(await some.get('/a/gated/resolve/main/m.safetensors')), hash('sha256', WEIGHTS))
+  t.regex(await some.failureOf('/a/gated/resolve/main/README.md'), /does not include this file.*hf:a\/gated\/\*/)
+  const whole = await member(await name('hf:a/gated'))
+  t.is(await (await whole.get('/a/gated/resolve/main/README.md')).text(), 'card')
+})
+
+test('after a failed listing, the next files fail too although the hub is back', async (t) => {
+  const { hub, member } = await setUp(t)
+  const { get } = await member()
+  hub.models.set('a/b', { ...MODEL, commit: 'broken' })
+  t.is((await get('/a/b/resolve/main/README.md')).status, 424)
+  hub.models.set('a/b', MODEL)
+  t.is((await get(LARGE)).status, 424)
+})
+
+test('wrong bytes end the attempt', async (t) => {
+  const { hub, member } = await setUp(t)
+  hub.models.set('a/b', { ...MODEL, wrong: { 'README.md': Buffer.from('cart'), 'm.safetensors': OTHER } })
+  t.regex(await (await member()).failureOf('/a/b/resolve/main/README.md'), /README.md.*does not match/)
+  t.regex(await (await member()).failureOf(LARGE), /corrupt/)
+})
+
+test("the owner's limits hold, and shards take turns in a small cache", async (t) => {
+  const { hub, member } = await setUp(t)
+  t.regex(await (await member({}, MIB)).failureOf(LARGE), /SWARM_BLOB_CACHE_MIB/)
+  t.regex(await (await member({ trafficLeftBytes: () => MIB })).failureOf(LARGE), /SWARM_MONTHLY_TRAFFIC_GIB/)
+  t.regex(await (await (await member({ client: undefined })).get(LARGE)).text(), /allows no hub/)
+  t.false(hub.asked.some((path) => path.startsWith('/store')))
+  const { get } = await member({}, 6 * MIB)
+  const shards = [LARGE, '/a/b/resolve/main/deep/a%20b.bin'].map(async (path) => await digestOf(await get(path)))
+  t.deepEqual(await Promise.all(shards), [hash('sha256', WEIGHTS), hash('sha256', OTHER)])
+})

@@ -1,0 +1,44 @@
+/** Connects a job's read-only model hub to its lease. */
+import { EndCause } from '../../../protocol/messages/messages.ts'
+import { HttpSource } from '../../files/blob/http-source.ts'
+import { MESH_JOB_API_PORT } from '../../files/job-api/mesh-agent.ts'
+import { JobHub } from '../../files/job-hub/job-hub.ts'
+import { HUB_NOTE } from '../../files/transfer/log-notes.ts'
+import type { LeaseContext, LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
+
+const PATIENCE_MS = 60_000
+
+/** Its downloads and connections end with the lease's programs. */
+export function addHub(
+  context: LeaseContext & Pick<LeaseWorkOptions, 'bulk' | 'models' | 'client' | 'privileged' | 'traffic'>,
+  { door, data, network, program, reports }: Pick<LeaseParts, 'door' | 'data' | 'network' | 'program' | 'reports'>
+): void {
+  const { self, name, requester, job, attempt, bulk, models, client, privileged, info, ended: signal } = context
+  if (bulk === undefined || data === undefined) return
+  let members: HttpSource[] | undefined
+  const sourceOf = ({ peer, address }: { peer: string; address: string }): HttpSource =>
+    new HttpSource({
+      id: peer,
+      connect: async () => await privileged.connect(name, MESH_JOB_API_PORT, address),
+      headers: () => door.headers
+    })
+  signal.addEventListener('abort', () => {
+    for (const member of members ?? []) member.close()
+  })
+  const hub = new JobHub({
+    signal,
+    patienceMs: PATIENCE_MS,
+    client: models?.providerHub,
+    cache: bulk.cache,
+    sets: () => data.sets,
+    members: () => (members ??= network.members.filter(({ peer }) => peer !== self).map(sourceOf)),
+    isAlone: () => network.members.length === 1 && info()?.isElastic !== true,
+    askRequester: async (question) => await client.askHub(requester, { kind: 'hub', job, attempt, question }, signal),
+    trafficLeftBytes: () => context.traffic?.leftBytes ?? Infinity,
+    onUse: (manifest) => reports.emit('hub:file', { manifest, isCached: bulk.cache.has(manifest) }),
+    onNote: async (text) => await program.say(`${HUB_NOTE}${text}`),
+    onFailed: (error) => reports.fail(EndCause.dataFailed, error)
+  })
+  door.own.add(hub)
+  data.hubFiles = hub.large
+}
