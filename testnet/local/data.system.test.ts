@@ -4,7 +4,7 @@
  */
 import type { ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import type { JobDataView } from '../../node/files/data/progress.ts'
@@ -51,6 +51,12 @@ import hashlib, os
 folder = os.path.join(os.environ['SWARM_DATA'], 'model')
 for name in sorted(os.listdir(folder)):
     print(os.environ['SWARM_NODE_RANK'], name, hashlib.sha256(open(os.path.join(folder, name), 'rb').read()).hexdigest())
+`
+
+const BY_NAME = `
+import hashlib, os, urllib.request
+with urllib.request.urlopen(os.environ['HF_ENDPOINT'] + '/owner/tiny/resolve/main/model.safetensors') as answer:
+    print(os.environ['SWARM_NODE_RANK'], answer.headers['x-repo-commit'], hashlib.sha256(answer.read()).hexdigest())
 `
 
 const STEPS = `
@@ -136,6 +142,22 @@ it(`${NEEDS} two members read a data set as files and by ranges while it arrives
   t.is(fetched[1], 0, 'everything is in the cache')
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
+})
+
+it(`${NEEDS} two members load a model by name, and --forget deletes it from their caches`, async (t) => {
+  hubs.push(...(await startHubs(stage.testnet)))
+  const cached = (): string[] => stage.providers.flatMap(({ dataDir }) => globSync(join(dataDir, 'blob-cache/*')))
+  const before = cached()
+  const program = ['--working-dir', stage.folder(BY_NAME), '--output', stage.output(), '--', 'python', 'main.py']
+  const args = ['run', '--nodes', '2', '--per-node', '--ray', 'none', '--forget', ...flags, ...program]
+  const { code, stdout, stderr } = await stage.swarm(stage.requester, ...args)
+  for (const hub of hubs.splice(0)) hub.kill()
+  t.is(code, 0, stderr)
+  const digest = createHash('sha256').update(WEIGHTS).digest('hex')
+  for (const rank of [0, 1]) t.true(stdout.includes(`${rank} ${HUB_COMMIT} ${digest}`), stdout)
+  const isGone = async (): Promise<true | undefined> => cached().every((each) => before.includes(each)) || undefined
+  await until('the model to be deleted', isGone, TIMEOUT_MS)
+  await stage.expectNothingLeft(t)
 })
 
 it(`${NEEDS} a model comes from the hubs of the providers, complete before the program starts, and a service of it fetches nothing again`, async (t) => {

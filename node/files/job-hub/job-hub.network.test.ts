@@ -73,7 +73,9 @@ async function setUp(t: ExecutionContext) {
     const { address, manifest } = await models.list(text)
     data.push({ root: address, hub: hub.url })
     await writeFile(join(dir, 'weights'), WEIGHTS)
-    return { sets: () => [{ manifest: async () => manifest, async whenComplete() {}, path: () => join(dir, 'weights') }] }
+    return {
+      sets: () => [{ manifest: async () => manifest, async whenComplete() {}, path: () => join(dir, 'weights') }]
+    }
   }
   return { hub, member, name, askRequester }
 }
@@ -115,7 +117,12 @@ test('lists files, and says what is absent', async (t) => {
 test('nothing but downloads reaches the hub', async (t) => {
   const { hub, member } = await setUp(t)
   const { get } = await member()
-  for (const line of ['POST /api/models/a/b/commit/main', `PUT ${LARGE}`, 'GET /api/whoami-v2', 'GET /api/models?q=x']) {
+  for (const line of [
+    'POST /api/models/a/b/commit/main',
+    `PUT ${LARGE}`,
+    'GET /api/whoami-v2',
+    'GET /api/models?q=x'
+  ]) {
     const [method = '', path = ''] = line.split(' ')
     t.regex(await (await get(path, { method })).text(), /--egress internet/)
   }

@@ -15,7 +15,14 @@ import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
 import { inputWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
-import { printApt, printHubs, printImage, warnOfAptModules, withHubNotices } from './submission/hub-notices.ts'
+import {
+  printApt,
+  printHubs,
+  printImage,
+  printModelsByName,
+  warnOfAptModules,
+  withHubNotices
+} from './submission/hub-notices.ts'
 import type { LabelOf } from './submission/needs.ts'
 import { npmNote } from './submission/npm-packages.ts'
 import { printPackages, withProject } from './submission/packages.ts'
@@ -144,6 +151,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   printApt(err, apt)
   printPackages(err, project)
   printHubs(err, submission.data, place.config)
+  printModelsByName(err, submission)
   if (flags.dryRun === true) {
     // A dry run leaves nothing behind, so Ctrl+C may end the process as usual.
     interrupt[Symbol.dispose]()

@@ -44,3 +44,8 @@ test('what an image lacks has to be installed in it', (t) => {
     t.regex(programAdvice([line], true) ?? '', /^the image has no `yaml`: .*Dockerfile/)
   t.regex(programAdvice(['EOFError: EOF when reading a line'], true) ?? '', /not interactive/)
 })
+
+test('a model or dataset that the hub hides needs --data', (t) => {
+  t.regex(programAdvice(['OSError: a/b is not a local folder and is not a valid model']) ?? '', /NAME=hf:a\/b`/)
+  t.regex(programAdvice(["DatasetNotFoundError: Dataset 'a/b' is a gated dataset"]) ?? '', /NAME=hf:datasets\/a\/b`/)
+})

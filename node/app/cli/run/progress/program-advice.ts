@@ -14,6 +14,10 @@ function fromDebian(file: string): string {
     : `add \`--apt ${name}\``
 }
 
+function privateOnHub(name: string): string {
+  return `check the name \`${name}\`. If it is gated or private, log in with \`hf auth login\` and add \`--data NAME=hf:${name}\`. If it is your directory, it was not uploaded`
+}
+
 type Advice = string | ((found: string) => string)
 /** For programs in a container image `inImage` is said instead. */
 const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
@@ -80,6 +84,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     /No module named swarm\._notebook$/,
     'the provider runs an older version of Swarm that does not support notebooks: try again, or ask its owner to update'
   ],
+  [
+    /(?:^OSError: |cannot load hf:)([\w./-]+)(?: is not a local folder and|: it is gated|: the provider's hub does not)/,
+    (name) => privateOnHub(name)
+  ],
+  [/DatasetNotFoundError: Dataset '([\w./-]+)' /, (name) => privateOnHub(`datasets/${name}`)],
   [/^the image has no program \S+$/, `use one that the image has, or ${IN_DOCKERFILE}`],
   [
     /No module named jupyterlab$/,

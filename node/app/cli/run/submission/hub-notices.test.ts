@@ -4,7 +4,7 @@ import { plainSink } from '../../terminal/output.ts'
 import { apiClient } from '../../../http/client.ts'
 import { socketPath } from '../../../http/socket.ts'
 import { makePlace, serveDouble } from '../../_harness.ts'
-import { withHubNotices, warnOfAptModules } from './hub-notices.ts'
+import { printModelsByName, withHubNotices, warnOfAptModules } from './hub-notices.ts'
 
 test('the node learns the token of a person before it lists a model, and of no other data set', async (t) => {
   const { dataDir } = makePlace(t)
@@ -58,4 +58,21 @@ test('Python modules that are named in --apt cause a warning', (t) => {
   }
   t.regex(said('jq 1.6, python3-tqdm 4.64.1-1, python3-yaml 6.0'), /--apt python3-tqdm,python3-yaml: .*--requirements/)
   t.is(said('libpython3-dev 3.11, python3-dev 3.11'), '')
+})
+
+test('says where a model loaded by name differs from a local run', (t) => {
+  const said = (job: Parameters<typeof printModelsByName>[1], shell = {}): string => {
+    let text = ''
+    printModelsByName(
+      plainSink((part) => (text += part)),
+      job,
+      shell
+    )
+    return text
+  }
+  t.is(said({ data: [{ name: 'm', path: 'hf:a/b' }] }), '')
+  t.is(said({ env: { HF_TOKEN: 'x' }, needs: { egress: 'internet' } }), '')
+  t.regex(said({ env: { HF_TOKEN: 'x' } }), /HF_TOKEN has no effect/)
+  t.regex(said({}, { HF_ENDPOINT: 'http://127.0.0.1:1' }), /provider's hub/)
+  t.regex(said({ data: [{ name: 'm', path: 'hf:a/b@v1' }] }), /revision v1/)
 })

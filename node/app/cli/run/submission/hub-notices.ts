@@ -5,7 +5,7 @@ import type { Config } from '../../../../core/config/index.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { type ApiClient, serverEvents } from '../../../http/client.ts'
 import { jobInAddress } from '../../../../files/data/address.ts'
-import { isHubAddress } from '../../../../files/models/address.ts'
+import { isHubAddress, parseHubAddress } from '../../../../files/models/address.ts'
 import { parseImageName } from '../../../../files/images/name.ts'
 import { personalToken } from '../../../../files/models/named-hub.ts'
 import type { SubmittedImage, SubmittedPackages } from '../../../../jobs/job.ts'
@@ -134,4 +134,28 @@ export function printHubs(err: Sink, data: Fetched['data'] = [], { modelHub }: P
         err,
         `${name} is listed at ${plain(hub)}; providers whose hub does not have it download it through this machine`
       )
+}
+
+/** Says where a model that the program loads by name may differ from a local run. */
+export function printModelsByName(
+  err: Sink,
+  { data = [], env = {}, needs }: Partial<Pick<Submission, 'data' | 'env'>> & { needs?: Partial<Submission['needs']> },
+  shell: NodeJS.ProcessEnv = process.env
+): void {
+  if (needs?.egress === 'internet' || 'HF_ENDPOINT' in env) return
+  const named = data.flatMap(({ path = '' }) => (isHubAddress(path) ? [parseHubAddress(path)] : []))
+  for (const { repository, revision } of named)
+    if (revision !== 'main' && named.every((other) => other.repository !== repository || other.revision === revision))
+      printDetail(err, `loading ${repository} by name also gives revision ${revision}`)
+  if (named.length > 0) return
+  if ('HF_TOKEN' in env)
+    printDetail(
+      err,
+      'HF_TOKEN has no effect without egress: for a gated or private model, use --data NAME=hf:OWNER/MODEL'
+    )
+  if (shell['HF_ENDPOINT'])
+    printDetail(
+      err,
+      "models loaded by name come from the provider's hub: for your HF_ENDPOINT, use --data NAME=hf:OWNER/MODEL"
+    )
 }
