@@ -10,7 +10,7 @@ import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
-import { addFlags, addRunFlags, several } from './run/submission/flags.ts'
+import { addFlags, addRunFileFlags, addRunFlags, several } from './run/submission/flags.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -39,10 +39,10 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
 
 function addJobGroup(program: Command): void {
   const add = below(program)
-  addRunFlags(add('run', 'run a program, job file or pipeline on providers'))
+  addRunFileFlags(add('run', 'run a program, job file or pipeline on providers'))
     .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
     .usage('[flags] -- PROGRAM [ARGS…]\n       swarm run [flags] job.yaml [flags] [-- PROGRAM [ARGS…]]')
-    .argument('[program...]', 'command to run on the providers, or a job or pipeline file')
+    .argument('[program...]', 'command to run on the providers, or a job, pipeline or task file')
     .passThroughOptions()
     .addHelpText(
       'after',

@@ -1,11 +1,30 @@
-/** `swarm run`: one program, or the steps of a file. */
+/** `swarm run`: one program, the steps of a file, or the task file of another tool. */
 import { withShipped } from '../../core/installation.ts'
 import type { Invocation } from './command/command.ts'
+import { UsageError } from './command/errors.ts'
+import { plain, shellWord } from './format/text.ts'
 import { isYamlFile } from './run/after-file.ts'
-import type { RunFlags } from './run/submission/submission.ts'
+import type { RunFileFlags } from './run/submission/flags.ts'
+import { toolOf } from './run/task-files/detect.ts'
+import { warn } from './terminal/output.ts'
 
-export async function runProgramOrSteps(given: Invocation<RunFlags>): Promise<number> {
-  const [first = ''] = given.args
+export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promise<number> {
+  const [first = '', second = ''] = given.args
+  // After `--`, a script is a program, whatever its comments say. Commander has removed the dashes from `args`.
+  const isProgram = process.argv.at(-given.args.length - 1) === '--' && !isYamlFile(first)
+  const tool = isProgram ? undefined : toolOf(first)
+  if (tool !== undefined) return await (await import('./run-task.ts')).runTask(tool, given)
+  if (given.flags.convert === true)
+    throw new UsageError(
+      '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script',
+      'name one that exists: swarm run --convert task.yaml'
+    )
+  const script = /^(bash|sh|sbatch)$/.test(first) ? second : first
+  if (given.flags.quiet !== true && toolOf(script) === 'Slurm')
+    warn(
+      given.output.err,
+      `this is a Slurm batch script; for #SBATCH and srun to work, use: swarm run ${shellWord(plain(script))}`
+    )
   if (isYamlFile(first)) {
     const { hasSteps } = await import('./step-runs/steps-file.ts')
     if (hasSteps(withShipped(first))) return await (await import('./step-runs/run.ts')).runSteps(given)

@@ -54,7 +54,7 @@ export interface JobFields {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined
@@ -157,7 +157,7 @@ export interface TrialJob {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined
@@ -250,7 +250,7 @@ export interface ReplicaJob {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
-  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file) */
+  /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
   env?: Record<string, string | number | boolean | null> | undefined

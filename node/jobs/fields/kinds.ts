@@ -219,6 +219,9 @@ const PATH = "a path, relative to this file's folder"
 const inFolder = (written: string, folder: string): string => resolve(folder, written)
 
 export const folder = other(PATH, 'DIR', TEXT, inFolder)
+export const folderOrNone = other(PATH, 'DIR', TEXT, (written: string, at) =>
+  isNone(written, at) ? written : inFolder(written, at)
+)
 export const requirements = other(PATH, 'FILE', TEXT, (written: string, at) =>
   isNone(written, at) ? written : inFolder(written, at)
 )

@@ -182,8 +182,8 @@ export const PROGRAM_FIELDS = {
     { topic: 'environment', page: 'data-sets.md' }
   ),
   workingDir: field(
-    kinds.folder,
-    'directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the current directory, or the one that contains the YAML file)',
+    kinds.folderOrNone,
+    'directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file)',
     { topic: 'environment', short: '-C' }
   ),
   env: field(

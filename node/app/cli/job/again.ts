@@ -8,7 +8,7 @@ import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { shellWord } from '../format/text.ts'
 import { readEnvironment } from '../run/submission/environment.ts'
-import { readJobFile, withFlags } from '../run/job-file.ts'
+import { readFileVariables, withFlags } from '../run/job-file.ts'
 import { flagLabel, type LabelOf } from '../run/submission/needs.ts'
 import { LOST_WEBHOOK } from '../run/submission/recipe.ts'
 import { submitAndFollow } from '../run/run.ts'
@@ -88,7 +88,7 @@ export function variablesAgain(
   const wanted = variables.filter((name) => !Object.hasOwn(given, name))
   // The file may have changed since, and is read only if something of it is needed.
   const isRead = wanted.length > 0 && jobFile !== undefined && existsSync(jobFile)
-  const inFile = isRead ? readJobFile(jobFile, own, typed).env : {}
+  const inFile = isRead ? readFileVariables(jobFile, own, typed) : {}
   const fromJobFile = Object.fromEntries(Object.entries(inFile).filter(([name]) => wanted.includes(name)))
   const missing = wanted.filter((name) => !Object.hasOwn(fromJobFile, name))
   const lost = [...(gone ?? []), ...(jobFile === undefined || existsSync(jobFile) ? [] : [jobFile])]

@@ -42,6 +42,7 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   const name =
     flags.name === undefined ? (plainName.read?.(made.name) ?? 'map') : readAs(plainName, '--name', made.name)
   const dir = 'dir' in made.source ? made.source.dir : resolve('.')
+  if (dir === '') throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
   const without = 'dir' in made.source ? made.source.without : []
   const { job, project } = await withProject(programJob(made), dir)
   const folder = outputFolder(flags.output ?? join('swarm-results', name), name, new Date())

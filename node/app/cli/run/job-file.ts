@@ -11,6 +11,9 @@ import { readExtras } from './submission/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { type LabelOf, flagLabel, readNeeds } from './submission/needs.ts'
 import type { RunFlags } from './submission/submission.ts'
+import type { Conversion } from './task-files/conversion.ts'
+import { convert } from './task-files/convert.ts'
+import { toolOf } from './task-files/detect.ts'
 
 /** The content of a job file. */
 export interface JobFileParts {
@@ -46,6 +49,20 @@ export function readJobFile(
   const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN, secret: ['env'] })
   const set = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
   return jobParts(value, resolve(file), at, { ...own, ...set })
+}
+
+/** Reads a converted task like a job file in the current directory. */
+export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, own: NodeJS.ProcessEnv): JobFileParts {
+  return { ...jobParts(job, resolve('job.yaml'), at, own), secretFiles: [] }
+}
+
+/** The variables of a job file or task file. */
+export function readFileVariables(file: string, own: NodeJS.ProcessEnv, flags: RunFlags): Record<string, string> {
+  const tool = toolOf(file)
+  if (tool === undefined) return readJobFile(file, own, flags).env
+  const variables = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
+  const { job, at } = convert(tool, file, { flags, args: [], variables, own })
+  return taskParts({ job: { env: job.env ?? {} }, at }, { ...own, ...variables }).env
 }
 
 /**

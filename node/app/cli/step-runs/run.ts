@@ -17,7 +17,7 @@ import { printPackages, withProject } from '../run/submission/packages.ts'
 import { keepOutOfArchives } from '../run/submission/result-folder.ts'
 import { printLeftOut, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../run/submission/submission.ts'
-import { readStepsFile } from './steps-file.ts'
+import { readStepsFile, type StepsBody } from './steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience } from '../run/submission/strangers.ts'
@@ -29,7 +29,6 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
   const { flags, args } = flagsAroundFile('run', given.flags, rest, addRunFlags)
   const { env } = given
   const invocation = { ...given, flags, output: processOutput((flags as CommonFlags).json === true) }
-  const { output } = invocation
   if (args.length > 0)
     throw new UsageError(`'${args.join(' ')}' is a program, but ${file} is a pipeline`, 'add it to the file as a step')
   if (flags.dryRun === true)
@@ -37,7 +36,11 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
       `--dry-run is for a single job, but ${file} is a pipeline`,
       'use it with the command of a single step'
     )
-  const body = readStepsFile(withShipped(file), flags, env)
+  return await startSteps(invocation, readStepsFile(withShipped(file), flags, env))
+}
+
+export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBody): Promise<number> {
+  const { flags, env, output } = invocation
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   await waitForProviders(client, place, output.err)

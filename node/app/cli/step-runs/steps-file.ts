@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import type { InferRequestType } from 'hono/client'
 import { parse } from 'yaml'
+import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
@@ -15,7 +16,7 @@ import { AS_WRITTEN, jobParts, withFlags } from '../run/job-file.ts'
 import { outputFolder } from '../run/submission/result-folder.ts'
 import { readSubmission, type RunFlags } from '../run/submission/submission.ts'
 import { readAs } from '../run/submission/values.ts'
-import { readYamlFile } from '../command/yaml-file.ts'
+import { readYamlFile, type YamlFile } from '../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
 import { withOwnRule } from '../run/submission/own-rule.ts'
 
@@ -35,7 +36,7 @@ export function hasSteps(file: string): boolean {
  */
 export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.ProcessEnv): StepsBody {
   const names = namesIn(file)
-  const { value, at } = readYamlFile(file, StepsFileSchema, {
+  const read = readYamlFile(file, StepsFileSchema, {
     asWritten: [
       ...AS_WRITTEN.map((field) => [field]),
       ...names.flatMap((name) => [...AS_WRITTEN, 'map'].map((field) => ['steps', name, field]))
@@ -43,6 +44,16 @@ export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.Process
     secret: ['env', ...names.map((name) => `steps.${name}.env`)],
     example: '  steps:\n    prepare:\n      command: python prepare.py'
   })
+  return stepsBody(read, file, flags, own)
+}
+
+/** The request for the content of a file with steps. */
+export function stepsBody(
+  { value, at }: Pick<YamlFile<z.infer<typeof StepsFileSchema>>, 'value' | 'at'>,
+  file: string,
+  flags: RunFlags,
+  own: NodeJS.ProcessEnv
+): StepsBody {
   const { steps, name: named, output, ...shared } = value
   const fromFile = basename(file).replace(/\.ya?ml$/i, '')
   const name =

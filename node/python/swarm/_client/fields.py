@@ -68,8 +68,8 @@ class Fields(TypedDict, total=False):
     # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
     # earlier job (job:NAME); NAME alone selects one from `swarm data list`
     data: Mapping[str, Union[Text, None]]
-    # directory to upload to the providers, excluding files matched by .gitignore and .swarmignore (default: the
-    # current directory, or the one that contains the YAML file)
+    # directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads
+    # nothing (default: the current directory, or the one that contains the YAML file)
     working_dir: Text
     # environment variable for the program; a name without a value copies it from this shell
     env: Mapping[str, Union[str, float, None]]

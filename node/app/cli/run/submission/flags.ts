@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { isRepeated } from '../../../../jobs/fields/parts.ts'
 import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { flagLabel } from './needs.ts'
+import type { RunFlags } from './submission.ts'
 
 /** Collects the values of a flag that can be repeated. */
 export function several(value: string, before?: string[]): string[] {
@@ -47,4 +48,13 @@ export function addRunFlags<C extends Command>(run: C): C {
     .option('-d, --detach', 'print the job ID and return without waiting')
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
     .option('-y, --yes', 'run without asking to confirm the plan, or who may see the job')
+}
+
+export interface RunFileFlags extends RunFlags {
+  convert?: true
+}
+
+/** Adds `--convert` too, which commands that repeat a job do not have. */
+export function addRunFileFlags<C extends Command>(run: C): C {
+  return addRunFlags(run).option('--convert', 'print the job file for a SkyPilot task, dstack task or Slurm script')
 }

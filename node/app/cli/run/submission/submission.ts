@@ -5,6 +5,7 @@ import type { InferRequestType } from 'hono/client'
 import type { ApiClient } from '../../../http/client.ts'
 import { isHubAddress } from '../../../../files/models/address.ts'
 import { namedHub } from '../../../../files/models/named-hub.ts'
+import { isNone } from '../../../../jobs/fields/kinds.ts'
 import { type FieldFlags } from '../../../../jobs/fields/parts.ts'
 import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { absoluteTarget, parseTarget, TARGETS } from '../../../../core/notify/target.ts'
@@ -74,7 +75,7 @@ export function readSubmission(
       'add --setup SCRIPT'
     )
   // The own program of an image gets files only if somebody names their folder.
-  const isAlone = typed.length === 0 && flags.workingDir === undefined
+  const isAlone = flags.workingDir === undefined ? typed.length === 0 : isNone(flags.workingDir)
   const dir = isAlone ? '' : workingFolder(flags.workingDir, label('workingDir'))
   const command =
     image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)

@@ -1,0 +1,70 @@
+/** `swarm run` with a SkyPilot task, a dstack task or a Slurm batch script. */
+import { resolve } from 'node:path'
+import type { CommonFlags, Invocation } from './command/command.ts'
+import { UsageError } from './command/errors.ts'
+import { ExitCode } from './command/exit-codes.ts'
+import { plain } from './format/text.ts'
+import { flagsAroundFile } from './run/after-file.ts'
+import { taskParts, withFlags } from './run/job-file.ts'
+import { submitAndFollow } from './run/run.ts'
+import { readEnvironment } from './run/submission/environment.ts'
+import { addRunFileFlags, type RunFileFlags } from './run/submission/flags.ts'
+import { readSubmission } from './run/submission/submission.ts'
+import type { Conversion } from './run/task-files/conversion.ts'
+import { asPipeline, convert, jobFileOf } from './run/task-files/convert.ts'
+import type { Tool } from './run/task-files/detect.ts'
+import { startSteps } from './step-runs/run.ts'
+import { stepsBody } from './step-runs/steps-file.ts'
+import { type Output, printDetail, printJson, processOutput } from './terminal/output.ts'
+
+export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Promise<number> {
+  const [file = '', ...rest] = given.args
+  const { flags: typed, args } = flagsAroundFile('run', given.flags, rest, addRunFileFlags)
+  const output = processOutput((typed as CommonFlags).json === true)
+  const variables = readEnvironment(typed.env ?? [], typed.envFile ?? [], given.env)
+  const task = convert(tool, file, { flags: typed, args, variables, own: given.env })
+  const kind = tool === 'Slurm' ? 'Slurm batch script' : `${tool} task`
+  if (task.refusals.length > 0)
+    throw new UsageError(
+      [`this ${kind} cannot run as it is:`, ...task.refusals.map((line) => plain(line))].join('\n  ')
+    )
+  if (typed.quiet !== true) {
+    output.err.line(`${plain(file)} is a ${kind}`)
+    for (const note of task.notes) printDetail(output.err, plain(note))
+  }
+  if (typed.convert === true) return printJobFile(task, output)
+  const own = { ...given.env, ...variables }
+  if (task.map !== undefined && typed.dryRun !== true) {
+    const value = asPipeline(task.job, task.map)
+    // A pipeline's file is not uploaded, and editing it repeats nothing, so the script must not pass for it.
+    const body = stepsBody(
+      { value, at: (path) => task.at(path.slice(2)) },
+      resolve(`${file.replaceAll('/', '-')}.array`),
+      typed,
+      own
+    )
+    return await startSteps({ ...given, flags: typed, output }, body)
+  }
+  const parts = taskParts(task, own)
+  const { flags, label } = withFlags(parts, typed)
+  return await submitAndFollow(
+    { ...given, flags, args: parts.command, output },
+    // The providers run a batch script from the upload.
+    {
+      label,
+      variables: parts.env,
+      ...(tool === 'Slurm' ? {} : { secretFiles: [resolve(file)], jobFile: resolve(file) })
+    }
+  )
+}
+
+function printJobFile(task: Conversion, output: Output): number {
+  // Checks the job as a run would, except that its secrets need not be set yet.
+  const parts = taskParts(task, Object.fromEntries(Object.keys(task.job.env ?? {}).map((name) => [name, ''])))
+  const { flags, label } = withFlags(parts, task.typed.flags)
+  readSubmission(flags, parts.command, task.typed.own, false, { label })
+  const document = jobFileOf(task)
+  if (output.json) printJson(output, document.toJS())
+  else output.out.line(document.toString({ lineWidth: 0, blockQuote: 'literal' }).replace(/\n$/, ''))
+  return ExitCode.ok
+}

@@ -1,0 +1,168 @@
+/** Converts a SkyPilot task. Every node runs `setup` and then `run` in bash, which continues after a failed line. */
+import { parse } from 'node:path'
+import { parseAllDocuments } from 'yaml'
+import * as z from 'zod'
+import { readGivenText } from '../../command/given-file.ts'
+import { readYamlFile } from '../../command/yaml-file.ts'
+import { shellWord } from '../../format/text.ts'
+import { type Conversion, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import {
+  exportLines,
+  indexLines,
+  localPath,
+  mountLines,
+  NODE_IPS,
+  noteDifferences,
+  setWorkingDir,
+  unsetLauncherDefaults
+} from './script.ts'
+
+const Text = z.string('text').nullish()
+const Fields = z.record(z.string(), z.unknown(), 'a map')
+const Variables = z.record(z.string(), z.string('text').nullable(), 'a map of names and values').nullish()
+const Candidates = z.array(Fields, 'a list').nullish()
+const Resources = z.looseObject({ any_of: Candidates, ordered: Candidates }, 'a map')
+const Task = z.looseObject({
+  ...{ name: Text, num_nodes: Text, setup: Text, run: Text, envs: Variables, secrets: Variables },
+  ...{ resources: Resources.nullish(), file_mounts: Fields.nullish() }
+})
+
+const VOLUMES = 'jobs have no volumes; read inputs with --data, and write results to $SWARM_OUTPUT'
+const OTHERS: OtherFields = {
+  ignored: names('config experimental inputs outputs'),
+  refused: {
+    service: 'this is a service; start its command with swarm serve',
+    pool: 'this is a pool of workers; use swarm map',
+    volumes: VOLUMES,
+    event_callback: 'callbacks are not run; remove it, and use --notify'
+  }
+}
+const OTHER_RESOURCES: OtherFields = {
+  ignored: names(`cloud infra region zone use_spot spot_recovery job_recovery disk_size disk_tier ephemeral_storage
+    local_disk network_tier max_hourly_cost labels autostop priority priority_class accelerator_args ports`),
+  refused: { volumes: VOLUMES }
+}
+
+export function convertSkyPilot(task: Conversion): void {
+  const { file, job, typed } = task
+  if (parseAllDocuments(readGivenText(file)).length > 1)
+    return task.refuse(file, 'it has several tasks; put each in a file, and chain them with --after')
+  const { value, at } = readYamlFile(file, Task, {
+    asWritten: names('name num_nodes setup run envs secrets'),
+    secret: ['envs', 'secrets']
+  })
+  const { name, num_nodes, setup, run, envs, secrets, resources, file_mounts, workdir, ...others } = value
+  task.sortOthers(others, OTHERS, (key) => at([key]))
+  task.setName(name ?? parse(file).name)
+  if (num_nodes != null) setCount(task, 'nodes', at(['num_nodes']), Number(num_nodes))
+  if ((envs ?? secrets) != null) task.set('env', at(['envs']), { ...envs, ...secrets })
+  convertResources(task, resources ?? {}, (key) => at(['resources', key]))
+  job.requirements = 'none'
+  convertWorkdir(task, workdir, at(['workdir']))
+  const script = typed.args.length > 0 ? typed.args.map(shellWord).join(' ') : run
+  if (!script) task.refuse(file, 'it has no run section; add one, or put a command after --')
+  const before = [
+    '[ -e ~/sky_workdir ] || ln -s /work ~/sky_workdir',
+    ...Object.entries(file_mounts ?? {}).flatMap(([target, from]) =>
+      mount(task, target, from, at(['file_mounts', target]))
+    ),
+    '[ ! -f ~/.bashrc ] || . ~/.bashrc',
+    'cd /work'
+  ]
+  const variables = exportLines({
+    SKYPILOT_NUM_NODES: '$SWARM_NUM_NODES',
+    SKYPILOT_TASK_ID: '$SWARM_JOB',
+    SKYPILOT_NODE_RANK: '$SWARM_NODE_RANK',
+    SKYPILOT_NODE_IPS: NODE_IPS,
+    SKYPILOT_NUM_GPUS_PER_NODE: '$SWARM_GPUS_PER_NODE',
+    SKYPILOT_USER: '"$USER"',
+    SKYPILOT_CLUSTER_INFO: `'{"cluster_name": "'$SWARM_JOB'", "cloud": "Swarm", "region": null, "zone": null}'`
+  })
+  if (setup) {
+    // A setup that mentions the job's ID is never reused.
+    const own = variables
+      .filter((line) => !line.includes('SWARM_JOB') || /SKYPILOT_(TASK_ID|CLUSTER_INFO)/.test(setup))
+      .map((line) => line.replace(/SKYPILOT_(?=NODE_|NUM_GPUS)/, '$&SETUP_'))
+    task.set(
+      'setup',
+      at(['setup']),
+      ['set +e +o pipefail', unsetLauncherDefaults(task), ...own, ...before, setup].join('\n')
+    )
+  }
+  job.command = [
+    'bash',
+    '-c',
+    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...before, script].join('\n')
+  ]
+  noteDifferences(task, `${setup}\n${script}`, resources?.['ports'])
+}
+
+/** Paths can use the task's variables. */
+function expand({ job, typed }: Conversion, text: string): string {
+  const values = new Map(Object.entries({ ...job.env, ...typed.variables }))
+  return text.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced?: string, bare?: string) => {
+    const name = braced ?? bare ?? ''
+    return values.has(name) ? String(values.get(name) ?? typed.own[name] ?? all) : all
+  })
+}
+
+function convertWorkdir(task: Conversion, workdir: unknown, place: string): void {
+  if (workdir == null) return task.set('workingDir', place, 'none')
+  if (typeof workdir !== 'string')
+    return task.refuse(place, 'clone this repository, and pass it with --working-dir', 'workingDir')
+  setWorkingDir(task, place, localPath(expand(task, workdir)))
+}
+
+function mount(task: Conversion, written: string, from: unknown, place: string): string[] {
+  const copied = z.object({ source: z.string(), mode: z.string().regex(/^copy$/i) }).safeParse(from).data?.source
+  const source = expand(task, typeof from === 'string' ? from : (copied ?? ''))
+  const local = source === '' || source.includes('://') ? undefined : localPath(source)
+  const target = expand(task, written)
+  return mountLines(task, place, /^[/~]/.test(target) ? target : `~/${target}`, local)
+}
+
+function convertResources(task: Conversion, resources: z.infer<typeof Resources>, at: (key: string) => string): void {
+  const { any_of, ordered, ...common } = resources
+  const [first] = any_of ?? ordered ?? []
+  if (first !== undefined) task.notes.push('only the first of the alternative resources is requested')
+  const all: Record<string, unknown> = { ...common, ...first }
+  const { cpus, memory, accelerators, image_id, instance_type, ...others } = all
+  task.sortOthers(others, OTHER_RESOURCES, at)
+  const least = (amount: unknown): string => String(amount).replace(/\+$/, '')
+  if (cpus != null) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(least(cpus))))
+  if (memory != null) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
+  if (accelerators != null && task.typed.flags.gpus === undefined)
+    convertAccelerators(task, accelerators, at('accelerators'))
+  if (instance_type != null) {
+    task.ignored.push('instance_type')
+    if (accelerators == null) task.refuse(at('instance_type'), 'state its GPUs with --gpus, or pass --gpus 0', 'gpus')
+  }
+  if (typeof image_id === 'string' && image_id.startsWith('docker:'))
+    task.set('image', at('image_id'), image_id.slice('docker:'.length))
+  else if (image_id != null)
+    task.refuse(at('image_id'), 'images of virtual machines cannot run; name a container image with --image', 'image')
+}
+
+/** Reads `A100-80GB:2`, `24GB+`, a list or set of these, and `{A100: 2}`. */
+function convertAccelerators(task: Conversion, written: object, place: string): void {
+  const texts =
+    typeof written !== 'object' || Array.isArray(written)
+      ? [written].flat().map(String)
+      : Object.entries(written).map(([name, count]) => (count === null ? name : `${name}:${count}`))
+  const choices = texts.map((text) => {
+    const [kind = '', count = '1', ...more] = text.replace(/^nvidia:/i, '').split(':')
+    const [, model = kind, gb, plus] = /^(?:(.*)-)?(\d+GB)(\+)?$/i.exec(kind) ?? []
+    const size = gb === undefined ? [] : [plus === undefined ? gb : `${gb}..`]
+    return {
+      model: gb !== undefined && model === kind ? '' : model,
+      rest: [...size, Math.ceil(Number(count)), ...more].join(':')
+    }
+  })
+  const rest = choices[0]?.rest
+  const models = choices.filter((choice) => choice.rest === rest).map(({ model }) => model)
+  if (models.some((model) => /^(tpu|trainium|inferentia)/i.test(model)))
+    return task.refuse(place, 'providers offer only GPUs; choose some with --gpus')
+  const gpus = [models.join(), rest].filter(Boolean).join(':')
+  task.set('gpus', place, gpus)
+  if (models.length < choices.length) task.notes.push(`of the alternative accelerators, only ${gpus} is requested`)
+}

@@ -1,0 +1,120 @@
+"""Starts srun's tasks on one node. It listens only inside the job, whose members run each other's code anyway."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import time
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from threading import Event, Thread
+from typing import Any
+
+from .allocation import ADDRESSES, STATE
+from .processes import follow, stop
+from .sync import listing, receive_changes, send_changes
+
+PORT = 20_062
+CONNECT_S = 300
+
+
+def connect(node: int, wait_s: float = 0) -> Connection:
+    deadline = time.monotonic() + wait_s
+    while True:
+        with socket.socket(socket.AF_INET if node else socket.AF_UNIX) as peer:
+            peer.settimeout(30)
+            try:
+                peer.connect((ADDRESSES[node], PORT) if node else os.path.join(os.environ[STATE], "agent"))
+            except OSError:
+                if time.monotonic() >= deadline:
+                    raise
+                time.sleep(0.1)
+                continue
+            peer.setblocking(True)
+            return Connection(peer.detach())
+
+
+class Agent:
+    def __init__(self, node: int) -> None:
+        self.finished = Event()
+        self.running: set[subprocess.Popen[bytes]] = set()
+        self._root = os.getcwd()
+        self._agreed = listing(self._root) if node else {}
+        if node:
+            self._server = socket.create_server((ADDRESSES[node], PORT))
+        else:
+            self._server = socket.create_server(os.path.join(os.environ[STATE], "agent"), family=socket.AF_UNIX)
+        Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self) -> None:
+        while True:
+            Thread(target=self._answer, args=[Connection(self._server.accept()[0].detach())], daemon=True).start()
+
+    def _answer(self, peer: Connection) -> None:
+        with peer, suppress(EOFError, ConnectionError):
+            request = peer.recv()
+            if request == "finish":
+                self.finished.set()
+            elif request == "push":
+                peer.send(self._agreed)
+                peer.send(receive_changes(peer, self._root, self._agreed))
+            elif request == "pull":
+                send_changes(peer, self._root, self._agreed)
+            else:
+                self._run(peer, **request)
+
+    def _run(self, peer: Connection, argv: list[str], cwd: str, changes: dict[str, Any], gpus: list[int]) -> None:
+        """Only the script's changes to the environment are applied, because devices differ from node to node."""
+        env = {name: value for name, value in {**os.environ, **changes}.items() if value is not None}
+        env["PATH"] = f"{os.environ[STATE]}/bin:{env.get('PATH', os.defpath)}"
+        if gpus:
+            visible = [name for name in os.environ.get("CUDA_VISIBLE_DEVICES", "").split(",") if name]
+            env["CUDA_VISIBLE_DEVICES"] = ",".join(visible[gpu] if visible else str(gpu) for gpu in gpus)
+        pipe = subprocess.PIPE
+        try:
+            process = subprocess.Popen(
+                argv,
+                cwd=os.path.join(self._root, cwd),
+                env=env,
+                stdin=pipe,
+                stdout=pipe,
+                stderr=pipe,
+                start_new_session=True,
+            )
+        except OSError as error:
+            peer.send((2, f"srun: {error}\n".encode()))
+            peer.send(2)
+            feed(peer, None)
+            return
+        self.running.add(process)
+        feeding = Thread(target=feed, args=[peer, process], daemon=True)
+        feeding.start()
+
+        def write(stream: int, data: bytes) -> None:
+            # A stopped task may still print while it saves its work.
+            with suppress(ConnectionError):
+                peer.send((stream, data))
+
+        try:
+            peer.send(follow(process, write))
+        finally:
+            stop(process)
+            # Closing with unread input would reset the connection, and lose the last output.
+            feeding.join()
+            self.running.discard(process)
+
+
+def feed(peer: Connection, process: subprocess.Popen[bytes] | None) -> None:
+    """Passes on stdin, and stops the task when srun hangs up."""
+    with suppress(EOFError, OSError):
+        while True:
+            data = peer.recv_bytes()
+            if process and process.stdin:
+                with suppress(BrokenPipeError):
+                    process.stdin.write(data)
+                    process.stdin.flush()
+                    if not data:
+                        process.stdin.close()
+    if process:
+        stop(process)

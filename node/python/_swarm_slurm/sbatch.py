@@ -1,0 +1,152 @@
+"""Runs the batch script on the first node, while all nodes wait for srun's tasks."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from .agent import CONNECT_S, Agent, connect
+from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables
+from .processes import follow, later, send_signal, stop
+
+# Without Swarm's defaults for it, mpirun takes its ranks from Slurm's variables and starts them with srun.
+MPI_PLACEMENT = r"SWARM_MPI_HOSTS|HYDRA_(HOST_FILE|LAUNCHER.*)|(OMPI|PRTE)_MCA_(plm.*|ras|rmaps.*|.*_hostfile)"
+
+
+def sbatch(words: list[str]) -> int:
+    if STATE in os.environ:
+        raise Unsupported("a job cannot submit jobs; chain them with swarm run --after")
+    parser = argparse.ArgumentParser("sbatch")
+    for name in ("--output", "--error", "--input", "--seconds"):
+        parser.add_argument(name)
+    parser.add_argument("script", nargs=argparse.REMAINDER)
+    options = parser.parse_args(words)
+    node = int(os.environ.get("SWARM_NODE_RANK", 0))
+    with tempfile.TemporaryDirectory(prefix="slurm-", dir="/tmp") as state:
+        os.environ.update({**job_variables(), STATE: state})
+        for name in [name for name in os.environ if re.fullmatch(MPI_PLACEMENT, name)]:
+            del os.environ[name]
+        install_commands(Path(state, "bin"))
+        Path(state, "environment").write_text(json.dumps(dict(os.environ)))
+        agent = Agent(node)
+        try:
+            code = serve(agent) if node else run_script(options, agent)
+        finally:
+            del os.environ[STATE]
+            for process in list(agent.running):
+                send_signal(process, signal.SIGKILL)
+        failure = Path(state, "failure")
+        if code == 0 and failure.exists():
+            print(f"the script did not run as it would in Slurm: {failure.read_text()}", file=sys.stderr)
+            return 1
+        return code
+
+
+def serve(agent: Agent) -> int:
+    """Swarm ends the job if the first node is lost."""
+
+    def terminate(*_: object) -> None:
+        tasks = list(agent.running)
+        for process in tasks:
+            send_signal(process, signal.SIGTERM)
+        for process in tasks:
+            process.wait()
+        sys.exit(128 + signal.SIGTERM)
+
+    signal.signal(signal.SIGTERM, terminate)
+    agent.finished.wait()
+    return 0
+
+
+def install_commands(folder: Path) -> None:
+    # The script may replace PYTHONPATH.
+    start = f"import sys; sys.path.append({str(Path(__file__).parent.parent)!r}); import _swarm_slurm.__main__"
+    python = shlex.join([sys.executable, "-IS", "-c", start])
+    commands = {name: f'exec {python} {name} "$@"' for name in ("srun", "sbatch", "salloc", "scancel", "scontrol")}
+    if len(HOSTS) > 1:
+        commands.update({name: f'exec {python} {name} "$@"' for name in ("mpirun", "mpiexec")})
+    absent = dict.fromkeys(("module", "ml", "activate"), ":")
+    for name in ("conda", "mamba"):
+        refusal = f"{name}: not available; pass --requirements environment.yml"
+        absent[name] = f'case $1 in activate|deactivate|init|shell.*) ;; *) echo "{refusal}" >&2; exit 127;; esac'
+    commands.update({name: line for name, line in absent.items() if not shutil.which(name)})
+    folder.mkdir()
+    for name, line in commands.items():
+        (folder / name).write_text(f"#!/bin/sh\n{line}\n")
+        (folder / name).chmod(0o755)
+    os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
+
+
+def interpreter(script: str) -> list[str]:
+    if not os.path.isfile(script):
+        raise Unsupported(f"{script} was not uploaded; remove it from .gitignore and .swarmignore")
+    with open(script, "rb") as file:
+        program, *rest = os.fsdecode(file.readline()[2:]).strip().split(None, 1)
+    if program.endswith("sh"):
+        # A login shell would replace the job's PATH.
+        rest = [
+            word if word.startswith("--") else word.replace("l", "") for word in rest if word not in ("-l", "--login")
+        ]
+    return [program, *rest]
+
+
+def log_file(pattern: str) -> Path:
+    path = Path(file_name(pattern, os.environ))
+    if str(path) == os.devnull:
+        return path
+    # The cluster's own directories do not exist here.
+    path = Path(path.name) if path.is_absolute() or ".." in path.parts else path
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(b"")
+    return path
+
+
+def run_script(options: argparse.Namespace, agent: Agent) -> int:
+    # A map keeps no stderr of successful pieces.
+    output = options.output or ("slurm-%A_%a.out" if "SLURM_ARRAY_JOB_ID" in os.environ else os.devnull)
+    with ExitStack() as stack:
+        for node in range(1, len(HOSTS)):
+            stack.callback(stack.enter_context(connect(node, CONNECT_S)).send, "finish")
+        files = [stack.enter_context(log_file(name).open("ab")) for name in (output, options.error or output)]
+        process = subprocess.Popen(
+            [*interpreter(options.script[0]), *options.script],
+            stdin=stack.enter_context(open(file_name(options.input or os.devnull, os.environ), "rb")),
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            start_new_session=True,
+        )
+
+        def write(stream: int, data: bytes) -> None:
+            for file in (files[stream - 1], (sys.stdout, sys.stderr)[stream - 1].buffer):
+                file.write(data)
+                file.flush()
+
+        def expire() -> None:
+            fail_job(f"the array task reached its time limit of {options.seconds} s; raise it with --max-time")
+            stop(process)
+
+        stopped: list[subprocess.Popen[bytes]] = []
+
+        def terminate(number: int, _: object) -> None:
+            stopped.extend(agent.running)
+            for each in (process, *stopped):
+                send_signal(each, number)
+
+        signal.signal(signal.SIGTERM, terminate)
+        if options.seconds:
+            later(float(options.seconds), expire)
+        code = follow(process, write)
+        # Tasks may use the job's grace period to save their work.
+        for task in stopped:
+            task.wait()
+        return code
