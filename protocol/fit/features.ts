@@ -7,10 +7,17 @@ export const Feature = {
   mpi: 'mpi',
   packing: 'packing',
   setup: 'setup',
+  slurm: 'slurm',
   sourceBuilds: 'builds',
   venv: 'venv'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
+
+/** A converted batch script runs a module of the provider. */
+export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
+  const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
+  return isScript ? { ...needs, features: [...(needs.features ?? []), Feature.slurm] } : needs
+}
 
 /** Older providers ignore `needs.features`, so an advert, bid or grant has to confirm each one. */
 export function featureMismatch(

@@ -56,7 +56,12 @@ export function hostSettings(
       ...driverVersions(resources),
       indexes: true,
       forgets: true,
-      features: [Feature.mpi, Feature.packing, ...(config.build === true ? [Feature.setup, Feature.sourceBuilds] : [])],
+      features: [
+        Feature.mpi,
+        Feature.packing,
+        Feature.slurm,
+        ...(config.build === true ? [Feature.setup, Feature.sourceBuilds] : [])
+      ],
       relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),

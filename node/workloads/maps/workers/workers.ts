@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { WorkloadFolder } from '../../base/workload-folder.ts'
+import { withSlurm } from '../../../../protocol/fit/features.ts'
 import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
@@ -310,7 +311,13 @@ function asReplicaSet({ setup: { name, openedAt, job }, folder, resultPaths }: W
   return {
     ...{ name, openedAt, generation: 1 },
     // A map has many jobs, whose ends are no news.
-    job: { ...job, origin, command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND), notify: [] },
+    job: {
+      ...job,
+      needs: withSlurm(job.needs, job.command),
+      origin,
+      command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
+      notify: []
+    },
     port: PORT,
     health: '/health',
     loadMs: job.setup === undefined ? LOAD_MS : job.needs.termMs,

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
+import { withSlurm } from '../../../../../protocol/fit/features.ts'
 import { CODE_FOLDER } from '../../../../core/installation.ts'
 import { rankVariables } from '../../../../lease/work/rank-variables.ts'
 import { fillCommand } from '../../../../workloads/maps/inputs/placeholders.ts'
@@ -150,6 +151,7 @@ for (const [line, reason] of [
 test('Slurm: an array is a map whose pieces write their own logs', async (t) => {
   const task = converted(t, '#SBATCH -a 1-7:3 -o logs/%3a.txt\necho $SLURM_ARRAY_TASK_ID $SLURM_ARRAY_TASK_COUNT {}')
   const [step] = readStepsFile(printed(task), {}, {}).steps
+  t.deepEqual(withSlurm({}, step?.job.command ?? []), { features: ['slurm'] })
   t.deepEqual(step?.map?.inputs, ['1..1', '4..4', '7..7'])
   await run(task, { command: fillCommand(step?.job.command ?? [], '4', false), env: {} })
   t.is(readFileSync(`${task.file}.0/logs/004.txt`, 'utf8'), '4 3 {}\n')
