@@ -36,6 +36,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
+  [/\b(srun|sbatch): (?:command )?not found$/, () => 'run a Slurm batch script as `swarm run SCRIPT`, without `--`'],
   [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
   [
     /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,

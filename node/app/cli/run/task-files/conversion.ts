@@ -78,6 +78,11 @@ export interface OtherFields {
   refused: Readonly<Record<string, string>>
 }
 
+/** A YAML field without a value is null. */
+export function isSet<T>(value: T): value is NonNullable<T> {
+  return value !== undefined && value !== null
+}
+
 export function names(text: string): string[] {
   return text.trim().split(/\s+/)
 }

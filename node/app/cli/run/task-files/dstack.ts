@@ -4,7 +4,7 @@ import * as z from 'zod'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
 import { commandWords } from '../command-words.ts'
-import { type Conversion, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
 import {
   exportLines,
   indexLines,
@@ -72,7 +72,7 @@ export function convertDstack(task: Conversion): void {
   task.sortOthers(others, OTHERS, at)
   if (nvcc === true) task.refuse(at('nvcc'), 'name an image that has nvcc with --image', 'image')
   task.setName(value.name ?? parse(file).name.replace(/\.dstack$/, ''))
-  if (value.nodes != null) setCount(task, 'nodes', at('nodes'), Number(value.nodes))
+  if (isSet(value.nodes)) setCount(task, 'nodes', at('nodes'), Number(value.nodes))
   if (task.nodes > 1 && (value.stop_criteria ?? 'all-done') !== 'all-done')
     task.refuse(at('stop_criteria'), 'a job ends when all nodes have finished; remove it, and let the other nodes exit')
   task.set('image', at('image'), value.image ?? undefined)
@@ -87,7 +87,7 @@ export function convertDstack(task: Conversion): void {
   }
   job.requirements = 'none'
   convertResources(task, value.resources ?? {}, (...path) => at('resources', ...path))
-  if (value.env != null) convertVariables(task, value.env, at('env'))
+  if (isSet(value.env)) convertVariables(task, value.env, at('env'))
   const script = scriptOf(task, value, at)
   const lines = [
     unsetLauncherDefaults(task),
@@ -123,7 +123,7 @@ function scriptOf(task: Conversion, { commands, entrypoint }: Task, at: At): str
     })
   )
   if (args !== '' && !takesArgs) return args
-  if (entrypoint != null)
+  if (isSet(entrypoint))
     return ['exec', ...commandWords(entrypoint, at('entrypoint')), ...filled].map(shellWord).join(' ')
   if (filled.length === 0) task.refuse(task.file, 'it has no commands; add some, or put a command after --')
   if (filled.some((command) => command.includes('DSTACK_MPI_HOSTFILE')))
@@ -156,7 +156,7 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
   if (second !== undefined) task.refuse(at('repos'), 'a job has one working directory; list the others under files')
   if (
     repo !== undefined &&
-    (local === undefined || (typeof repo === 'object' && (repo['branch'] ?? repo['hash']) != null))
+    (local === undefined || (typeof repo === 'object' && isSet(repo['branch'] ?? repo['hash'])))
   )
     task.refuse(at('repos'), 'check out this repository, and pass it with --working-dir', 'workingDir')
   const whole =
@@ -168,9 +168,9 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
     lines.push(`cd ${shellWord(`/work${start.slice(path.length)}`)} || exit`)
   else if (path !== '.' && path !== start)
     task.refuse(at('repos'), 'the repo must contain the working directory; remove its path')
-  else if (start != null && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined)))
+  else if (isSet(start) && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined)))
     lines.push(`mkdir -p ${remotePath(start)} && cd ${remotePath(start)} || exit`)
-  else if (start != null) task.notes.push(`the working directory is /work instead of ${start}`)
+  else if (isSet(start)) task.notes.push(`the working directory is /work instead of ${start}`)
   return lines.concat(
     (files ?? []).flatMap((mapping, index) => {
       if (mapping === whole) return []
@@ -188,9 +188,9 @@ function least(range: string): string {
 
 function convertResources(task: Conversion, { cpu, memory, gpu, ...others }: z.infer<typeof Resources>, at: At): void {
   task.sortOthers(others, { ignored: ['disk', 'shm_size'], refused: {} }, at)
-  if (cpu != null) setCount(task, 'cpus', at('cpu'), Number(least(cpu.replace(/^x86:/, ''))))
-  if (memory != null) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
-  if (gpu == null || task.typed.flags.gpus !== undefined) return
+  if (isSet(cpu)) setCount(task, 'cpus', at('cpu'), Number(least(cpu.replace(/^x86:/, ''))))
+  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
+  if (!isSet(gpu) || task.typed.flags.gpus !== undefined) return
   const {
     vendor,
     name,

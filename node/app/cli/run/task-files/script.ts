@@ -5,7 +5,7 @@ import { basename, join, posix, relative, resolve } from 'node:path'
 import { indexVariables } from '../../../../lease/sandbox/index-variables.ts'
 import { rankVariables } from '../../../../lease/work/rank-variables.ts'
 import { shellWord } from '../../format/text.ts'
-import type { Conversion } from './conversion.ts'
+import { type Conversion, isSet } from './conversion.ts'
 
 export const NODE_IPS = `"$(echo "$SWARM_NODE_IPS" | tr , '\\n')"`
 
@@ -121,5 +121,5 @@ export function noteDifferences(task: Conversion, script: string, ports: unknown
   if (!task.hasImage && /^[^#\n]*\bconda\s/m.test(script))
     notes.push('a job has one environment and no conda command; use --python, or --requirements environment.yml')
   if (job.image !== undefined) notes.push('if the image has an ENTRYPOINT, it receives the command as its arguments')
-  if (ports != null) notes.push('ports are not opened; connect with: swarm job forward JOB PORT')
+  if (isSet(ports)) notes.push('ports are not opened; connect with: swarm job forward JOB PORT')
 }

@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { readGivenText } from '../../command/given-file.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
-import { type Conversion, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
 import {
   exportLines,
   indexLines,
@@ -54,8 +54,8 @@ export function convertSkyPilot(task: Conversion): void {
   const { name, num_nodes, setup, run, envs, secrets, resources, file_mounts, workdir, ...others } = value
   task.sortOthers(others, OTHERS, (key) => at([key]))
   task.setName(name ?? parse(file).name)
-  if (num_nodes != null) setCount(task, 'nodes', at(['num_nodes']), Number(num_nodes))
-  if ((envs ?? secrets) != null) task.set('env', at(['envs']), { ...envs, ...secrets })
+  if (isSet(num_nodes)) setCount(task, 'nodes', at(['num_nodes']), Number(num_nodes))
+  if (isSet(envs ?? secrets)) task.set('env', at(['envs']), { ...envs, ...secrets })
   convertResources(task, resources ?? {}, (key) => at(['resources', key]))
   job.requirements = 'none'
   convertWorkdir(task, workdir, at(['workdir']))
@@ -107,7 +107,7 @@ function expand({ job, typed }: Conversion, text: string): string {
 }
 
 function convertWorkdir(task: Conversion, workdir: unknown, place: string): void {
-  if (workdir == null) return task.set('workingDir', place, 'none')
+  if (!isSet(workdir)) return task.set('workingDir', place, 'none')
   if (typeof workdir !== 'string')
     return task.refuse(place, 'clone this repository, and pass it with --working-dir', 'workingDir')
   setWorkingDir(task, place, localPath(expand(task, workdir)))
@@ -129,17 +129,17 @@ function convertResources(task: Conversion, resources: z.infer<typeof Resources>
   const { cpus, memory, accelerators, image_id, instance_type, ...others } = all
   task.sortOthers(others, OTHER_RESOURCES, at)
   const least = (amount: unknown): string => String(amount).replace(/\+$/, '')
-  if (cpus != null) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(least(cpus))))
-  if (memory != null) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
-  if (accelerators != null && task.typed.flags.gpus === undefined)
+  if (isSet(cpus)) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(least(cpus))))
+  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
+  if (isSet(accelerators) && task.typed.flags.gpus === undefined)
     convertAccelerators(task, accelerators, at('accelerators'))
-  if (instance_type != null) {
+  if (isSet(instance_type)) {
     task.ignored.push('instance_type')
-    if (accelerators == null) task.refuse(at('instance_type'), 'state its GPUs with --gpus, or pass --gpus 0', 'gpus')
+    if (!isSet(accelerators)) task.refuse(at('instance_type'), 'state its GPUs with --gpus, or pass --gpus 0', 'gpus')
   }
   if (typeof image_id === 'string' && image_id.startsWith('docker:'))
     task.set('image', at('image_id'), image_id.slice('docker:'.length))
-  else if (image_id != null)
+  else if (isSet(image_id))
     task.refuse(at('image_id'), 'images of virtual machines cannot run; name a container image with --image', 'image')
 }
 
