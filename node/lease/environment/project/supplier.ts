@@ -75,7 +75,7 @@ class Supplier {
     const lines = searched.flatMap(({ name, line }) => (name === 'ray' ? [] : line.replace(/\s+--hash.*/, '')))
     const chosen = packages.flatMap(({ supplied, sentFrom = '' }) =>
       supplied?.kind === 'choice'
-        ? [`-f ${pathToFileURL(join(sentFrom, SENT_FOLDER, supplied.path))}`, `${supplied.name}`]
+        ? [`-f ${pathToFileURL(join(sentFrom, SENT_FOLDER, supplied.path)).href}`, `${supplied.name}`]
         : []
     )
     try {
@@ -120,7 +120,7 @@ class Supplier {
     if (place.kind === 'choice') return
     refuseBuildSources(here)
     if (origin.path !== undefined && this.#checkoutWith(here) === undefined) declared.copyOf = here
-    this.#lines.set(declared, `${pathToFileURL(here)}${extras.length === 0 ? '' : `[${extras.join()}]`}`)
+    this.#lines.set(declared, `${pathToFileURL(here).href}${extras.length === 0 ? '' : `[${extras.join()}]`}`)
     if (this.#file.isComplete !== true && here !== this.#dir) await this.#addDependencies(declared, here)
   }
 
