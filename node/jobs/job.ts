@@ -3,6 +3,7 @@
  * milliseconds of the wall clock, those in `Ms` are durations.
  */
 import type { Duplex } from 'node:stream'
+import type { CondaSpec } from '../lease/environment/conda/spec.ts'
 import type {
   Digest,
   EndCause,
@@ -51,7 +52,9 @@ export interface JobSubmission extends PartOf<'job'> {
    * Packages that were found in the working directory, as the text of a requirements file, and the Python that they are made
    * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
    */
-  packages?: { text: string; python?: string | undefined; otherPythons?: string[] | undefined } | undefined
+  packages?:
+    | { text: string; python?: string | undefined; otherPythons?: string[] | undefined; conda?: CondaSpec | undefined }
+    | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /** Makes providers install the working directory, in editable mode. `version` is for backends that would ask git. */
@@ -238,6 +241,8 @@ export interface JobView {
   apt?: string
   /** Set if no provider could run the Python version of its project, such as `python 3.11 instead of 3.12`. */
   pythonChange?: string
+  /** Set if the job has wheels in place of its conda environment. */
+  condaChange?: string
   /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
   restrictedBy?: string[]
   /** Names of the providers that still run it, although a later ban or change of friends excludes them. */

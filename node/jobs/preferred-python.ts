@@ -8,5 +8,5 @@ export function preferringPython<T extends Pick<JobSubmission, 'packages'>>(job:
   const allowed = [python, ...otherPythons]
   if (!allowed.includes(preferred)) return job
   const others = allowed.filter((version) => version !== preferred)
-  return { ...job, packages: { text, python: preferred, otherPythons: others } }
+  return { ...job, packages: { ...job.packages, text, python: preferred, otherPythons: others } }
 }

@@ -12,6 +12,8 @@ from typing import Any
 import tomllib
 
 UV, PYTHON = sys.argv[1:]
+# A conda environment takes the place of the venv.
+PYTHON = os.environ.get("SWARM_PYTHON", PYTHON)
 EDITABLE = ("--no-sources", "--no-deps", "--editable", ".")
 
 

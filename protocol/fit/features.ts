@@ -29,3 +29,10 @@ export function featureMismatch(
     ? undefined
     : mismatch(RefusalCode.feature, 'features', missing, features.join() || 'none')
 }
+
+/** Begins the detail of a failure after which no other provider could install the job's conda environment either. */
+export const CONDA_UNSOLVED = 'the conda environment cannot be installed: '
+
+export function needsConda({ features }: Pick<Requirements, 'features'>): boolean {
+  return features?.includes(Feature.conda) === true
+}

@@ -11,7 +11,7 @@ import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
 import { outcomeOf } from '../messages/make.ts'
-import { relax } from './relax.ts'
+import { relax, relaxUnsolved } from './relax.ts'
 import type { Turn } from './turn.ts'
 
 /** What became of an attempt. `counted` is false if providers were only busy. */
@@ -94,7 +94,7 @@ export function retryAttempt(turn: Turn, id: JobId, retry: Retry): void {
     funnel,
     ...(retry.busy === undefined ? {} : { busy: retry.busy })
   })
-  if (failures < MAX_FAILED_ATTEMPTS) return
+  if (relaxUnsolved(turn, id, failure?.detail ?? '') || failures < MAX_FAILED_ATTEMPTS) return
   const last = turn.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
   if (relax(turn, id, last.detail)) return
   endJob(turn, id, {

@@ -153,6 +153,8 @@ export interface Job {
   relaxed?: number
   /** The Python that it asked for first, if it no longer does. */
   projectPython?: string
+  /** Set once the job takes wheels in place of its conda environment. */
+  lostConda?: true
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number
   stopAsked: boolean

@@ -25,8 +25,9 @@ export function neverStarted({ cause }: Outcome): boolean {
  * Whether every other attempt would fail in the same way, because the fault is in what the job brought. A peer that
  * blames something that the job did not bring is not believed.
  */
-export function isFinalFault(cause: EndCause, { requirements, image, data = [] }: JobSpec): boolean {
-  if (cause === EndCause.environmentFailed) return requirements !== undefined || image !== undefined
+export function isFinalFault(cause: EndCause, { requirements, image, data = [], needs }: JobSpec): boolean {
+  if (cause === EndCause.environmentFailed)
+    return requirements !== undefined || image !== undefined || (needs.features ?? []).length > 0
   return cause === EndCause.dataFailed && data.length > 0
 }
 

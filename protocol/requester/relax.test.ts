@@ -118,3 +118,13 @@ test('a job that has started keeps its packages', (t) => {
   t.is(script.event('job:relaxed'), undefined)
   t.deepEqual(script.job().spec.requirements, requirements)
 })
+
+test('a job takes its wheels if no provider installs conda environments', (t) => {
+  const conda = { nodes: 1, features: ['conda'] }
+  const otherwise = [{ needs: needsOf(conda) }, ...(wishing().otherwise ?? [])]
+  const job = new Script().offered([], specOf({ otherwise }, { ...conda, python: '3.11' }))
+  for (let step = 0; step < 10_000 && job.event('job:relaxed') === undefined; step++) job.pass(10)
+  t.like(job.event('job:relaxed'), { conda: false })
+  runAgain(job, ['p1'])
+  t.like(job.job(), { state: 'running', lostConda: true, projectPython: undefined, spec: { requirements } })
+})

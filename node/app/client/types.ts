@@ -338,6 +338,16 @@ export interface ProgramJob {
     | {
         text: string
         python?: string | undefined
+        conda?:
+          | {
+              specs: Array<string>
+              pip: Array<string>
+              variables: Record<string, string>
+              replaced: Array<string>
+              usesRay: boolean
+              isRequired: boolean
+            }
+          | undefined
         otherPythons?: Array<string> | undefined
       }
     | undefined
@@ -426,6 +436,7 @@ export interface JobState {
   image?: string | undefined
   apt?: string | undefined
   pythonChange?: string | undefined
+  condaChange?: string | undefined
   preparing?: string | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined
@@ -1543,6 +1554,16 @@ export interface Operations {
         | {
             text: string
             python?: string | undefined
+            conda?:
+              | {
+                  specs: Array<string>
+                  pip: Array<string>
+                  variables: Record<string, string>
+                  replaced: Array<string>
+                  usesRay: boolean
+                  isRequired: boolean
+                }
+              | undefined
             otherPythons?: Array<string> | undefined
           }
         | undefined
@@ -2443,6 +2464,16 @@ export interface Operations {
             | {
                 text: string
                 python?: string | undefined
+                conda?:
+                  | {
+                      specs: Array<string>
+                      pip: Array<string>
+                      variables: Record<string, string>
+                      replaced: Array<string>
+                      usesRay: boolean
+                      isRequired: boolean
+                    }
+                  | undefined
                 otherPythons?: Array<string> | undefined
               }
             | undefined

@@ -391,11 +391,18 @@ const provider = {
     topic: 'environment',
     description: 'Install another Python version, from 3.11 to 3.14, when a job requests it; each takes about 0.7 GB'
   }),
+  conda: setting<boolean>({
+    kind: kinds.boolean,
+    default: true,
+    topic: 'environment',
+    description: "Install a job's environment.yml from conda-forge, inside the job's sandbox"
+  }),
   condaMirror: optional<string>({
     kind: kinds.text(/^(https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?|none)$/, 'the address of a conda channel, or none', 'URL'),
     defaultText: 'conda-forge itself',
     topic: 'environment',
-    description: 'Mirror of conda-forge from which this machine downloads the Python versions that it lacks, or none'
+    description:
+      'Mirror of conda-forge from which this machine downloads conda packages and the Python versions that it lacks, or none'
   }),
   build: setting<boolean>({
     kind: kinds.boolean,

@@ -45,6 +45,10 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     nodes: job.spec.needs.nodes,
     command: job.spec.command,
     ...systemOf(job.spec),
+    ...given({
+      condaChange:
+        job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables'
+    }),
     ...given({ pythonChange: pythonChange(job), restrictedBy: job.spec.only?.map(({ label }) => label) }),
     ...noLongerAllowed(state, job),
     output: record?.output ?? '',

@@ -16,7 +16,7 @@ import { moveIntoPlace } from '../../core/disk/sync.ts'
 export const NO_MIRROR = 'none'
 
 /** The library of conda's tools pixi and rattler-build. One wheel for each architecture fits all Pythons from 3.10. */
-const RATTLER = `py-rattler==0.30.0 --hash=sha256:01f325df4a174af9f7ebdc286f2c8dcda71f9719d2c3a96c8d6768aa76714a6d --hash=sha256:30b3a85d4b722cf4337834ccc6d614484de10ae95cb84e00582531f09147ed0a`
+export const RATTLER = `py-rattler==0.30.0 --hash=sha256:01f325df4a174af9f7ebdc286f2c8dcda71f9719d2c3a96c8d6768aa76714a6d --hash=sha256:30b3a85d4b722cf4337834ccc6d614484de10ae95cb84e00582531f09147ed0a`
 const OLDEST_FOR_RATTLER = 10
 
 const PROGRAM = fileURLToPath(new URL('conda_install.py', import.meta.url))

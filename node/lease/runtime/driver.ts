@@ -132,8 +132,10 @@ export function driverSpec(
   const { metadata = {} } = options
   // A job may set SWARM_DATA and SWARM_DATA_URL itself.
   const { SWARM_API, SWARM_OUTPUT, SWARM_STORAGE } = SERVICES
+  // Ray's workers run in the Python of the job's conda environment too.
+  const python = own['SWARM_PYTHON'] === undefined ? {} : { py_executable: own['SWARM_PYTHON'] }
   const config = {
-    ...(Object.keys(missing).length === 0 ? {} : { runtime_env: { env_vars: missing } }),
+    ...(Object.keys(missing).length === 0 ? {} : { runtime_env: { env_vars: missing, ...python } }),
     ...(Object.keys(metadata).length === 0 ? {} : { metadata })
   }
   return {

@@ -67,7 +67,7 @@ def _installed(marks: dict[str, Mark]) -> Iterator[tuple[str, Mark]]:
     """The lock does not cover conda's packages or source builds. Their times and records differ with each job."""
     venv = os.path.realpath("/env") + "/"
     for path, mark in marks.items():
-        if "/conda-meta/" in path:
+        if "/conda-meta/" in path or (path.startswith("/ray/conda/") and path.endswith(".dist-info/METADATA")):
             yield path, ()
         elif path.startswith(venv) and "/__pycache__" not in path and ".dist-info/" not in path:
             yield path, mark[:2]

@@ -102,6 +102,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
   const providers = view.members.map((member) => withRelation(nameText(member.name), member))
   const log = [
     ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
+    ...(view.condaChange === undefined ? [] : [`warning: differs from the project: ${plain(view.condaChange)}`]),
     ...(view.pythonChange === undefined ? [] : [`warning: differs from the project: ${plain(view.pythonChange)}`]),
     ...quoted(`last lines of the program's output`, lines)
   ]

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isCondaFile } from '../run/submission/conda.ts'
 import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
 import type { Made } from '../../http/context.ts'
 import type { Invocation } from '../command/command.ts'
@@ -62,6 +63,8 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
   const idleMs = time('--idle', flags.idle ?? '30m', ['10s', '7d'])
   // Reports a mistake under the name that the user gave.
   const { requirements, packages } = readExtras(flags)
+  if (isCondaFile(requirements))
+    throw new UsageError('notebooks cannot use a conda environment', 'pass a pip requirements file, or use --image')
   refuseBesideImage(flags, flagLabel)
   const folder = mkdtempSync(join(tmpdir(), 'swarm-notebook-'))
   try {

@@ -75,7 +75,9 @@ async function printPythonChanges(client: ApiClient, err: Sink, { replicas }: Se
   // A replica's job may be gone by now, which does not make the service fail.
   const viewOf = (job: string) => answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
   const views = await Promise.all(replicas.map(({ job }) => viewOf(job)))
-  printPackageChanges(err, [...new Set(views.flatMap((view) => view?.pythonChange ?? []))])
+  printPackageChanges(err, [
+    ...new Set(views.flatMap((view) => [view?.condaChange ?? [], view?.pythonChange ?? []].flat()))
+  ])
 }
 
 async function untilReady(client: ApiClient, output: Output, first: ServiceView, isDetached: boolean): Promise<number> {

@@ -1,5 +1,6 @@
 /** Schemas of jobs, and of the request that submits one. */
 import { isAbsolute } from 'node:path'
+import { CondaSpec, isTooLarge } from '../../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
 import {
   type EarlierSubmission,
@@ -98,6 +99,7 @@ const SubmitFields = z.object({
     .object({
       text: z.string().max(MAX_REQUIREMENTS_BYTES),
       python: PythonVersion.optional(),
+      conda: CondaSpec.refine((spec) => !isTooLarge(spec), 'is too large').optional(),
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
@@ -211,6 +213,7 @@ type Absent =
   | 'image'
   | 'apt'
   | 'pythonChange'
+  | 'condaChange'
   | 'startedAt'
   | 'endedAt'
   | 'outcome'
@@ -226,7 +229,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   startedAt: Count.optional(),
   endedAt: Count.optional(),
   command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'preparing'),
+  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'preparing'),
   ...all(z.array(z.string()).optional(), 'restrictedBy', 'noLongerAllowed'),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),

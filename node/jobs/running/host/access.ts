@@ -75,6 +75,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     architectures: commit?.members.map(({ grant }) => grant.body.versions.arch),
     requirements: commit?.requirements,
     indexes: needs,
+    features: needs.features,
     gpus: needs.gpus,
     cards: { driver: row.grant.versions.driver ?? '', compute: row.grant.units.flatMap((unit) => unit.compute || []) },
     isElastic,

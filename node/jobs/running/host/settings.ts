@@ -5,6 +5,7 @@ import { DataFiles, type Versions } from '../../../../protocol/messages/messages
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { withSelf } from '../../../core/offering/allowed.ts'
+import { condaAccess, type CondaSettings } from '../../../lease/environment/conda/consent.ts'
 import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
 import type { Host } from './host.ts'
@@ -40,7 +41,7 @@ export function providerSettings(config: Config, host: Host, self: string, versi
 }
 
 export function hostSettings(
-  config: Pick<Config, 'egress' | 'modelHub'> & Partial<Pick<Config, 'build'>>,
+  config: CondaSettings & Pick<Config, 'egress' | 'modelHub'>,
   host: Host,
   version: string
 ): HostSettings {
@@ -60,7 +61,8 @@ export function hostSettings(
         Feature.mpi,
         Feature.packing,
         Feature.slurm,
-        ...(config.build === true ? [Feature.setup, Feature.sourceBuilds] : [])
+        ...(condaAccess(config) ? [Feature.conda] : []),
+        ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],
       relayCommit: true,
       dataFiles: host.gateMissing === undefined ? DataFiles.waits : DataFiles.whole,

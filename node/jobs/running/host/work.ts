@@ -1,4 +1,5 @@
 /** Picks the work runtime for this host: the real one, or one that can do nothing. */
+import { condaAccess } from '../../../lease/environment/conda/consent.ts'
 import type { LeaseKey } from '../../../../protocol/machine.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import type { Config } from '../../../core/config/index.ts'
@@ -70,6 +71,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
         const { powerLimit = context.config.powerLimit } = context.stateOf().provider.live.settings ?? {}
         return limitsFor(units, host.resources?.gpus ?? [], powerLimit)
       },
+      conda: condaAccess(context.config),
       nameServers: context.config.egressNameServers,
       leaseInfo: (lease: LeaseKey) => leaseInfo(context.stateOf(), lease)
     }

@@ -14,6 +14,7 @@ import {
   type Requirements
 } from '../../../../protocol/messages/messages.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
+import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
@@ -24,6 +25,7 @@ import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
+import { withConda } from './conda-demands.ts'
 import { familyOf } from './family.ts'
 import { withImageCuda } from './image-cuda.ts'
 import { imageNeed, packagesNeed } from './image-demands.ts'
@@ -56,6 +58,11 @@ export async function packWishes(
   { needs, requirements, packages }: Pick<JobSubmission, 'needs' | 'requirements' | 'packages'>,
   into: string
 ): Promise<[Wish, ...Wish[]]> {
+  if (requirements !== undefined && packages?.conda !== undefined)
+    throw new LayerError(
+      LayerErrorCode.requirements,
+      'a job cannot have both a requirements file and a conda environment'
+    )
   const named = requirements === undefined ? '' : await readRequirementsFile(requirements)
   const { text = '', python, otherPythons = [] } = packages ?? {}
   const packed =
@@ -138,5 +145,5 @@ export function demandsOf(
     }
   }
   const [first, ...others] = wishes
-  return [demands(first), ...others.map(demands)]
+  return withConda([demands(first), ...others.map(demands)], submission.packages?.conda)
 }

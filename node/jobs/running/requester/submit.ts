@@ -29,6 +29,7 @@ import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
 import { PROJECT_VARIABLE } from '../../../lease/environment/layer-names.ts'
+import { condaVariables } from '../../../lease/environment/conda/spec.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
 import { setupVariables } from '../../../lease/work/setup-variables.ts'
 import { archiveOwner } from '../../../files/transfer/collector.ts'
@@ -122,9 +123,10 @@ async function packAndKeep(
       unpacked: []
     }
     await lineage.track(record)
+    const conda = condaVariables(submission.packages?.conda, submission.needs.python)
     await files.create(
       record,
-      { ...variablesOf(submission), ...setupVariables(asked.setup, asked.setupInputs) },
+      { ...variablesOf(submission), ...conda, ...setupVariables(asked.setup, asked.setupInputs) },
       notify
     )
     return {

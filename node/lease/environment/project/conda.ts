@@ -1,5 +1,5 @@
 /**
- * Reads `environment.yml` of conda. Providers install wheels, so its packages get their names on PyPI, and what is no
+ * Reads `environment.yml` for providers without conda-forge: its packages get their names on PyPI, and what is no
  * Python package is left out.
  */
 import { dirname, resolve } from 'node:path'
@@ -47,7 +47,7 @@ const NO_PACKAGES =
 const INSTALLERS = /^(pip|setuptools|wheel)$/
 
 /** Channels whose packages are those of PyPI. In any other, a name can mean a package of the channel's owner. */
-const PUBLIC_CHANNEL =
+export const PUBLIC_CHANNEL =
   /^(https:\/\/[^@]*\/(?=conda-forge|pkgs\/|pytorch|bioconda))?(conda-forge|(no)?defaults|anaconda|main|pkgs|r|pytorch(3d|-nightly)?|nvidia|bioconda|huggingface|pyg|rapidsai|intel|fastai|fastchan|xformers|dglteam|plotly|fvcore|iopath)(\/.*)?$/
 
 export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<ProjectFile> {
@@ -83,7 +83,7 @@ export function condaPython(path: string): string | undefined {
 }
 
 /** The text of the requirements or constraints file that a line names, or else the line. */
-async function withIncluded(line: string, dir: string): Promise<string> {
+export async function withIncluded(line: string, dir: string): Promise<string> {
   const [, option, file] = /^(-r|--requirement|-c|--constraint)[\s=]*(?:file:)?(\S+)/.exec(line) ?? []
   if (file === undefined) return line
   const text = await readRequirementsFile(resolve(dir, file))

@@ -54,6 +54,8 @@ export interface FoundProject {
   unmetPython?: { from: string; why: string }
   /** The requirements with which a job without GPUs avoids the download of CUDA. */
   cpuBuilds?: string[]
+  /** What the job gets of a conda file, for people. */
+  condaLines?: string[]
 }
 
 /** The files, the exact ones first. A reader is only loaded for its file, so that programs without any start no later. */

@@ -12,6 +12,7 @@ import type {
 } from '../../../../protocol/messages/messages.ts'
 import type { GpuSamples } from '../../gpus/samples.ts'
 import type { Clock } from '../../../core/clock.ts'
+import type { CondaAccess } from '../../environment/conda/consent.ts'
 import type { Gpus } from '../../environment/packages/cuda.ts'
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { LayerStore } from '../../image/layer-store.ts'
@@ -77,6 +78,7 @@ export interface LeaseInfo {
   requirements?: Blob | undefined
   /** The package indexes that this file chooses. */
   indexes?: IndexNeeds
+  features?: string[] | undefined
   /** The GPUs that the job asks for, and those that it has. */
   gpus?: GpuRequest | undefined
   cards?: Gpus
@@ -116,6 +118,8 @@ export interface WorkOptions {
   traffic?: { readonly leftBytes: number } | undefined
   /** Environments of jobs. Absent if none are built here. */
   layers?: Layers
+  /** Absent if the owner allows no conda environments. */
+  conda?: CondaAccess | undefined
   /** The versions of Python besides this provider's own. Absent only in tests. */
   pythons?: PythonSource
   /** The longest that a stopped program may take to save its work. Default: what its job asks for. */

@@ -11,6 +11,7 @@ import type { LocalLease } from '../../../files/transfer/local.ts'
 import { PairFeed } from '../../../files/transfer/pair-feed.ts'
 import { PackageIndex } from '../../environment/package-index/route.ts'
 import { LeaseAttachments } from './attachments.ts'
+import { LeaseConda } from './conda.ts'
 import { LeaseGpus } from './gpus.ts'
 import { dataCause, LeaseData } from './data.ts'
 import { LeaseJobApi } from './job-api.ts'
@@ -164,6 +165,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })
   )
+  preparation.add('conda', new LeaseConda({ ...context, preparation, program, door, network }))
   // The program and the other members get data sets through the door.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })

@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/machine.ts'
 import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { CONDA_VARIABLE } from '../../environment/conda/spec.ts'
 import { areHarmless, type Driver, type DriverExit, type DriverOptions, MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
@@ -59,6 +60,7 @@ export interface LeaseProgramOptions
 export class LeaseProgram {
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
+  #activated: Record<string, string> = {}
   #driver: Driver | undefined
   /**
    * The log that others may read. With `--per-node` it is the merged one at the lead, and that of the own process
@@ -207,13 +209,18 @@ export class LeaseProgram {
     })
   }
 
+  /** Sets the variables of the job's conda environment for all that starts from now on. */
+  activate(variables: Record<string, string>): void {
+    this.#activated = variables
+  }
+
   /** What the program gets besides its command. Others that are started beside it get the same. */
   async surroundings(
     rank = this.#rank
   ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
     const { identity } = this.#options
     const image = await this.#options.image.settings()
-    const env = await this.variables()
+    const { [CONDA_VARIABLE]: _, ...env } = { ...(await this.variables()), ...this.#activated }
     return {
       env: { ...env, ...identity },
       headAddress: HEAD_ADDRESS,

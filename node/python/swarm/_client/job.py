@@ -84,8 +84,8 @@ class Job(Generic[T]):
                 self._ended = node.wait_for(f"jobs/{node.part(self.id)}/wait", timeout, until="ended")
             except TimeoutError:
                 raise TimeoutError(f"{self.id} did not finish within {timeout} s and is still running") from None
-            if "pythonChange" in self._ended:
-                notices.say(notices.of_packages({"packageChanges": [self._ended["pythonChange"]]}))
+            if changes := [self._ended[key] for key in ("condaChange", "pythonChange") if key in self._ended]:
+                notices.say(notices.of_packages({"packageChanges": changes}))
         return self
 
     def result(self, timeout: float | None = None) -> T:

@@ -1,6 +1,7 @@
 /** Takes along the packages of a project as it lies in its folder, and says so. */
 import { existsSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
+import { devNull } from 'node:os'
 import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject, ProjectOptions } from '../../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../../lease/environment/project/script-metadata.ts'
@@ -10,6 +11,7 @@ import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, listed } from '../../format/units.ts'
 import { printDetail, type Sink } from '../../terminal/output.ts'
+import { condaLine, findConda, isCondaFile } from './conda.ts'
 import type { Extras } from './extras.ts'
 import type { Submission } from './submission.ts'
 
@@ -40,6 +42,25 @@ export async function withProject<T extends ProjectFields>(
   job: T,
   dir: string | undefined,
   isOpen = false
+): Promise<{ job: T; project: FoundProject; notes: string[] }> {
+  // A conda file that the user names has no wheels to fall back to.
+  const found = await withWheels(isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job, dir, isOpen)
+  const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen)
+  if (conda === undefined) return found
+  const { from, spec, python, differences } = conda
+  const notes = differences.map((text) => `${from}: ${text}`)
+  if (spec === undefined)
+    return { ...found, project: { ...found.project, condaLines: notes }, notes: [...found.notes, ...notes] }
+  const packages = { ...(spec.isRequired ? { text: '', python } : { text: '', ...found.job.packages }), conda: spec }
+  const { notInstalled } = found.project
+  const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
+  return { job: { ...found.job, requirements: undefined, packages }, project, notes }
+}
+
+async function withWheels<T extends ProjectFields>(
+  job: T,
+  dir: string | undefined,
+  isOpen: boolean
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return { job, project: { leftOut: [] }, notes: [] }
   const { findProject, NOT_NEEDED } = await import('../../../../lease/environment/project/packages.ts')
@@ -134,6 +155,7 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
 export function packageLines({
   packages,
   notInstalled,
+  condaLines = [],
   leftOut,
   unfetched = [],
   unused,
@@ -148,6 +170,7 @@ export function packageLines({
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
   const skip = packages?.from === '--with' ? '' : '; --requirements none skips them'
   return [
+    ...condaLines,
     ...(packages === undefined
       ? []
       : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}${size}${skip}`]),
@@ -168,7 +191,9 @@ export function packageLines({
 }
 
 /** Says that a job could not have what its folder asks for, and goes on. */
-export function relaxedText({ why, packages }: Record<string, unknown>): string {
+export function relaxedText({ why, packages, conda }: Record<string, unknown>): string {
+  if (conda === false)
+    return `the job uses wheels instead of conda-forge, without the environment's own Python, programs and variables: ${plain(String(why))}`
   return packages === true
     ? `no provider took the job with the project's Python version, so other versions are tried: ${plain(String(why))}`
     : `the project's packages cannot be installed, so the job continues without them: ${plain(String(why))}`

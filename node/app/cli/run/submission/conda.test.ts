@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { findConda } from './conda.ts'
+
+async function find(t: ExecutionContext, text: string, files: Record<string, string> = {}, isNamed = false) {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-conda-'))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  for (const [name, content] of Object.entries({ 'environment.yml': text, ...files }))
+    writeFileSync(join(dir, name), content)
+  return await findConda(
+    { command: ['python', 'main.py'], ...(isNamed ? { requirements: join(dir, 'environment.yml') } : {}) },
+    dir
+  )
+}
+
+test('specs stay as they are written, and public channels that are replaced are named', async (t) => {
+  const text =
+    'channels: [pytorch, conda-forge, nodefaults]\ndependencies: ["conda-forge::ffmpeg>=6", numpy=1.26=py*]\nvariables:'
+  t.like(await find(t, text, { 'main.py': 'import ray' }), {
+    spec: { specs: ['ffmpeg>=6', 'numpy=1.26=py*'], usesRay: true, isRequired: false },
+    differences: ['providers use conda-forge instead of pytorch']
+  })
+})
+
+test('conda-forge never stands in for a private channel, or for the channel that a line names', async (t) => {
+  for (const [text, channel] of [
+    ['channels: ["https://ann:secret@conda.example/t/token/own"]\ndependencies: [tool]', 'https://conda.example/own'],
+    ['dependencies: ["bioconda::samtools"]', 'bioconda'],
+    ['dependencies: ["samtools[channel=bioconda]"]', 'bioconda']
+  ] as const) {
+    const why = `it needs the channel ${channel}, and providers have only conda-forge`
+    t.deepEqual(await find(t, text), {
+      from: 'environment.yml',
+      differences: [`not installed from conda-forge, because ${why}`]
+    })
+    await t.throwsAsync(find(t, text, {}, true), { message: new RegExp(why) })
+  }
+})
+
+test('requirements.txt comes first, unless the conda file includes it or is named', async (t) => {
+  const files = { 'requirements.txt': 'tqdm>=4' }
+  t.is((await find(t, 'dependencies: [jq]', files))?.spec, undefined)
+  t.like(await find(t, 'dependencies: [jq]', files, true), { spec: { specs: ['jq'], isRequired: true } })
+  t.like(await find(t, 'dependencies:\n- pip:\n  - -r requirements.txt', files), {
+    spec: { specs: ['pip'], pip: ['tqdm>=4'] }
+  })
+})

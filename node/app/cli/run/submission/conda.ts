@@ -1,0 +1,72 @@
+/** Decides whether a job asks for a conda environment, and says so. */
+import { existsSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { readTextFile } from '../../../../core/disk/text-file.ts'
+import { isPlace } from '../../../../files/data/address.ts'
+import type { CondaSpec } from '../../../../lease/environment/conda/spec.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import { count, listed } from '../../format/units.ts'
+import type { Extras } from './extras.ts'
+import type { Submission } from './submission.ts'
+
+export interface FoundConda {
+  from: string
+  /** Absent if the job does not get the environment. */
+  spec?: CondaSpec
+  /** The minor version that the file asks for, if providers can run Ray with it. */
+  python?: string | undefined
+  /** How the job differs from the file. */
+  differences: string[]
+}
+
+type CondaFields = Pick<Submission, 'requirements' | 'packages' | 'command' | 'image'> & {
+  data?: ReadonlyArray<{ path?: string | undefined }> | undefined
+}
+
+export function isCondaFile(requirements: string | undefined): boolean {
+  return /\.ya?ml$/i.test(requirements ?? '')
+}
+
+/** @throws UsageError if `--requirements` names a conda file that cannot be installed */
+export async function findConda(job: CondaFields, dir = '', isNotebook = false): Promise<FoundConda | undefined> {
+  const { sets, added, prefersScript } = (job.packages as Extras['packages']) ?? {}
+  const isRequired = isCondaFile(job.requirements)
+  const isPlain = sets === undefined ? job.packages === undefined : sets.extras.length + sets.groups.length === 0
+  const detects = dir !== '' && isPlain && prefersScript !== true && (job.requirements === undefined || isNotebook)
+  const names = detects ? ['environment.yml', 'environment.yaml'] : []
+  const path = isRequired ? job.requirements : names.map((name) => join(dir, name)).find(existsSync)
+  if (path === undefined || job.image !== undefined) return undefined
+  const from = plain(relative(dir, path))
+  try {
+    if (isNotebook) throw new Error('notebooks use only wheels')
+    const first = isRequired ? undefined : precedingFile(dir, path)
+    if (first !== undefined) throw new Error(`${first} comes first; to change that, add --requirements ${from}`)
+    const { readCondaProject } = await import('../../../../lease/environment/conda/project.ts')
+    const without = (job.data ?? []).flatMap((set) => set.path ?? []).filter(isPlace)
+    const found = await readCondaProject(path, { dir, command: job.command, without, added, isRequired })
+    const others = plain(listed(found.spec.replaced))
+    return { from, ...found, differences: others === '' ? [] : [`providers use conda-forge instead of ${others}`] }
+  } catch (cause) {
+    const why = plain((cause as Error).message.split('\n')[0] ?? '')
+    if (!isRequired) return { from, differences: [`not installed from conda-forge, because ${why}`] }
+    throw new UsageError(
+      `${from} cannot be installed: ${why}`,
+      'change the file, or build it into an image with --image .',
+      { cause }
+    )
+  }
+}
+
+/** A `requirements.txt` that the conda file includes is only a part of the environment. */
+function precedingFile(dir: string, path: string): string | undefined {
+  const includes = /^\s*-\s*["']?(-r|--requirement)[\s=]*(file:)?(\.\/)?requirements\.txt/m.test(readTextFile(path))
+  return ['uv.lock', 'poetry.lock', ...(includes ? [] : ['requirements.txt'])].find((name) =>
+    existsSync(join(dir, name))
+  )
+}
+
+export function condaLine(from: string, { specs, pip, isRequired }: CondaSpec): string {
+  const section = pip.length === 0 ? '' : ', and its pip section'
+  return `using ${count(specs.length, 'conda-forge package')} from ${from}${section}${isRequired ? '' : '; --requirements none skips them'}`
+}

@@ -1,0 +1,28 @@
+/** Whether a provider installs conda environments, and from where. */
+import type { Config } from '../../../core/config/index.ts'
+import { ownAncestors, toolAmong } from '../../../network/p2p/outside-starter.ts'
+
+const CONDA_FORGE = 'https://conda.anaconda.org/conda-forge'
+
+export interface CondaAccess {
+  /** conda-forge, or the owner's mirror of it. */
+  url: string
+  /** How much one job may download. */
+  maxBytes: number
+}
+
+export type CondaSettings = Pick<Config, 'conda' | 'condaMirror' | 'build' | 'maxEnvironmentsGib'>
+
+export function condaAccess({ conda, condaMirror, build, maxEnvironmentsGib }: CondaSettings): CondaAccess | undefined {
+  if (!conda || !build || condaMirror === 'none' || (condaMirror === undefined && mayBeTest())) return undefined
+  return { url: (condaMirror ?? CONDA_FORGE).replace(/\/+$/, ''), maxBytes: maxEnvironmentsGib * 2 ** 30 }
+}
+
+/** The nodes of Swarm's own tests and testnets use only a mirror that they name. */
+function mayBeTest(): boolean {
+  try {
+    return toolAmong(ownAncestors()) !== undefined
+  } catch {
+    return true
+  }
+}

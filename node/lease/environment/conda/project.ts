@@ -1,0 +1,96 @@
+/** Reads `environment.yml` for providers that install it from conda-forge. `project/conda.ts` finds the wheels for others. */
+import { existsSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
+import { parse } from 'yaml'
+import * as z from 'zod'
+import { readTextFile } from '../../../core/disk/text-file.ts'
+import { type Additions, withAdditions } from '../project/added-packages.ts'
+import { condaPython, PUBLIC_CHANNEL, withIncluded } from '../project/conda.ts'
+import type { Declared } from '../project/declared.ts'
+import { programNeeds } from '../project/imports.ts'
+import { filesOf } from '../project/packages.ts'
+import { readPipLines } from '../project/pip-lines.ts'
+import { pythonWithin } from '../project/python-version.ts'
+import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
+
+/** With YAML's failsafe schema `1.10` stays as it is written, and a key without a value is ''. */
+function optional<T>(schema: z.ZodType<T>): z.ZodType<T | undefined> {
+  return z
+    .preprocess((value) => (['', '~', 'null'].includes(value as string) ? undefined : value), schema.optional())
+    .optional()
+}
+
+const Environment = z.object({
+  channels: optional(z.array(z.string())),
+  dependencies: optional(z.array(z.union([z.string(), z.strictObject({ pip: optional(z.array(z.string())) })]))),
+  variables: optional(CondaSpec.shape.variables)
+})
+
+const CONDA_FORGE = /^(https:\/\/[^@]*\/)?conda-forge(\/(linux-64|linux-aarch64|noarch)?)?$/
+/** `bioconda::samtools`, `samtools[channel=bioconda]`, or the URL of a package. */
+const OWN_CHANNEL = /^(.*)::|\b(?:channel|url)\s*=\s*["']?([^"',\]]+)|^(.*)\//
+
+export interface CondaOptions extends Additions, Pick<CondaSpec, 'isRequired'> {
+  /** The directory that is uploaded, or ''. */
+  dir: string
+  /** Paths in it that are not uploaded. */
+  without: readonly string[]
+  command: readonly string[]
+}
+
+/** @throws Error with the reason why conda-forge cannot provide the environment */
+export async function readCondaProject(
+  path: string,
+  options: CondaOptions
+): Promise<{ spec: CondaSpec; python: string | undefined }> {
+  const { data, error } = Environment.safeParse(parse(readTextFile(path), { schema: 'failsafe' }) || {})
+  if (data === undefined) throw new Error(`it has an unexpected format at '${error.issues[0]?.path.join('.')}'`)
+  const { channels = ['defaults'], dependencies = [], variables = {} } = data
+  const named = dependencies.filter((each) => typeof each === 'string')
+  const replaced = channels.filter((channel) => channel !== 'nodefaults' && !CONDA_FORGE.test(channel))
+  const needed = [
+    ...replaced.filter((channel) => !PUBLIC_CHANNEL.test(channel)),
+    ...named.flatMap((spec) => OWN_CHANNEL.exec(spec)?.slice(1).find(Boolean) ?? [])
+  ].filter((channel) => !CONDA_FORGE.test(channel))
+  if (needed.length > 0)
+    throw new Error(
+      `it needs the channel ${[...new Set(needed.map(channelName))].join(', ')}, and providers have only conda-forge`
+    )
+  const specs = named.map((spec) => spec.replace(/^.*::/, '').trim())
+  const section = dependencies.flatMap((each) => (typeof each === 'string' ? [] : (each.pip ?? [])))
+  const pip = await pipLines(section, dirname(path), options)
+  if (pip.length > 0 && !specs.map(specName).includes('pip')) specs.push('pip')
+  if (specs.length === 0) throw new Error('it lists no dependencies')
+  const { dir, command, without, isRequired } = options
+  const usesRay =
+    dir !== '' && (await programNeeds(dir, command, async () => await filesOf(dir, without))).firmImports.has('ray')
+  const spec = { specs, pip, variables, replaced: replaced.map(channelName), usesRay, isRequired }
+  if (isTooLarge(spec)) throw new Error(`it has more than ${MAX_SPEC_BYTES} bytes, with the files that it includes`)
+  return { spec, python: pythonWithin(condaPython(path)) }
+}
+
+/** A URL can hold a password or a token. */
+function channelName(channel: string): string {
+  return channel.replace(/\/\/.*@/, '//').replace(/\/t\/[^/]+|\?.*/g, '')
+}
+
+async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
+  const lines = await Promise.all(section.map(async (line) => await withIncluded(line, folder)))
+  const own = await readPipLines(lines.join('\n'), folder, { extras: [], groups: [], uses: [] })
+  const file = await withAdditions(own, folder, options)
+  const packages = file.packages.filter(({ name }) => name !== 'swarm-client')
+  const wanted = new Set(packages.map((each) => pipLine(each, folder, options.dir)))
+  return wanted.size === 0 ? [] : [...wanted, ...file.options]
+}
+
+function pipLine(
+  { name, line, folder, problem, indexes = {}, isMention }: Declared,
+  from: string,
+  dir: string
+): string {
+  const path = folder === undefined || isMention === true ? '..' : relative(dir, resolve(from, folder))
+  if (!path.startsWith('..') && existsSync(join(dir, path)))
+    return /\.(whl|zip|tar\.\w+|tgz)$/.test(path) ? `./${path}` : `-e ${JSON.stringify(`./${path}`)}`
+  if (problem === undefined && line !== '' && Object.keys(indexes).length === 0) return line
+  throw new Error(`pip cannot get ${name} inside a conda environment (${problem ?? 'it comes from another index'})`)
+}

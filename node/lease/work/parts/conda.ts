@@ -1,0 +1,143 @@
+/**
+ * Installs a job's conda environment inside its sandbox, with `node/python/_swarm_conda`. The lead solves it, and the
+ * other members install the lead's solution.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import * as z from 'zod'
+import { CONDA_UNSOLVED, needsConda } from '../../../../protocol/fit/features.ts'
+import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
+import { valueIn } from '../../../core/text/json.ts'
+import { jsonOf, reply } from '../../../files/job-api/route.ts'
+import { CondaChannel } from '../../environment/conda/channel.ts'
+import type { CondaAccess } from '../../environment/conda/consent.ts'
+import { CONDA_VARIABLE, CondaSpec } from '../../environment/conda/spec.ts'
+import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
+import { CHANGES_NOTE } from '../../environment/layer-names.ts'
+import { RATTLER } from '../../environment/standalone.ts'
+import { MANAGED_ONLY } from '../../environment/startup-files.ts'
+import { indexVariables } from '../../sandbox/index-variables.ts'
+import { Inside } from '../../sandbox/spec.ts'
+import type { LeaseJobApi } from './job-api.ts'
+import type { LeaseNetwork } from './network.ts'
+import type { LeaseContext } from './parts.ts'
+import type { LeasePreparation, PreparationStep } from './preparation.ts'
+import type { LeaseProgram } from './program.ts'
+import { whileSaying } from './reports.ts'
+
+const PHASES = {
+  solve: 'solving the conda environment',
+  install: 'installing conda packages',
+  pip: 'installing the pip section of the conda environment',
+  activate: 'activating the conda environment'
+} as const
+type Phase = keyof typeof PHASES
+type Input = CondaSpec & Record<string, unknown>
+
+const MAX_RESULT_BYTES = 8 * 1024 * 1024
+const ASK_EVERY_MS = 300
+
+const Failure = z.object({ fault: z.enum(['packages', 'provider', 'script']), reason: z.string().max(1000) })
+const Lines = z.array(z.string().max(1000)).max(10)
+const Activation = z.object({ variables: z.record(z.string(), z.string()), changes: Lines, notes: Lines })
+
+export interface LeaseCondaOptions extends Pick<LeaseContext, 'self' | 'info' | 'effect' | 'signal'> {
+  conda?: CondaAccess | undefined
+  preparation: LeasePreparation
+  program: Pick<LeaseProgram, 'activate'>
+  door: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>
+  network: Pick<LeaseNetwork, 'members'>
+}
+
+export class LeaseConda implements PreparationStep {
+  readonly #options: LeaseCondaOptions
+
+  constructor(options: LeaseCondaOptions) {
+    this.#options = options
+  }
+
+  /** A job that has fallen back to wheels still has the variable. */
+  isWanted(): boolean {
+    return needsConda(this.#options.info() ?? {})
+  }
+
+  async run(env: Readonly<Record<string, string>>): Promise<void> {
+    const { conda, door, effect, network, program, preparation, self, info } = this.#options
+    const { data: spec } = CondaSpec.safeParse(valueIn(env[CONDA_VARIABLE] ?? ''))
+    if (spec === undefined) throw new LayerError(LayerErrorCode.requirements, 'the conda environment is not valid')
+    if (conda === undefined) throw new LayerError(LayerErrorCode.failed, 'this provider installs no conda environments')
+    const channel = new CondaChannel(conda)
+    door.own.add(channel)
+    const job = { ...spec, env, rattler: RATTLER, hasRay: effect.withoutRay !== true, members: network.members.length }
+    try {
+      const solution = await this.#runAfterLead('solve', job, channel)
+      await this.#run('install', { ...job, solution }, channel)
+    } finally {
+      channel.close()
+    }
+    if (spec.pip.length > 0) await this.#runAfterLead('pip', job)
+    const { variables, changes, notes } = Activation.parse(await this.#run('activate', job))
+    program.activate(variables)
+    if (info()?.driver !== self) return
+    if (spec.replaced.length > 0) changes.unshift(`packages of conda-forge instead of ${spec.replaced.join(', ')}`)
+    if (changes.length > 0) preparation.note(`${CHANGES_NOTE}${changes.join('; ')}`)
+    for (const note of notes) preparation.note(`swarm: ${note}`)
+  }
+
+  /** For phases that choose versions: the other members get the lead's result as input. */
+  async #runAfterLead(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
+    const { self, info, door } = this.#options
+    if (info()?.driver !== self) return await this.#run(phase, { ...input, lead: await this.#askLead(phase) }, channel)
+    const result = await this.#run(phase, input, channel)
+    door.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, result) })
+    return result
+  }
+
+  /** A lead that fails reports that itself, and the attempt ends. */
+  async #askLead(phase: Phase): Promise<unknown> {
+    const { door, network, info, preparation } = this.#options
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])
+    const address = network.members.find(({ peer }) => peer === info()?.driver)?.address ?? ''
+    preparation.progress(PHASES[phase])
+    for (;;) {
+      const result = await door.agent
+        .ask(address, { method: 'GET', path: `/conda/${phase}`, signal })
+        .then(async (answer) =>
+          answer.statusCode === 200 ? await jsonOf(answer, MAX_RESULT_BYTES) : void answer.resume()
+        )
+        .catch(() => undefined)
+      if (result !== undefined) return result
+      await delay(ASK_EVERY_MS, undefined, { signal })
+    }
+  }
+
+  /** The program gets its input from the job API and puts its result there, since both are too large for a variable. */
+  async #run(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
+    const { door, preparation } = this.#options
+    let result: unknown
+    door.own.add({
+      prefix: `/conda/${phase}`,
+      async handle(request, response) {
+        if (request.method === 'GET') return reply(response, 200, input)
+        result ??= await jsonOf(request, MAX_RESULT_BYTES)
+        reply(response, 204)
+      }
+    })
+    const doing = PHASES[phase]
+    const argv = [`${Inside.runtime}/bin/python`, ...MANAGED_ONLY, `${Inside.swarm}/_swarm_conda/main.py`, phase]
+    const env = phase === 'activate' ? {} : indexVariables()
+    const say = (): void => {
+      if (channel !== undefined)
+        preparation.progress(`${doing} (${Math.round(channel.downloadedBytes / 1e6)} MB downloaded)`)
+    }
+    const { code, summary, lastLines } = await whileSaying(
+      say,
+      async () => await preparation.tryRun({ doing, argv, env })
+    )
+    if (code === 0 && result !== undefined) return result
+    const { fault, reason = summary } = Failure.safeParse(result).data ?? {}
+    if (fault === 'provider') throw new LayerError(LayerErrorCode.failed, channel?.problem ?? reason)
+    const detail = fault === 'packages' ? `${CONDA_UNSOLVED}${reason}` : `${doing} failed: ${reason}`
+    const isFinal = fault !== 'packages' || input.isRequired
+    throw new LayerError(LayerErrorCode.failed, [detail, ...lastLines].join('\n'), { isFinal })
+  }
+}

@@ -1,0 +1,12 @@
+/** Serves a folder on loopback. Usage: _folder-main.ts PORT FOLDER */
+import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+
+const [port, folder = ''] = process.argv.slice(2)
+createServer(({ url = '' }, response) => {
+  readFile(join(folder, join('/', url))).then(
+    (bytes) => response.end(bytes),
+    () => response.writeHead(404).end()
+  )
+}).listen(Number(port), '127.0.0.1', () => process.stdout.write('ready\n'))

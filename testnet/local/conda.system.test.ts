@@ -1,0 +1,108 @@
+/** `environment.yml` is installed with the real rattler, from channels that the test makes. */
+import { type ChildProcess, execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { findEnvironment } from '../../node/lease/environment/environment.ts'
+import { RATTLER } from '../../node/lease/environment/standalone.ts'
+import { makeChannel, pythonPackages } from './_conda.ts'
+import { startServers } from './_servers.ts'
+import { NEEDS, Stage, test as it } from './_stage.ts'
+import { makeIndex } from './_wheels.ts'
+
+const PORT = '8096'
+const folder = mkdtempSync(join(tmpdir(), 'swarm-conda-'))
+let stage: Stage
+let servers: ChildProcess[] = []
+
+const tool = (version: string) => ({
+  name: 'tool',
+  version,
+  files: {
+    'bin/tool': `#!/bin/sh\necho v${version} $(cat /placeholder/linked-by) $TOOL_HOME`,
+    'bin/.tool-post-link.sh': 'id -un > "$PREFIX/linked-by"',
+    'etc/conda/activate.d/tool.sh': 'export TOOL_HOME=$CONDA_PREFIX/tool'
+  }
+})
+
+test.before(async () => {
+  if (NEEDS.includes(':')) return
+  const { python, pythonMinor } = (await findEnvironment())!
+  const wheels = join(folder, 'wheels')
+  const index = makeIndex(wheels, [{ name: 'tiny', version: '1.0', text: 'value = 7\n' }])
+  execFileSync(python, ['-m', 'pip', 'download', '--no-deps', '-d', wheels, RATTLER.split(' ')[0]!], { stdio: 'pipe' })
+  const broken = { name: 'broken', version: '1', files: { 'bin/.broken-post-link.sh': 'exit 3' } }
+  for (const mirror of ['0', '1']) {
+    makeChannel(join(folder, mirror), [...pythonPackages(pythonMinor), tool('0'), tool('1'), broken])
+    // Each mirror lists another version, so members that solved for themselves would differ.
+    const file = join(folder, mirror, process.arch === 'arm64' ? 'linux-aarch64' : 'linux-64', 'repodata.json')
+    const listed = JSON.parse(readFileSync(file, 'utf8'), (key, value) =>
+      key.startsWith(`tool-${mirror}`) ? undefined : value
+    )
+    writeFileSync(file, JSON.stringify(listed))
+  }
+  const env = (number: number): Record<string, string> => ({
+    ...index,
+    SWARM_ENVIRONMENTS_DIR: join(folder, 'environments'),
+    SWARM_CONDA_MIRROR: `http://127.0.0.1:${PORT}/${number % 2}`
+  })
+  stage = await Stage.up({ providers: 2, requesters: 1, seed: 43, env })
+  servers = await startServers(stage.testnet, '_folder-main.ts', PORT, folder)
+})
+test.afterEach.always(async () => {
+  await (stage as Stage | undefined)?.cleanUp()
+})
+test.after.always(async () => {
+  for (const server of servers) server.kill()
+  await (stage as Stage | undefined)?.down()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+async function run(environment: string, program: string, ...flags: string[]) {
+  const args = stage.program(program, flags)
+  writeFileSync(join(args[args.indexOf('--working-dir') + 1]!, 'environment.yml'), environment)
+  return await stage.swarm(stage.requester, ...args)
+}
+
+const EVERYWHERE = `import os, subprocess, sys, ray
+from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+def seen():
+    import swarm, tiny
+    return "seen", subprocess.getoutput("tool"), sys.prefix, tiny.value, os.environ["A"], os.environ["B"]
+print(*seen())
+ray.init()
+for node in ray.nodes():
+    where = NodeAffinitySchedulingStrategy(node["NodeID"], soft=False)
+    print(*ray.get(ray.remote(seen).options(scheduling_strategy=where).remote()))
+`
+
+it(`${NEEDS} the program and Ray's workers on both members have the same activated environment`, async (t) => {
+  const environment = 'dependencies: [python, tool, {pip: [tiny]}]\nvariables: {A: 1.10, B: file}'
+  const { code, stdout, stderr } = await run(environment, EVERYWHERE, '--nodes', '2', '-e', 'B=flag')
+  t.is(code, 0, stderr)
+  const version = /seen (v\d)/.exec(stdout)?.[1]
+  t.deepEqual(stdout.match(/seen .*/g), Array(3).fill(`seen ${version} job /ray/conda/tool /ray/conda 7 1.10 flag`))
+  t.regex(stderr, /packages +packages of conda-forge instead of defaults/)
+})
+
+it(`${NEEDS} a file without a solution gets its wheels, and the summary says so`, async (t) => {
+  const { code, stdout, stderr } = await run(
+    'dependencies: [tiny]',
+    'import tiny; print("value", tiny.value)',
+    '--nodes',
+    '2',
+    '--ray',
+    'none'
+  )
+  t.is(code, 0, stderr)
+  t.regex(stdout, /value 7/)
+  t.regex(stderr, /uses wheels instead of conda-forge.*No candidates were found for tiny/)
+  t.regex(stderr, /packages +wheels instead of the conda environment/)
+})
+
+it(`${NEEDS} a link script that fails ends the job`, async (t) => {
+  const { code, stderr } = await run('dependencies: [broken]', '', '--ray', 'none')
+  t.not(code, 0)
+  t.regex(stderr, /the post-link script of broken exited with 3/)
+})
