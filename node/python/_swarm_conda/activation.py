@@ -17,7 +17,9 @@ SHELL_VARIABLES = ("_", "SHLVL", "PWD", "OLDPWD")
 def activated(job: Json) -> dict[str, str]:
     """All variables of this process after activation, without Swarm's part of `PYTHONPATH`."""
     env = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
-    env.update(PATH=f"{PREFIX}/bin:{env['PATH']}", CONDA_PREFIX=str(PREFIX), CONDA_DEFAULT_ENV=str(PREFIX), CONDA_SHLVL="1")
+    env.update(
+        PATH=f"{PREFIX}/bin:{env['PATH']}", CONDA_PREFIX=str(PREFIX), CONDA_DEFAULT_ENV=str(PREFIX), CONDA_SHLVL="1"
+    )
     declared = {}
     for file in sorted(PREFIX.glob("etc/conda/env_vars.d/*")):
         declared.update(json.loads(file.read_text()))

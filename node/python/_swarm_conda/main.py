@@ -26,7 +26,9 @@ def load_rattler(requirement: str) -> None:
         env = {name: os.environ[name] for name in ("PATH", "UV_DEFAULT_INDEX", "UV_HTTP_TIMEOUT")}
         env["TMPDIR"] = str(SCRATCH)
         if subprocess.run([*uv, "--quiet", *locked], input=requirement, text=True, env=env).returncode != 0:
-            raise Failure("provider", "this provider cannot get py-rattler, which installs conda packages, from its index")
+            raise Failure(
+                "provider", "this provider cannot get py-rattler, which installs conda packages, from its index"
+            )
     sys.path.append(str(folder))
 
 

@@ -43,7 +43,9 @@ async def solve_for_ray(job: Json) -> Any:
     except SolverError:
         records = await solve_with(job, [])
     if job["usesRay"] and job["hasRay"]:
-        raise Failure("packages", f"the program imports Ray, which runs on Python {RAY_PYTHON}, and the file needs another Python")
+        raise Failure(
+            "packages", f"the program imports Ray, which runs on Python {RAY_PYTHON}, and the file needs another Python"
+        )
     return records
 
 
@@ -111,6 +113,10 @@ def run_link_script(job: Json, record: Any) -> None:
     if not script.exists():
         return
     about = {"PKG_NAME": name, "PKG_VERSION": str(record.version), "PKG_BUILDNUM": str(record.build_number)}
-    code = subprocess.run(["bash", script], cwd=PREFIX, env={**activated(job), **about, "PREFIX": str(PREFIX)}).returncode
+    code = subprocess.run(
+        ["bash", script], cwd=PREFIX, env={**activated(job), **about, "PREFIX": str(PREFIX)}
+    ).returncode
     if code != 0:
-        raise Failure("script", f"the post-link script of {name} exited with {code}; if it downloads files, add --egress internet")
+        raise Failure(
+            "script", f"the post-link script of {name} exited with {code}; if it downloads files, add --egress internet"
+        )

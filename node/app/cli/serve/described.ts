@@ -6,6 +6,7 @@ import type { Made } from '../../http/context.ts'
 import type { RunServiceSchema } from '../../http/schema/run.ts'
 import { jobParts } from '../run/job-file.ts'
 import { withProject } from '../run/submission/packages.ts'
+import { withEngineOrigin } from './engines/origin.ts'
 import type { ServeFlags } from './flags.ts'
 import { knownModel } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
@@ -22,7 +23,11 @@ export async function serviceDescribed(
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
   }
   const words = model === undefined ? command : [model, ...command]
-  const read = readService(asked, words, process.env, await knownModel(words, config, process.env))
+  const typed = readService(asked, words, process.env, await knownModel(words, config, process.env))
+  const said: string[] = []
+  const read = await withEngineOrigin(typed, process.env, (text) => said.push(text))
+  // Clients print notes as things that were left out.
+  const notes = read === typed && said.length > 0 ? [`an official build: ${said.join('; ')}`] : []
   const found = await withProject(read.job, read.dir)
-  return { body: { ...read, job: found.job }, notes: found.notes }
+  return { body: { ...read, job: found.job }, notes: [...found.notes, ...notes] }
 }

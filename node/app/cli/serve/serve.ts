@@ -23,6 +23,7 @@ import { PauseQuestion } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from './submission.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience, type Outgoing } from '../run/submission/strangers.ts'
+import { withEngineOrigin } from './engines/origin.ts'
 import { withLeave } from './tuning.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
@@ -31,9 +32,10 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const place = await findNode(flags, env)
-  const read = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
+  const typed = readService(flags, args, env, await knownModel(args, place.config, env), (text) =>
     warn(output.err, text)
   )
+  const read = await withEngineOrigin(typed, env, (text) => output.err.line(text))
   const { job, project } = await withProject(read.job, read.dir)
   const body = { ...read, job, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(place, invocation)

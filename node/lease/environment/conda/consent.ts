@@ -19,7 +19,7 @@ export function condaAccess({ conda, condaMirror, build, maxEnvironmentsGib }: C
 }
 
 /** The nodes of Swarm's own tests and testnets use only a mirror that they name. */
-function mayBeTest(): boolean {
+export function mayBeTest(): boolean {
   try {
     return toolAmong(ownAncestors()) !== undefined
   } catch {
