@@ -14,8 +14,11 @@ test('the room for data is the free disk and what the cache holds, up to the siz
 
 test('a provider says its NVIDIA driver and the CUDA version of it, and nothing without one', (t) => {
   const versionsWith = (gpus: Partial<NvidiaGpu>[]) =>
-    hostSettings({ egress: 'none', modelHub: 'none' }, { missing: [], resources: { gpus } } as unknown as Host, '1.0.0')
-      .versions
+    hostSettings(
+      { egress: 'none', build: true, conda: false, condaMirror: undefined, maxEnvironmentsGib: 1, modelHub: 'none' },
+      { missing: [], resources: { gpus } } as unknown as Host,
+      '1.0.0'
+    ).versions
   t.like(versionsWith([{ driver: '580.65.06', cudaVersion: '13.0' }]), { driver: '580.65.06', cuda: '13.0' })
   t.false('driver' in versionsWith([]) || 'cuda' in versionsWith([]))
 })
