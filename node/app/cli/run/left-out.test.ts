@@ -20,5 +20,5 @@ for (const mode of [{ quiet: true }, { detach: true }] as const)
     const flags = { ...mode, workingDir: workDir, output: join(workDir, 'out') }
     const invocation = { flags, args: ['python', 'a.py'], output, env, command: new Command() }
     t.is(await submitAndFollow(invocation, { follow: async () => 0 }), 0)
-    t.regex(said, /left out setup\.py: Swarm does not read its dependencies/)
+    t.regex(said, /left out setup\.py: add --with \. to install its dependencies/)
   })
