@@ -1,4 +1,4 @@
-"""Installs the working directory into the job's venv with uv, see `node/lease/work/parts/project.ts`.
+"""Installs the working directory into the job's venv with uv, see `node/lease/work/parts/preparation/project.ts`.
 
 Its arguments are the paths of uv and of the venv's Python. It prints only why it failed.
 """

@@ -8,8 +8,7 @@ export const Feature = {
   packing: 'packing',
   setup: 'setup',
   slurm: 'slurm',
-  sourceBuilds: 'builds',
-  venv: 'venv'
+  sourceBuilds: 'builds'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 

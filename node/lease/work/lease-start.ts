@@ -2,12 +2,13 @@
 import type { Effect } from '../../../protocol/machine.ts'
 import { canWaitForRay } from '../runtime/driver.ts'
 import { preparingCause } from './parts/environment.ts'
-import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
+import type { LeaseWorkOptions } from './parts/parts.ts'
+import type { ConnectedParts } from './wiring.ts'
 import { whileSaying } from './parts/reports.ts'
 
 export interface LeaseStartOptions {
   lease: Pick<LeaseWorkOptions, 'info' | 'effect' | 'ray' | 'self'>
-  parts: LeaseParts
+  parts: ConnectedParts
   /** Variables for every process of the job. */
   identity: Record<string, string>
 }

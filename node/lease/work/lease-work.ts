@@ -5,7 +5,8 @@ import type { RayEvent } from '../runtime/runtime.ts'
 import { lastLines } from '../runtime/tail.ts'
 import { type DiskWatch, watchDisk } from './disk-watch.ts'
 import { preparingCause } from './parts/environment.ts'
-import { connectLeaseParts, type LeaseParts, type LeaseWorkOptions } from './parts/parts.ts'
+import type { LeaseWorkOptions } from './parts/parts.ts'
+import { type ConnectedParts, connectLeaseParts } from './wiring.ts'
 import { LeaseStart } from './lease-start.ts'
 
 /**
@@ -44,7 +45,7 @@ export class LeaseWork {
   readonly lease: LeaseKey
   readonly epoch: number
   readonly #options: LeaseWorkOptions
-  readonly parts: LeaseParts
+  readonly parts: ConnectedParts
   readonly #start: LeaseStart
   #sandbox: Promise<void> = Promise.resolve()
   /** Resolves once the lease's folders exist. */

@@ -1,4 +1,4 @@
-"""Installs the conda environment of a job, inside its sandbox. See `node/lease/work/parts/conda/step.ts`."""
+"""Installs the conda environment of a job, inside its sandbox. See `node/lease/work/parts/preparation/conda.ts`."""
 
 import sys
 from pathlib import Path

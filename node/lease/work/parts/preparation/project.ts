@@ -1,9 +1,9 @@
 /** Installs the job's working directory into its venv, as `pip install -e . --no-deps` does. */
-import { NOTE } from '../../../files/transfer/log-notes.ts'
-import { PROJECT_NOTE, PROJECT_VARIABLE } from '../../environment/layer-names.ts'
-import { lastLines } from '../../runtime/tail.ts'
-import { indexVariables } from '../../sandbox/index-variables.ts'
-import { Inside, RUNTIME_PYTHON } from '../../sandbox/spec.ts'
+import { NOTE } from '../../../../files/transfer/log-notes.ts'
+import { PROJECT_NOTE, PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
+import { lastLines } from '../../../runtime/tail.ts'
+import { indexVariables } from '../../../sandbox/index-variables.ts'
+import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
 const INSTALL = [

@@ -4,16 +4,16 @@
  */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
-import { AwakeTimer } from '../../../machine/privileged/host/awake.ts'
-import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
-import type { DriverExit } from '../../runtime/driver.ts'
-import type { RayNode } from '../../runtime/lease.ts'
-import { Inside, RUNTIME_PYTHON } from '../../sandbox/spec.ts'
-import type { LeaseFiles } from './files.ts'
-import type { LeaseContext } from './parts.ts'
-import type { LeaseProgram } from './program.ts'
-import { whileSaying } from './reports.ts'
+import { MAX_PHASE_TIMEOUT_MS } from '../../../../../protocol/limits.ts'
+import { AwakeTimer } from '../../../../machine/privileged/host/awake.ts'
+import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import type { DriverExit } from '../../../runtime/driver.ts'
+import type { RayNode } from '../../../runtime/lease.ts'
+import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import type { LeaseFiles } from '../files.ts'
+import type { LeaseContext } from '../parts.ts'
+import type { LeaseProgram } from '../program.ts'
+import { whileSaying } from '../reports.ts'
 
 const STAGES = ['conda', 'sources', 'project'] as const
 export type PreparationStage = (typeof STAGES)[number]

@@ -1,0 +1,151 @@
+/** Creates the parts of one lease, and connects them. */
+import { SAVING_NOTE } from '../../files/transfer/log-notes.ts'
+import { join } from 'node:path'
+import { isGpu } from '../../../protocol/fit/units.ts'
+import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
+import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import { PairFeed } from '../../files/transfer/pair-feed.ts'
+import { PackageIndex } from '../environment/package-index/route.ts'
+import { LeaseAttachments } from './parts/attachments.ts'
+import { LeaseConda } from './parts/preparation/conda.ts'
+import { LeaseGpus } from './parts/gpus.ts'
+import { dataCause, LeaseData } from './parts/data.ts'
+import { LeaseJobApi } from './parts/job-api.ts'
+import { LeaseEgress } from './parts/egress.ts'
+import { LeaseEnvironment } from './parts/environment.ts'
+import { LeaseFiles } from './parts/files.ts'
+import { addHub } from './parts/hub.ts'
+import { LeaseImage } from './parts/image.ts'
+import { LeaseMpi } from '../mpi/launch.ts'
+import { LeaseNetwork } from './parts/network.ts'
+import { LeasePorts } from './parts/ports.ts'
+import { LeasePreparation } from './parts/preparation/preparation.ts'
+import { LeaseProgram } from './parts/program.ts'
+import { projectStep } from './parts/preparation/project.ts'
+import { leasePython, type OtherPython } from './parts/python.ts'
+import { LeaseRay } from './parts/ray.ts'
+import { LeaseReports } from './parts/reports.ts'
+import { LeaseResults } from './parts/results.ts'
+import { LeaseSaving } from './parts/saving.ts'
+import { LeaseSetup } from './parts/preparation/setup.ts'
+import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
+import { LeaseUsage } from './parts/usage.ts'
+import type { LeaseParts, LeaseSignals, LeaseWorkOptions } from './parts/parts.ts'
+
+/** With the steps before the program, which build on the other parts. */
+export interface ConnectedParts extends LeaseParts {
+  preparation: LeasePreparation
+  setup: LeaseSetup
+}
+
+export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
+  const { effect, dir, name, self, images, bulk } = options
+  const { lease, epoch, job, attempt, requester } = effect
+  const reports = new LeaseReports({ ...options, signal: signals.signal })
+  const { emit, timeStep } = reports
+  const context = {
+    ...{ ...options, ...signals, lease, epoch, job, attempt, requester, emit, timeStep, folder: join(dir, name) },
+    onPreparing: (line: string) => reports.send({ type: 'preparing', line })
+  }
+  const files = new LeaseFiles(context)
+  const paths = new PairFeed()
+  const network = new LeaseNetwork({
+    ...context,
+    onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
+    onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
+    onPairs: (pairs) => paths.tell(pairs),
+    onFailed: (error) => reports.fail(EndCause.preparing, error)
+  })
+  const saving = new LeaseSaving({
+    ...context,
+    workdir: () => image.workdir,
+    maxBytes: options.saved?.maxBytes ?? 0,
+    onRestored: (text) => files.notes.push(`swarm: ${text}`),
+    onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
+  })
+  const image: LeaseImage = new LeaseImage({
+    ...context,
+    layers: images?.layers,
+    fetch: (wanted) => data?.beginImage(wanted),
+    workDir: files.workDir,
+    dataReady: async () => await data?.ready(context.onPreparing),
+    onNote: (line) => files.notes.push(line),
+    gpuCount: effect.units.filter(isGpu).length
+  })
+  const attachments: LeaseAttachments = new LeaseAttachments({
+    ...context,
+    async variables() {
+      setup.wasEntered = true
+      return mpi.withVariables(await program.surroundings())
+    }
+  })
+  const mpi = new LeaseMpi({
+    ...context,
+    network,
+    openShell: async () => await attachments.open('shell', signals.ended)
+  })
+  const program = new LeaseProgram({
+    ...{ ...context, image, files, network, mpi },
+    onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
+  })
+  const preparation = new LeasePreparation({ ...context, program, files })
+  preparation.add('project', projectStep(preparation))
+  const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
+  door.own.add(
+    new PackageIndex({
+      // The names that a program asks for would leave a job that has no egress.
+      access: () =>
+        options.info()?.isRunning === true && !setup.isPending
+          ? undefined
+          : options.layers?.indexAccess(options.info()?.indexes),
+      signal: signals.ended,
+      onError: (reason) => emit('door:failed', { path: '/pypi', reason })
+    })
+  )
+  preparation.add('conda', new LeaseConda({ ...context, preparation, program, door, network }))
+  // The program and the other members get data sets through the door.
+  const data =
+    bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
+  if (data !== undefined) {
+    door.own.add(data.route)
+    door.mesh.add(data.meshRoute)
+  }
+  const sources = new LeaseSourceBuilds(preparation, signals.signal)
+  addHub(context, { door, data, network, program, reports })
+  let installing: Promise<OtherPython | undefined> | undefined
+  const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
+  const lock = async (): Promise<string> => await parts.environment.lock
+  const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock })
+  const parts: ConnectedParts = {
+    setup,
+    ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
+    ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
+    egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
+    attachments,
+    mpi,
+    ports: new LeasePorts({
+      ...context,
+      meshAddress: () => network.members.find(({ peer }) => peer === self)?.address
+    }),
+    cards: new LeaseGpus({ ...context, onBroken: (reason) => reports.cardFailed(reason) }),
+    sources,
+    environment: new LeaseEnvironment({
+      ...context,
+      sources,
+      layers: options.layers,
+      python,
+      onNote: (line) => files.notes.push(line)
+    }),
+    results: new LeaseResults({
+      ...{ ...context, files, reports },
+      workdir: () => image.workdir,
+      maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
+    }),
+    usage: new LeaseUsage({
+      ...context,
+      data: () => data?.progress() ?? [],
+      onEnd: (taken) => emit('lease:used', { ...taken })
+    })
+  }
+  return parts
+}
