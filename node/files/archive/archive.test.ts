@@ -107,6 +107,14 @@ test('files, folders and links keep their modification times, also within a seco
   t.is(lstatSync(join(dest, 'ancient')).mtime.getUTCFullYear(), 1980, 'zip files have no earlier times')
 })
 
+test('the results of earlier runs do not change an upload', async (t) => {
+  const dir = folder(t, { 'train.py': '', 'swarm-results/.gitignore': '*' })
+  utimesSync(join(dir, 'swarm-results'), 1e9, 1e9)
+  const before = await packDirectory(dir, { into: folder(t) })
+  fill(dir, { 'swarm-results/train/log.txt': 'done' })
+  t.is((await packDirectory(dir, { into: folder(t) })).sha256, before.sha256)
+})
+
 test('the digest of the content depends on nothing else', async (t) => {
   const names = ['b.txt', 'a.txt', 'dir/z', 'dir/y', 'B.txt']
   const digest = async (order: string[], mtime: number, mode: number): Promise<string> => {

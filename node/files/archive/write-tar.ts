@@ -155,7 +155,8 @@ function changeOf(before: Stats, packedBytes: number, after: Stats): string {
  */
 function header(data: EntryData, { mtimeMs }: Stats): Buffer {
   const { path, linkpath } = data
-  const timeMs = Math.max(EARLIEST_MS, mtimeMs)
+  // Each run touches this directory, which must not make an unchanged project look changed.
+  const timeMs = /(^|\/)swarm-results\/?$/.test(path) ? EARLIEST_MS : Math.max(EARLIEST_MS, mtimeMs)
   const mtime = new Date(timeMs)
   const isText = path.isWellFormed() && linkpath?.isWellFormed() !== false
   const target = linkpath === undefined ? {} : { linkpath: plainPath(linkpath) }
