@@ -72,6 +72,10 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     /^KeyError: '(?:(?:LOCAL_)?RANK|WORLD_SIZE|MASTER_ADDR)'|environment variable (?:RANK|WORLD_SIZE|MASTER_ADDR) expected/,
     'the program expects the variables of a launcher: add `--per-node`'
   ],
+  [
+    /DistNetworkError.*EADDRINUSE/,
+    'two processes took the same rank: if the command launches its own workers, run their script with `torchrun` instead'
+  ],
   [/Found no NVIDIA driver|No CUDA GPUs are available/, 'the program needs a GPU: add `--gpus 1`'],
   [
     /not a git repository|InvalidGitRepositoryError/,
