@@ -17,13 +17,14 @@ const SHOW = 'import json, os, sys; print(json.dumps(sys.argv[1:])); print(os.en
 interface Member {
   rank?: number
   gpus?: number
+  isPerNode?: boolean
   env?: Record<string, string>
   /** Files of the working directory, by name. */
   files?: Record<string, string>
 }
 
 /** Starts a command whose script prints its arguments, and resolves with these and with what Swarm said. */
-async function launch(command: string, { rank = 1, gpus = 2, env = {}, files = {} }: Member = {}) {
+async function launch(command: string, { rank = 1, gpus = 2, isPerNode = true, env = {}, files = {} }: Member = {}) {
   const folder = await mkdtemp(join(tmpdir(), 'swarm-launchers-'))
   try {
     const words = command.split(' ')
@@ -40,7 +41,7 @@ async function launch(command: string, { rank = 1, gpus = 2, env = {}, files = {
         TMPDIR: folder,
         PYTHONPATH: [folder, PACKAGE, join(PACKAGE, '_swarm_ray/program')].join(':'),
         PYTHONDONTWRITEBYTECODE: '1',
-        ...rankVariables({ rank, gpus, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env }),
+        ...(isPerNode && rankVariables({ rank, gpus, addresses: ['100.64.0.1', '100.64.0.2'], isShared: true, env })),
         ...env
       }
     })
@@ -133,18 +134,19 @@ test('if each member trains for itself, launchers get no flags', async (t) => {
   t.deepEqual((await launch('accelerate launch train.py', { env: { WORLD_SIZE: '1' } })).argv, ['launch', 'train.py'])
 })
 
-test('a command that joins a process group and then calls accelerate gives its workers the flags and another port', async (t) => {
-  const tool = (before: string) => ({
-    'torch/__init__.py': '',
-    'torch/distributed/distributed_c10d.py': 'def init_process_group(): pass',
-    'accelerate/__init__.py': '',
-    'accelerate/commands/launch.py': 'class launch_command_parser:\n  def parse_args(self, args, _=None): return args',
-    trl: `import json
+const tool = (before: string) => ({
+  'torch/__init__.py': '',
+  'torch/distributed/distributed_c10d.py': 'def init_process_group(): pass',
+  'accelerate/__init__.py': '',
+  'accelerate/commands/launch.py': 'class launch_command_parser:\n  def parse_args(self, args, _=None): return args',
+  trl: `import json
 from torch.distributed.distributed_c10d import init_process_group
 from accelerate.commands.launch import launch_command_parser
 ${before}
 print(json.dumps(launch_command_parser().parse_args(['sft.py'])))`
-  })
+})
+
+test('a command that joins a process group and then calls accelerate gives its workers the flags and another port', async (t) => {
   const rest = ['--num_machines', '2', '--num_processes', '4', 'sft.py']
   t.deepEqual((await launch('trl sft', { files: tool('') })).argv, [...PLACE, ...rest])
   const joined = await launch('trl sft', { files: tool('init_process_group()') })
@@ -162,4 +164,14 @@ test('a process of MPICH has its own RANK, and not the copy of its launcher', as
 test('an MPI world on one of two providers stops', async (t) => {
   const message = /all MPI processes on 1 of the 2 providers.*SWARM_MPI=local/
   await t.throwsAsync(launch('a.py', { env: { ...IN_MPI, MPI_LOCALNRANKS: '4' } }), { code: 1, message })
+})
+
+test('without --per-node, a launcher says that it uses one provider', async (t) => {
+  const member = { isPerNode: false, env: { SWARM_MPI_HOSTS: IN_MPI.SWARM_MPI_HOSTS }, files: tool('') }
+  for (const command of ['trl sft', 'torchrun sft.py']) {
+    const { argv, stderr } = await launch(command, member)
+    t.deepEqual(argv, ['sft.py'])
+    t.regex(stderr, /^swarm: .*one provider only\. Add --per-node.*\n$/)
+  }
+  t.is((await launch('a.py', member)).stderr, '')
 })

@@ -79,6 +79,10 @@ def _prepare(argv, name):
     first = 1 if command is None else 2
     if launcher is None or argv[1:first] != [command][: first - 1]:
         return
+    if "SWARM_NODE_RANK" not in os.environ:
+        if "SWARM_MPI_HOSTS" in os.environ:
+            print(f"swarm: {name} starts workers on one provider only. Add --per-node to use all", file=sys.stderr)
+        return
     nodes = int(os.environ["NNODES"])
     if nodes < 2:
         return

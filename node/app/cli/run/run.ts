@@ -2,6 +2,7 @@
 import { answer, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
+import { isMpiLocal, mpiWarning } from '../../../lease/mpi/command.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import type { CommonFlags, Invocation } from '../command/command.ts'
 import { findNode } from '../connection/connect.ts'
@@ -99,6 +100,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   const { needs } = asked
+  const mpi = needs.nodes > 1 && !isMpiLocal(read.env) ? mpiWarning(read.command, needs.perNode === true) : undefined
+  if (mpi !== undefined) warn((given.terminal ?? output).err, mpi)
   await waitForProviders(client, place, output.err)
   if (asks) {
     const { askIfAlone } = await import('../network/questions.ts')

@@ -58,18 +58,21 @@ class _Finder:
 _on_import = {"ray": _replace_init}
 if "SWARM_MPI_HOSTS" in os.environ or "SWARM_NODE_RANK" in os.environ:
     _on_import["jax._src.clusters"] = _register_cluster
-if "SWARM_MPI_HOSTS" in os.environ and ("PMI_RANK" in os.environ or "OMPI_COMM_WORLD_RANK" in os.environ):
+_in_mpi = "PMI_RANK" in os.environ or "OMPI_COMM_WORLD_RANK" in os.environ
+_on_one_of_several = "SWARM_MPI_HOSTS" in os.environ and "SWARM_NODE_RANK" not in os.environ and not _in_mpi
+if "SWARM_MPI_HOSTS" in os.environ and _in_mpi:
     from _swarm_ray import mpi
 
     mpi.prepare()
-# Set if all members of the job should make one training (`node/lease/work/rank-variables.ts`).
-if "NNODES" in os.environ:
+if "NNODES" in os.environ or _on_one_of_several:
     from _swarm_ray import launchers
 
     # A program's own Python may be older than 3.10.
     launchers.prepare(sys.argv, getattr(sys, "orig_argv", ()))
+    _on_import["accelerate.commands.launch"] = launchers.prepare_embedded_accelerate
+# Set if all members of the job should make one training (`node/lease/work/rank-variables.ts`).
+if "NNODES" in os.environ:
     _on_import["torch.optim.optimizer"] = _watch_training
     _on_import["torch.distributed.distributed_c10d"] = launchers.note_process_group
-    _on_import["accelerate.commands.launch"] = launchers.prepare_embedded_accelerate
 sys.meta_path.insert(0, _Finder(_on_import))
 run_next_sitecustomize(__file__)
