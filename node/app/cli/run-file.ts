@@ -5,25 +5,25 @@ import { UsageError } from './command/errors.ts'
 import { plain, shellWord } from './format/text.ts'
 import { isYamlFile } from './run/after-file.ts'
 import type { RunFileFlags } from './run/submission/flags.ts'
-import { toolOf } from './run/task-files/detect.ts'
+import { taskOf, toolOf } from './run/task-files/detect.ts'
 import { warn } from './terminal/output.ts'
 
 export async function runProgramOrSteps(given: Invocation<RunFileFlags>): Promise<number> {
   const [first = '', second = ''] = given.args
-  // After `--`, a script is a program, whatever its comments say. Commander has removed the dashes from `args`.
-  const isProgram = process.argv.at(-given.args.length - 1) === '--' && !isYamlFile(first)
-  const tool = isProgram ? undefined : toolOf(first)
-  if (tool !== undefined) return await (await import('./run-task.ts')).runTask(tool, given)
+  // Commander has removed the dashes from `args`.
+  const isAfterDashes = process.argv.at(-given.args.length - 1) === '--'
+  const task = taskOf(given.args, isAfterDashes, given.flags.convert === true)
+  if (task !== undefined) return await (await import('./run-task.ts')).runTask(task.tool, { ...given, args: task.args })
   if (given.flags.convert === true)
     throw new UsageError(
       '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script',
       'name one that exists: swarm run --convert task.yaml'
     )
-  const script = /^(bash|sh|sbatch)$/.test(first) ? second : first
-  if (given.flags.quiet !== true && toolOf(script) === 'Slurm')
+  const script = /^(bash|sh)$/.test(first) ? second : first
+  if (toolOf(script) === 'Slurm')
     warn(
       given.output.err,
-      `this is a Slurm batch script; for #SBATCH and srun to work, use: swarm run ${shellWord(plain(script))}`
+      `this batch script runs as an ordinary program; for #SBATCH and srun to work, use: swarm run sbatch ${shellWord(plain(script))}`
     )
   if (isYamlFile(first)) {
     const { hasSteps } = await import('./step-runs/steps-file.ts')

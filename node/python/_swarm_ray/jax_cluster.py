@@ -22,7 +22,10 @@ def _place() -> tuple[str, mpi.Place]:
         return os.environ.get("SWARM_MPI_HOSTS", "127.0.0.1").split(",")[0], in_mpi
     if "SWARM_NODE_RANK" not in os.environ:
         raise ValueError("JAX needs a process on every provider of the job. Add --per-node to `swarm run`")
-    return os.environ["MASTER_ADDR"], mpi.Place(int(os.environ["NODE_RANK"]), int(os.environ["PET_NNODES"]), 0, 1)
+    # The scripts of task files have only Swarm's own variables.
+    rank = os.environ.get("NODE_RANK", os.environ["SWARM_NODE_RANK"])
+    size = os.environ.get("PET_NNODES", os.environ["SWARM_NUM_NODES"])
+    return os.environ["MASTER_ADDR"], mpi.Place(int(rank), int(size), 0, 1)
 
 
 def register(clusters: Any) -> None:

@@ -21,6 +21,11 @@ def main(command: str, words: list[str]) -> int:
         return 0
     if command == "scontrol" and words[:1] == ["show"]:
         sys.exit("scontrol: only `show hostnames` is available in Swarm")
+    if command in ("conda", "mamba"):
+        advice = "not available; pass --requirements environment.yml, and call programs directly"
+        if {"run", "install", "create", "update"} & set(words[:2]):
+            raise Unsupported(advice)
+        sys.exit(f"{command}: {advice}")
     raise Unsupported("a job cannot submit or change jobs; chain them with swarm run --after")
 
 

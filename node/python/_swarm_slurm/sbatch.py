@@ -77,8 +77,7 @@ def install_commands(folder: Path) -> None:
         commands.update({name: f'exec {python} {name} "$@"' for name in ("mpirun", "mpiexec")})
     absent = dict.fromkeys(("module", "ml", "activate"), ":")
     for name in ("conda", "mamba"):
-        refusal = f"{name}: not available; pass --requirements environment.yml"
-        absent[name] = f'case $1 in activate|deactivate|init|shell.*) ;; *) echo "{refusal}" >&2; exit 127;; esac'
+        absent[name] = f'case $1 in activate|deactivate|init|shell.*) ;; *) exec {python} {name} "$@";; esac'
     commands.update({name: line for name, line in absent.items() if not shutil.which(name)})
     folder.mkdir()
     for name, line in commands.items():

@@ -56,6 +56,8 @@ def read_options(words: list[str]) -> argparse.Namespace:
         parser.error("name exactly one program")
     if options.export.split(",")[0].upper() != "ALL":
         parser.error("--export must start with ALL")
+    if options.gpus and options.gpus_per_task and not (options.ntasks or options.ntasks_per_node):
+        parser.error("--gpus with --gpus-per-task needs --ntasks")
     return options
 
 

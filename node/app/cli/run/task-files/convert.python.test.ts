@@ -1,5 +1,5 @@
 /** Converts task files, and runs the printed job files with one local process for each node. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -13,7 +13,7 @@ import { readFileVariables, readJobFile } from '../job-file.ts'
 import type { RunFlags } from '../submission/submission.ts'
 import type { Conversion } from './conversion.ts'
 import { convert, jobFileOf } from './convert.ts'
-import { type Tool, toolOf } from './detect.ts'
+import { type Tool, taskOf, toolOf } from './detect.ts'
 import { limitMinutes } from './sbatch.ts'
 
 function converted(t: ExecutionContext, text: string, flags: RunFlags = {}, args: string[] = []): Conversion {
@@ -72,8 +72,10 @@ test('a mount is a writable copy that keeps its programs, and never uploads igno
     mkdirSync(join(folder, name))
     writeFileSync(join(folder, name, 'a b'), 'echo ran', { mode })
   }
-  const text = `envs: {SWARM_DATA: ${folder}}\nfile_mounts: {x/tools: $SWARM_DATA/local}\nrun: ~/x/tools/'a b'`
+  const text = `envs: {SWARM_DATA: ${folder}}\nfile_mounts: {~/x/tools: $SWARM_DATA/local}\nrun: ~/x/tools/'a b'`
   t.like(await run(converted(t, text)), [{ stdout: 'ran' }])
+  const inWorkdir = converted(t, text.replace('{~/x', '{x'))
+  t.regex(String(inWorkdir.job.command), /cp -R \S+ ~\/sky_workdir\/x\/tools /)
   writeFileSync(join(folder, 'local/.gitignore'), '.env')
   t.regex(converted(t, text).refusals.join(), /\.gitignore excludes/)
 })
@@ -100,6 +102,7 @@ test('what would change the result is refused, unless a flag replaces it', (t) =
     ['#SBATCH --mem=0', /--memory/, { memory: '1GB' }],
     ['#SBATCH --array=1-5%1', /in parallel/],
     ['#SBATCH --array=5-1', /indexes like/],
+    ['#SBATCH --gpus=4 --gpus-per-task=1', /--ntasks/],
     ['#SBATCH hetjob', /hetjob/]
   ]
   for (const [text, reason, flags] of cases) {
@@ -140,6 +143,8 @@ for (const [line, reason] of [
   ['srun --multi-prog x', /--multi-prog/],
   ["srun sh -c 'echo $SLURM_PROCID >> all'", /several nodes wrote all/],
   ['echo import mpi4py > m.py; srun python3 m.py', /mpirun/],
+  ['srun --gpus=2 --gpus-per-task=1 true', /needs --ntasks/],
+  ['mamba run python a.py', /environment.yml/],
   ['sbatch job.sh', /cannot submit/]
 ] as const)
   test(`Slurm: the job fails although the script continues after ${line}`, async (t) => {
@@ -155,4 +160,24 @@ test('Slurm: an array is a map whose pieces write their own logs', async (t) => 
   t.deepEqual(step?.map?.inputs, ['1..1', '4..4', '7..7'])
   await run(task, { command: fillCommand(step?.job.command ?? [], '4', false), env: {} })
   t.is(readFileSync(`${task.file}.0/logs/004.txt`, 'utf8'), '4 3 {}\n')
+})
+
+test('SkyPilot: unquoted booleans are spelled as in Python', (t) => {
+  const { job } = converted(t, 'run: x\nenvs: {A: true, B: "true", C: no, D: none}')
+  t.deepEqual(job.env, { A: 'True', B: 'true', C: 'False', D: 'none' })
+})
+
+test('JAX finds its place in a task, which has no launcher defaults', async (t) => {
+  const program = 'from _swarm_ray.jax_cluster import _place; print(*_place()[1][:2])'
+  const task = converted(t, `num_nodes: 2\nrun: python3 -c '${program}'`)
+  t.like(await run(task), [{ stdout: '0 2' }, { stdout: '1 2' }])
+})
+
+test('Slurm: the path of an executable script is a program, unless it follows sbatch', (t) => {
+  const { file } = converted(t, '#SBATCH -N2')
+  t.is(taskOf([file], false)?.tool, 'Slurm')
+  chmodSync(file, 0o755)
+  t.is(taskOf([file], false), undefined)
+  t.is(taskOf([file], false, true)?.tool, 'Slurm')
+  t.deepEqual(taskOf(['sbatch', file, 'a'], true), { tool: 'Slurm', args: [file, 'a'] })
 })

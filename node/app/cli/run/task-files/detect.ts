@@ -19,6 +19,24 @@ export function toolOf(file: string): Tool | undefined {
   return has('run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
 }
 
+/**
+ * The task file that the arguments of `swarm run` name, with the arguments from that file on.
+ * @param isAfterDashes whether `--` precedes them
+ */
+export function taskOf(
+  words: string[],
+  isAfterDashes: boolean,
+  converts = false
+): { tool: Tool; args: string[] } | undefined {
+  const [first = '', second = ''] = words
+  if (first === 'sbatch' && peek(second) !== '') return { tool: 'Slurm', args: words.slice(1) }
+  const tool = toolOf(first)
+  if (tool === undefined) return undefined
+  // What a shell would execute is a program whatever its comments say, as it was in 0.3.0.
+  const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
+  return tool === 'Slurm' && isProgram && !converts ? undefined : { tool, args: words }
+}
+
 /** A pipe can be read only once, and the next reader reports a file that cannot be read. */
 function peek(file: string): string {
   try {

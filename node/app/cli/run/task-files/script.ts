@@ -28,10 +28,10 @@ export function indexLines({ job, typed }: Conversion): string[] {
   return exportLines(Object.fromEntries(Object.entries(indexVariables()).filter(([name]) => !(name in own))))
 }
 
-/** A path on this machine, relative to the current directory. */
+/** A path on this machine, relative to the current directory if it is inside that. */
 export function localPath(written: string, folder = '.'): string {
   const path = relative('.', resolve(folder, written.replace(/^~(?=\/|$)/, homedir)))
-  return path === '' ? '.' : path.startsWith('../') ? path : `./${path}`
+  return path === '' ? '.' : /^\.\.(\/|$)/.test(path) ? resolve(path) : `./${path}`
 }
 
 export function remotePath(path: string): string {

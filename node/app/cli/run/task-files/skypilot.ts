@@ -1,6 +1,6 @@
 /** Converts a SkyPilot task. Every node runs `setup` and then `run` in bash, which continues after a failed line. */
 import { parse } from 'node:path'
-import { parseAllDocuments } from 'yaml'
+import { type Document, isScalar, parseAllDocuments } from 'yaml'
 import * as z from 'zod'
 import { readGivenText } from '../../command/given-file.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
@@ -45,7 +45,8 @@ const OTHER_RESOURCES: OtherFields = {
 
 export function convertSkyPilot(task: Conversion): void {
   const { file, job, typed } = task
-  if (parseAllDocuments(readGivenText(file)).length > 1)
+  const [document, second] = parseAllDocuments(readGivenText(file))
+  if (second !== undefined)
     return task.refuse(file, 'it has several tasks; put each in a file, and chain them with --after')
   const { value, at } = readYamlFile(file, Task, {
     asWritten: names('name num_nodes setup run envs secrets'),
@@ -55,7 +56,7 @@ export function convertSkyPilot(task: Conversion): void {
   task.sortOthers(others, OTHERS, (key) => at([key]))
   task.setName(name ?? parse(file).name)
   if (isSet(num_nodes)) setCount(task, 'nodes', at(['num_nodes']), Number(num_nodes))
-  if (isSet(envs ?? secrets)) task.set('env', at(['envs']), { ...envs, ...secrets })
+  if (isSet(envs ?? secrets)) task.set('env', at(['envs']), { ...withPythonBooleans(envs ?? {}, document), ...secrets })
   convertResources(task, resources ?? {}, (key) => at(['resources', key]))
   job.requirements = 'none'
   convertWorkdir(task, workdir, at(['workdir']))
@@ -97,6 +98,17 @@ export function convertSkyPilot(task: Conversion): void {
   noteDifferences(task, `${setup}\n${script}`, resources?.['ports'])
 }
 
+/** SkyPilot reads YAML 1.1, and passes each value through Python's `str`. */
+function withPythonBooleans(envs: Record<string, string | null>, document: Document | undefined) {
+  const values = { ...envs }
+  for (const [name, text] of Object.entries(envs)) {
+    const node = document?.getIn(['envs', name], true)
+    if (text !== null && isScalar(node) && node.type === 'PLAIN')
+      values[name] = text.replace(/^(true|yes|on)$/i, 'True').replace(/^(false|no|off)$/i, 'False')
+  }
+  return values
+}
+
 /** Paths can use the task's variables. */
 function expand({ job, typed }: Conversion, text: string): string {
   const values = new Map(Object.entries({ ...job.env, ...typed.variables }))
@@ -118,7 +130,7 @@ function mount(task: Conversion, written: string, from: unknown, place: string):
   const source = expand(task, typeof from === 'string' ? from : (copied ?? ''))
   const local = source === '' || source.includes('://') ? undefined : localPath(source)
   const target = expand(task, written)
-  return mountLines(task, place, /^[/~]/.test(target) ? target : `~/${target}`, local)
+  return mountLines(task, place, /^[/~]/.test(target) ? target : `~/sky_workdir/${target}`, local)
 }
 
 function convertResources(task: Conversion, resources: z.infer<typeof Resources>, at: (key: string) => string): void {

@@ -79,6 +79,8 @@ function convertResources(task: Conversion, script: BatchScript): Variables {
     return /^[1-9]\d*$/.test(text) ? Number(text) : task.refuse(at(name), 'use a positive whole number')
   }
   const [tasks, perNode, perTask, perGpu] = ['ntasks', 'ntasks-per-node', 'cpus-per-task', 'cpus-per-gpu'].map(count)
+  if ('gpus' in options && 'gpus-per-task' in options && (tasks ?? perNode) === undefined)
+    task.refuse(at('gpus-per-task'), 'the number of tasks is not derived from --gpus; add #SBATCH --ntasks')
   const nodes = options['nodes']?.replace(/-\d+$/, '') ?? (tasks && perNode ? Math.ceil(tasks / perNode) : 1)
   setCount(task, 'nodes', at('nodes'), Number(nodes))
   const tasksOnNode = (tasks === undefined ? perNode : Math.ceil(tasks / task.nodes)) || 1
