@@ -32,7 +32,9 @@ export async function withAdditions(
   const kept = [...project.packages, ...missing].filter(
     (each) => !has(replacing, each) && !(isCpuBuild && CUDA_LIBRARY.test(each.name))
   )
-  const further = own.packages.filter((each) => !has(kept, each) || each.line.includes('['))
+  // A line with a marker may not apply on providers.
+  const certain = kept.filter(({ line, indexes = {} }) => !line.includes(';') || Object.keys(indexes).length > 0)
+  const further = own.packages.filter((each) => !has(certain, each) || each.line.includes('['))
   const asked = [...inline.packages, ...own.packages]
   return {
     ...project,

@@ -25,6 +25,8 @@ export interface ProjectPackages {
   count: number
   /** The extras and groups that are among them, like `extra plots`. */
   chosen?: string[]
+  /** Where further packages come from: a script's name, or `--with`. */
+  alsoFrom?: string[]
   downloadBytes?: number
   /** Those that are sent beside the working directory. */
   sent?: string[]
@@ -263,7 +265,8 @@ async function findPackages(
       from === ''
         ? undefined
         : ((await pinnedPython(dir)) ?? (await pinnedPython(dirname(join(dir, from)))) ?? file.python)
-    const chosen = [...(file.chosen ?? []), ...(from === '' ? origins.slice(1) : origins)]
+    const { chosen = [] } = file
+    const alsoFrom = from === '' ? origins.slice(1) : origins
     const isSized = from.endsWith('uv.lock') && origins.length === 0
     const downloadBytes = isSized ? (await import('./download-size.ts')).lockedBytes(join(dir, from), text) : undefined
     return {
@@ -274,6 +277,7 @@ async function findPackages(
         ...given({ sent: sent.length === 0 ? undefined : sent, isDynamic }),
         ...(downloadBytes === undefined ? {} : { downloadBytes }),
         ...(chosen.length === 0 ? {} : { chosen }),
+        ...(alsoFrom.length === 0 ? {} : { alsoFrom }),
         ...(python === undefined ? {} : { python })
       },
       leftOut,

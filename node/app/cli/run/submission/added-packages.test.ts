@@ -26,6 +26,13 @@ test('--with adds packages, and replaces only those for which it has a version',
   await t.throwsAsync(submitted(t, {}, 'python a.py', { with: ['--pre'] }), { message: /--with takes a package/ })
 })
 
+test('--with adds a package that the project lists only for another platform', async (t) => {
+  const files = { 'requirements.txt': 'rich\ncolorama; sys_platform == "win32"\n' }
+  const { lines, said } = await submitted(t, files, 'python a.py', { with: ['colorama'] })
+  t.true(lines.includes('colorama'))
+  t.regex(said, /packages from requirements\.txt and --with$/)
+})
+
 test("the options of uv run become the job's, and those of the program stay", async (t) => {
   const { job, lines } = await submitted(t, {}, 'uv run --with six --frozen --python=3.12 a.py --with x')
   t.deepEqual([lines, job.needs.python, job.command], [['six'], '3.12', ['python', 'a.py', '--with', 'x']])

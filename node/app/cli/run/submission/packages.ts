@@ -168,12 +168,13 @@ export function packageLines({
   ])
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
-  const skip = packages?.from === '--with' ? '' : '; --requirements none skips them'
+  const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
+  const skip = origins.includes('--with') ? '' : '; --requirements none skips them'
   return [
     ...condaLines,
     ...(packages === undefined
       ? []
-      : [`using ${count(packages.count, 'package')} from ${packages.from}${sets}${size}${skip}`]),
+      : [`using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${skip}`]),
     ...(cpuBuilds.length === 0
       ? []
       : [
