@@ -243,6 +243,8 @@ export interface JobView {
   pythonChange?: string
   /** Set if the job has wheels in place of its conda environment. */
   condaChange?: string
+  /** Set if a provider is too old to install the project itself. */
+  projectChange?: string
   /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
   restrictedBy?: string[]
   /** Names of the providers that still run it, although a later ban or change of friends excludes them. */

@@ -8,13 +8,17 @@ type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
 
 /** One entry for each package, and for Python itself. Never rejects. */
 export async function packageChanges(node: ChangesNode, job: JobId): Promise<string[]> {
-  const { condaChange = [], pythonChange = [] } = (await node.findJob(job).catch(() => undefined)) ?? {}
+  const {
+    condaChange = [],
+    pythonChange = [],
+    projectChange = []
+  } = (await node.findJob(job).catch(() => undefined)) ?? {}
   const lines = (await headOf(node, job)).split('\n')
   const project = lines.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
   const note = lines.find((line) => line.startsWith(CHANGES_NOTE))
   // A marker follows ` ; `.
   const packages = note?.slice(CHANGES_NOTE.length).split(/(?<! ); (?=[\w.-]+ \S+ instead of|no )/) ?? []
-  return [condaChange, pythonChange, packages, project ?? []].flat()
+  return [condaChange, pythonChange, packages, project ?? projectChange].flat()
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */

@@ -437,6 +437,7 @@ export interface JobState {
   apt?: string | undefined
   pythonChange?: string | undefined
   condaChange?: string | undefined
+  projectChange?: string | undefined
   preparing?: string | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined

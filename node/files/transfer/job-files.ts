@@ -70,6 +70,8 @@ export interface JobRecord {
   keep?: { ms: number; comesToo: boolean }
   /** Names of the program's variables. */
   variables?: string[]
+  /** Providers are asked to install its working directory as a package. */
+  installsProject?: true
   /** How to ask for the same again. Absent if the job was not submitted by the command line. */
   recipe?: JobRecipe
   /** The attempt whose log is at the end of the log file. */

@@ -2,7 +2,8 @@ import test from 'ava'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { leaseEnd, result } from '../../../protocol/requester/_messages.ts'
-import { bidOf, JOB, needsOf, Script, specOf, submitOf } from '../../../protocol/requester/_script.ts'
+import { bidOf, JOB, needsOf, Script, specOf, submitOf, versions } from '../../../protocol/requester/_script.ts'
+import type { JobRecord } from '../../files/transfer/job-files.ts'
 import { jobView } from './views.ts'
 
 test('a job that lost its lead waits for another attempt, and ends once a copy of its result is here', (t) => {
@@ -18,6 +19,18 @@ test('a job that lost its lead waits for another attempt, and ends once a copy o
   t.is(view().phase, 'finishing')
   script.report({ type: 'resultFetched', job: JOB, attempt: 1, missing: [] })
   t.like(view(), { phase: 'ended', outcome: { cause: 'succeeded' } })
+})
+
+test('a job says so if its provider is too old to install the project', (t) => {
+  const change = (features: string[], record: Partial<JobRecord>) => {
+    const script = new Script().running(['p1'])
+    const plan = script.job().plan.map((row) => ({ ...row, versions: { ...versions, features } }))
+    const state = { requester: script.state } as PeerState
+    return jobView(state, { ...script.job(), plan }, record as JobRecord).projectChange
+  }
+  t.regex(change([], { installsProject: true }) ?? '', /not installed/)
+  t.is(change(['mpi'], { installsProject: true }), undefined)
+  t.is(change([], {}), undefined)
 })
 
 test('a provider says why it could not keep its output', (t) => {

@@ -46,6 +46,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     command: job.spec.command,
     ...systemOf(job.spec),
     ...given({
+      projectChange: record?.installsProject && projectChange(job),
       condaChange:
         job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables'
     }),
@@ -74,6 +75,12 @@ function pythonChange({ projectPython, plan, spec }: Job): string | undefined {
   if (projectPython === undefined || versions[0] === undefined) return undefined
   const python = sharedPython(versions, spec.needs) || minorVersion(versions[0].python)
   return python === projectPython ? undefined : `python ${python} instead of ${projectPython}`
+}
+
+/** Providers up to 0.3.0 list no features, and ignore the request to install the project. */
+function projectChange({ plan }: Job): string | undefined {
+  if (plan.every(({ versions }) => versions.features?.length)) return undefined
+  return 'the project itself is not installed on providers with Swarm 0.3.0 or older'
 }
 
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {

@@ -214,6 +214,7 @@ type Absent =
   | 'apt'
   | 'pythonChange'
   | 'condaChange'
+  | 'projectChange'
   | 'startedAt'
   | 'endedAt'
   | 'outcome'
@@ -229,7 +230,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   startedAt: Count.optional(),
   endedAt: Count.optional(),
   command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'preparing'),
+  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'projectChange', 'preparing'),
   ...all(z.array(z.string()).optional(), 'restrictedBy', 'noLongerAllowed'),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),

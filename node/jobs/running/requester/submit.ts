@@ -119,6 +119,7 @@ async function packAndKeep(
       origin,
       ...more,
       ...marks,
+      ...(PROJECT_VARIABLE in variablesOf(submission) ? { installsProject: true as const } : {}),
       logAttempt: 0,
       unpacked: []
     }
