@@ -84,13 +84,14 @@ async function pipLines(section: readonly string[], folder: string, options: Con
 }
 
 function pipLine(
-  { name, line, folder, problem, indexes = {}, isMention }: Declared,
+  { name, line, folder, origin, problem, indexes = {}, isMention }: Declared,
   from: string,
   dir: string
 ): string {
   const path = folder === undefined || isMention === true ? '..' : relative(dir, resolve(from, folder))
+  const target = `./${path}${origin?.extras?.length ? `[${origin.extras.join(',')}]` : ''}`
   if (!path.startsWith('..') && existsSync(join(dir, path)))
-    return /\.(whl|zip|tar\.\w+|tgz)$/.test(path) ? `./${path}` : `-e ${JSON.stringify(`./${path}`)}`
+    return /\.(whl|zip|tar\.\w+|tgz)$/.test(path) ? target : `-e ${JSON.stringify(target)}`
   if (problem === undefined && line !== '' && Object.keys(indexes).length === 0) return line
   throw new Error(`pip cannot get ${name} inside a conda environment (${problem ?? 'it comes from another index'})`)
 }

@@ -47,3 +47,9 @@ test('requirements.txt comes first, unless the conda file includes it or is name
     spec: { specs: ['pip'], pip: ['tqdm>=4'] }
   })
 })
+
+test('a local package keeps its extras', async (t) => {
+  const files = { 'setup.py': 'setup(name="own", extras_require={})', 'tool-1-py3-none-any.whl': '' }
+  const text = 'dependencies:\n- pip:\n  - -e .[dev,plots]\n  - ./tool-1-py3-none-any.whl[fast]'
+  t.like(await find(t, text, files, true), { spec: { pip: ['-e "./[dev,plots]"', './tool-1-py3-none-any.whl[fast]'] } })
+})
