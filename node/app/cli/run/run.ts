@@ -14,7 +14,7 @@ import { type Output, printDetail, printJson, processOutput, type Sink, warn } f
 import { canAsk } from '../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from './after-file.ts'
 import { printDryRun } from './dry-run.ts'
-import { inputWarning } from './submission/differences.ts'
+import { inputWarning, scratchWarning } from './submission/differences.ts'
 import { addRunFlags } from './submission/flags.ts'
 import {
   printApt,
@@ -30,6 +30,7 @@ import { printPackages, withProject } from './submission/packages.ts'
 import { quietly } from './quiet.ts'
 import { recipeOf } from './submission/recipe.ts'
 import { keepOutOfArchives } from './submission/result-folder.ts'
+import { liftVariables } from './submission/runner-options.ts'
 import { createSteps } from '../format/steps.ts'
 import { readSubmission, type RunFlags, type Submission } from './submission/submission.ts'
 import { printJobGoesOn } from './progress/summary.ts'
@@ -45,7 +46,7 @@ export async function run(given: Invocation<RunFlags>): Promise<number> {
   const { flags, output } = invocation
   const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
   if (warning !== undefined) warn(output.err, warning)
-  return await submitAndFollow(invocation, file)
+  return await submitAndFollow({ ...invocation, ...liftVariables(flags, invocation.args) }, file)
 }
 
 /** Variables and messages for flags that did not come from the command line. */
@@ -101,7 +102,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const client = await ensureNode(place, invocation)
   const { needs } = asked
   const mpi = needs.nodes > 1 && !isMpiLocal(read.env) ? mpiWarning(read.command, needs.perNode === true) : undefined
-  if (mpi !== undefined) warn((given.terminal ?? output).err, mpi)
+  for (const warning of [mpi, scratchWarning(read.command)])
+    if (warning !== undefined) warn((given.terminal ?? output).err, warning)
   await waitForProviders(client, place, output.err)
   if (asks) {
     const { askIfAlone } = await import('../network/questions.ts')

@@ -23,14 +23,16 @@ function desk(t: ExecutionContext, files: Record<string, string>) {
 const notFound = (path: string) => `FileNotFoundError: [Errno 2] No such file or directory: '${path}'`
 
 test('the lines suggested for .swarmignore get an ignored file and its siblings uploaded', async (t) => {
-  for (const ignored of ['*.bin', 'data/', 'data/*', 'data\n*.bin']) {
-    const { dir, advice } = desk(t, { 'p/.gitignore': ignored, 'p/data/x/train.bin': '1', 'p/data/x/val.bin': '1' })
+  for (const ignored of ['*.bin\n*.pkl', 'data/', 'data/*', 'data\n*.pkl']) {
+    const files = { 'p/data/x/train.bin': '1', 'p/data/x/meta.pkl': '1', 'p/data/x/.env': 'KEY=1' }
+    const { dir, advice } = desk(t, { 'p/.gitignore': ignored, ...files })
     writeFileSync(
       join(dir, '.swarmignore'),
       (await advice(notFound('/work/data/x/train.bin'))).match(/![^`]+/g)!.join('\n')
     )
     const { entries } = await selectEntries(dir, { maxEntries: 100 })
-    t.is(entries.filter(({ path }) => path.endsWith('.bin')).length, 2, ignored)
+    const sent = entries.map(({ path }) => path).filter((path) => path.startsWith('data/x/'))
+    t.deepEqual(sent, ['data/x/meta.pkl', 'data/x/train.bin'], ignored)
     t.is(await advice(notFound('data/x/train.bin')), '')
   }
 })
@@ -55,4 +57,13 @@ test('a missing module is answered with its requirements file, or with all impor
   t.regex(await desk(t, program).advice(error), /no requirements file: add `--with torch,scikit-learn`/)
   const listed = desk(t, { ...program, 'p/requirements/train.txt': 'torch>=2' })
   t.regex(await listed.advice(error), /--requirements \S+requirements\/train\.txt/)
+})
+
+test("an example gets its repository's own package, not the release in the index", async (t) => {
+  const error = "ModuleNotFoundError: No module named 'torch'"
+  const files = { 'p/a.py': 'import torch, solver', 'src/solver/__init__.py': '' }
+  const packaged = desk(t, { ...files, 'setup.py': '' })
+  t.true((await packaged.advice(error)).includes(`--with torch,${packaged.root}\``))
+  const loose = desk(t, files)
+  t.is(await loose.advice(error), `\`solver\` is outside the working directory: run the job from ${loose.root}`)
 })

@@ -13,7 +13,8 @@ import { shellWord } from '../../format/text.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
-const PROJECT_FILES = ['requirements.txt', 'pyproject.toml', 'setup.py', 'environment.yml', 'environment.yaml']
+const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
+const PROJECT_FILES = [...PACKAGE_FILES, 'requirements.txt', 'environment.yml', 'environment.yaml']
 
 export interface LocalRun extends LocalFiles {
   command: readonly string[]
@@ -65,11 +66,27 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     return `\`${module}\` is listed in ${file}, which was not installed: add \`--requirements ${shellWord(join(dir, file))}\``
   const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
   const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
-  const packages = [...new Set([module, ...others].map(packageOf))].join()
-  const why = PROJECT_FILES.some((name) => existsSync(join(dir, name)))
+  const modules = [module, ...others].map((name) => ({ name, root: parentWith(dir, name) }))
+  const loose = modules.find(({ root }) => root !== undefined && !hasAny(root, PACKAGE_FILES))
+  if (loose !== undefined) return `\`${loose.name}\` is outside the working directory: run the job from ${loose.root}`
+  // The index may have a release of the user's own package, which is other code.
+  const packages = shellWord([...new Set(modules.map(({ name, root }) => root ?? packageOf(name)))].join())
+  const why = hasAny(dir, PROJECT_FILES)
     ? `the project's files do not list \`${module}\``
-    : 'the project has no requirements file'
+    : 'the working directory has no requirements file'
   return `${why}: add \`--with ${packages}\` if these are the packages that the program imports`
+}
+
+/** The nearest directory above `dir` that has a module, up to the root of the repository. */
+function parentWith(dir: string, module: string): string | undefined {
+  const places = ['.', 'src'].flatMap((folder) => [join(folder, module, '__init__.py'), join(folder, `${module}.py`)])
+  const parent = dirname(dir)
+  if (parent === dir || hasAny(dir, ['.git'])) return undefined
+  return hasAny(parent, places) ? parent : parentWith(parent, module)
+}
+
+function hasAny(dir: string, paths: readonly string[]): boolean {
+  return paths.some((path) => existsSync(join(dir, path)))
 }
 
 function requirementFiles(dir: string, folder: string): string[] {

@@ -1,14 +1,14 @@
 /** Explains why a job lacked a file, by looking for it on this machine. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { isAbsolute, join, relative, resolve } from 'node:path'
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../../../files/archive/credential-files.ts'
 import { readRules } from '../../../../files/archive/select.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { shellWord } from '../../format/text.ts'
 
 const MISSING =
-  /no such file|NotFound|not found|(?:not|n't) exist|(?:not|n't|unable to) (?:open|find)|non-existent|read-only file system|permission denied/i
+  /no such file|NotFound|not found|(?:not|n't) exist|(?:not|n't|unable to) (?:open|find)|non-existent|not a (?:directory|file)|read-only file system|permission denied/i
 const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
 /** Files of the operating system come from packages, not from datasets. */
 const SYSTEM = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
@@ -64,20 +64,24 @@ async function whyLeftOut(dir: string, inside: string): Promise<string | undefin
   const info = statSync(join(dir, inside))
   if (info.isFile() && (await isCredentialFile(join(dir, inside))))
     return `${inside} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inside}\` to .swarmignore`
-  const lines: string[] = []
+  const ignored: string[] = []
   let rules = await readRules(dir)
   let path = ''
   for (const name of inside.split('/')) {
     if (name === '' || name === '.git') return undefined
     path = join(path, name)
-    if (rules.ignores(name, path !== inside || info.isDirectory())) lines.push(`\`!/${path}\``)
+    if (rules.ignores(name, path !== inside || info.isDirectory())) ignored.push(path)
     rules = await readRules(join(dir, path), { rules, name })
   }
-  if (lines.length === 0) return undefined
+  if (ignored.length === 0) return undefined
   const why = `${inside} was not uploaded, because .gitignore or .swarmignore excludes it`
   if (info.size > MAX_UPLOAD_BYTES) return `${why}, and it is too large for an upload: ${asDataset(join(dir, inside))}`
-  // A program that reads train.bin reads val.bin next.
-  return `${why}: add ${lines.join(' and ').replace(/[^/]+(\.\w+`)$/, info.isFile() ? '*$1' : '$&')} to .swarmignore`
+  // A program that needs train.bin may use a default when meta.pkl beside it is missing.
+  const folder = info.isFile() ? dirname(inside) : inside
+  const patterns =
+    folder === '.' ? ignored : [...ignored.filter((each) => each.length <= folder.length), `${folder}/**`]
+  const lines = patterns.map((pattern) => `\`!/${pattern}\``).join(' and ')
+  return `${why}: add ${lines} to .swarmignore. If other files were left out, check them too: a program may skip one without an error`
 }
 
 function fromEarlierJob(inside: string, earlier: LocalFiles['earlier']): string | undefined {

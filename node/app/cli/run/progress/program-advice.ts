@@ -111,6 +111,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,
     'Ray has a different address inside a job: call `ray.init()` without an address to connect automatically'
+  ],
+  [
+    /^\w+Error: .*(?:pip install|is not installed|(?:[Ff]ailed|[Uu]nable) to import|[Cc]ould not import)/,
+    "jobs get only the packages that the project's files list: add the missing one with `--with NAME`",
+    `the image lacks a package: ${IN_DOCKERFILE}`
   ]
 ]
 

@@ -7,6 +7,15 @@ const IS_DRAINED =
   'import select, sys; p = select.poll(); p.register(0); sys.exit(p.poll(100) != [(0, select.POLLHUP)])'
 const PROBE_MS = 30_000
 
+/** An argument, or an option's value in a shell line, below a directory that a job can write to and that is discarded. */
+const SCRATCH_PATH = /(?:^|=|--[\w-]+ +)["']?((?:\/tmp|\/var\/tmp|\/dev\/shm|~(?=\/)|\$HOME)(?:\/[^\s"']*)?)(?![^\s"'])/
+
+export function scratchWarning(command: readonly string[]): string | undefined {
+  const path = command.map((word) => SCRATCH_PATH.exec(word)?.[1]).find(Boolean)
+  if (path === undefined) return undefined
+  return `${path} is neither uploaded nor downloaded; to get what the program writes there, use a relative path`
+}
+
 /**
  * Does not read the input, which may belong to a loop around the command. A pipe counts as long as data can still come.
  * @param mayBeCron cron gives every command an empty pipe, and mails all that it prints

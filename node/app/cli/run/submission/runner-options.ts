@@ -1,4 +1,4 @@
-/** Turns the options of `uv run` that choose packages into the flags of a job. */
+/** Turns what stands before a command's program, such as the options of `uv run`, into the flags of a job. */
 import type { FieldFlags } from '../../../../jobs/fields/parts.ts'
 
 const OPTION = /^--(with|extra|group|python)(?:=(.*))?$/s
@@ -19,4 +19,14 @@ export function liftUvOptions<F extends FieldFlags>(given: F, typed: string[]): 
     else others.push(word)
   }
   return { flags, typed: [tool, verb, ...others, ...rest] }
+}
+
+/** Reads `NAME=VALUE program` as a shell does. In an image, such words can be arguments of the ENTRYPOINT. */
+export function liftVariables<F extends { image?: string | undefined; env?: string[] | undefined }>(
+  flags: F,
+  args: string[]
+): { flags: F; args: string[] } {
+  const program = args.findIndex((word) => !/^[A-Z_][A-Z\d_]*=/.test(word))
+  if (program < 1 || flags.image !== undefined) return { flags, args }
+  return { flags: { ...flags, env: [...(flags.env ?? []), ...args.slice(0, program)] }, args: args.slice(program) }
 }
