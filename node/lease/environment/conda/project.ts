@@ -11,6 +11,7 @@ import { programNeeds } from '../project/imports.ts'
 import { filesOf } from '../project/packages.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { pythonWithin } from '../project/python-version.ts'
+import { hasSources } from '../project/sources.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
 /** With YAML's failsafe schema `1.10` stays as it is written, and a key without a value is ''. */
@@ -29,8 +30,13 @@ const Environment = z.object({
 const CONDA_FORGE = /^(https:\/\/[^@]*\/)?conda-forge(\/(linux-64|linux-aarch64|noarch)?)?$/
 /** `bioconda::samtools`, `samtools[channel=bioconda]`, or the URL of a package. */
 const OWN_CHANNEL = /^(.*)::|\b(?:channel|url)\s*=\s*["']?([^"',\]]+)|^(.*)\//
+const OWN_FOLDER = /^(?:-e *|--editable[ =]+)?(?:file:)?\.\/?(?=\[|\s|$)/gm
+const BINARY_OPTION = /^--(?:(?:no|only)-binary[ =]+\S+|prefer-binary)/gm
+const PYTHON_MARKER = /; *(?=[^;\n]*\bpython_(?:full_)?version\b)/g
+/** Makes the marker after it true. */
+const ALWAYS = 'os_name != "any" or '
 
-export interface CondaOptions extends Additions, Pick<CondaSpec, 'isRequired'> {
+export interface CondaOptions extends Pick<Additions, 'added'>, Pick<CondaSpec, 'isRequired'> {
   /** The directory that is uploaded, or ''. */
   dir: string
   /** Paths in it that are not uploaded. */
@@ -75,23 +81,38 @@ function channelName(channel: string): string {
 }
 
 async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
-  const lines = await Promise.all(section.map(async (line) => await withIncluded(line, folder)))
-  const own = await readPipLines(lines.join('\n'), folder, { extras: [], groups: [], uses: [] })
-  const file = await withAdditions(own, folder, options)
+  const text = (await Promise.all(section.map(async (line) => await withIncluded(line, folder)))).join('\n')
+  const own = await readPipLines(leftToPip(text, folder), folder, { extras: [], groups: [], uses: [] })
+  // The file's paths start from its own directory, and those of `--with` from the working directory.
+  for (const each of own.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
+  const added = options.added?.map((line) => leftToPip(line, options.dir))
+  const file = await withAdditions(own, options.dir, { added })
   const packages = file.packages.filter(({ name }) => name !== 'swarm-client')
-  const wanted = new Set(packages.map((each) => pipLine(each, folder, options.dir)))
-  return wanted.size === 0 ? [] : [...wanted, ...file.options]
+  const wanted = new Set(packages.map((each) => pipLine(each, options.dir)))
+  const lines = wanted.size === 0 ? [] : [...wanted, ...file.options, ...(text.match(BINARY_OPTION) ?? [])]
+  return lines.map((line) => line.replace(ALWAYS, ''))
 }
 
-function pipLine(
-  { name, line, folder, origin, problem, indexes = {}, isMention }: Declared,
-  from: string,
-  dir: string
-): string {
-  const path = folder === undefined || isMention === true ? '..' : relative(dir, resolve(from, folder))
-  const target = `./${path}${origin?.extras?.length ? `[${origin.extras.join(',')}]` : ''}`
-  if (!path.startsWith('..') && existsSync(join(dir, path)))
-    return /\.(whl|zip|tar\.\w+|tgz)$/.test(path) ? target : `-e ${JSON.stringify(target)}`
-  if (problem === undefined && line !== '' && Object.keys(indexes).length === 0) return line
-  throw new Error(`pip cannot get ${name} inside a conda environment (${problem ?? 'it comes from another index'})`)
+/**
+ * `readPipLines` drops lines for Pythons that providers lack, and replaces `.` by its dependencies. Here Python can be
+ * any version, so pip has to decide both.
+ */
+function leftToPip(text: string, folder: string): string {
+  const kept = text.replaceAll(PYTHON_MARKER, `; ${ALWAYS}`)
+  // pip ignores the sources of uv and Poetry, and would take namesakes from the index.
+  return hasSources(folder) ? kept : kept.replaceAll(OWN_FOLDER, './.')
+}
+
+function pipLine({ name, line, folder, origin = {}, problem, indexes = {}, isMention }: Declared, dir: string): string {
+  const refusal = (why: string): Error => new Error(`pip cannot get ${name} inside a conda environment (${why})`)
+  // This holds for local packages too, whose dependencies may be there.
+  if (Object.keys(indexes).length > 0) throw refusal('it uses another index')
+  if (problem === undefined) return line
+  const { subdirectory = '', extras = [], marker } = origin
+  const path = folder === undefined || isMention === true ? '..' : relative(dir, resolve(dir, folder, subdirectory))
+  if (path.startsWith('..') || !existsSync(join(dir, path))) throw refusal(problem)
+  const target = `./${path}${extras.length > 0 ? `[${extras.join(',')}]` : ''}`
+  // pip takes no marker after `-e`.
+  if (marker !== undefined) return `${target} ; ${marker}`
+  return /\.(whl|zip|tar\.\w+|tgz)$/.test(path) ? target : `-e ${JSON.stringify(target)}`
 }

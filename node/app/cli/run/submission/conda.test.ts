@@ -1,14 +1,16 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { findConda } from './conda.ts'
 
 async function find(t: ExecutionContext, text: string, files: Record<string, string> = {}, isNamed = false) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-conda-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
-  for (const [name, content] of Object.entries({ 'environment.yml': text, ...files }))
+  for (const [name, content] of Object.entries({ 'environment.yml': text, ...files })) {
+    mkdirSync(dirname(join(dir, name)), { recursive: true })
     writeFileSync(join(dir, name), content)
+  }
   return await findConda(
     { command: ['python', 'main.py'], ...(isNamed ? { requirements: join(dir, 'environment.yml') } : {}) },
     dir
@@ -52,4 +54,24 @@ test('a local package keeps its extras', async (t) => {
   const files = { 'setup.py': 'setup(name="own", extras_require={})', 'tool-1-py3-none-any.whl': '' }
   const text = 'dependencies:\n- pip:\n  - -e .[dev,plots]\n  - ./tool-1-py3-none-any.whl[fast]'
   t.like(await find(t, text, files, true), { spec: { pip: ['-e "./[dev,plots]"', './tool-1-py3-none-any.whl[fast]'] } })
+})
+
+test('pip gets the markers, subdirectories and options of the pip section', async (t) => {
+  const files = { 'pyproject.toml': '[tool.ruff]', 'setup.py': '', 'repo/lib/setup.py': '' }
+  for (const [written, expected = written] of [
+    [['numpy==1.21; python_version < "3.10"', 'numpy>=2; python_version >= "3.10"']],
+    [['./repo/lib[fast] ; python_version < "3.9"']],
+    [['./repo/lib ; platform_machine == "aarch64"']],
+    [['h5py', '--no-binary h5py']],
+    [['lib @ file:repo#subdirectory=lib'], ['-e "./repo/lib"']],
+    [['-e .'], ['-e "./"']]
+  ]) {
+    const found = await find(t, JSON.stringify({ dependencies: [{ pip: written }] }), files, true)
+    t.deepEqual(found?.spec?.pip, expected)
+  }
+})
+
+test("the provider's index does not replace a private one for the dependencies of a local package", async (t) => {
+  const text = 'dependencies:\n- pip:\n  - --extra-index-url https://index.example/simple\n  - ./lib'
+  await t.throwsAsync(find(t, text, { 'lib/setup.py': '' }, true), { message: /it uses another index/ })
 })
