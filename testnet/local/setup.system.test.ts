@@ -91,7 +91,7 @@ it(`${NEEDS} with declared inputs, everything that the script depends on still r
   const seen = [await run(dir, flags)]
   writeFileSync(join(dir, 'main.py'), '# edited')
   t.is(await run(dir, flags), seen[0]!)
-  for (const file of [`${dir}/b.c`, `${dir}/named.txt`, `${dir}/patched.cfg`, `${data}/main.py`]) {
+  for (const file of [`${dir}/.b.c`, `${dir}/named.txt`, `${dir}/patched.cfg`, `${data}/main.py`]) {
     writeFileSync(file, '2')
     seen.push(await run(dir, flags))
   }

@@ -15,7 +15,7 @@ from _swarm_setup.state import Mark
 
 def matches(pattern: str) -> list[str]:
     path = os.path.join(SENT, pattern)
-    return [path] if os.path.lexists(path) else glob.glob(path, recursive=True)
+    return [path] if os.path.lexists(path) else glob.glob(path, recursive=True, include_hidden=True)
 
 
 def digest(script: str, inputs: list[str], marks: dict[str, Mark]) -> str:
