@@ -102,3 +102,13 @@ test("the owner's certificates and trusted hosts are used", async (t) => {
   t.is(await status({ PIP_CLIENT_CERT: file }), 502)
   t.is(await status({ PIP_CERT: file }), 502)
 })
+
+test('an index that fails for a moment does not leave the job with the versions of another', async (t) => {
+  const statuses = [500, 200]
+  const PIP_INDEX_URL = await serve(t, (_, response) => response.writeHead(statuses.shift()!).end('<a href="a-2.zip">'))
+  const PIP_EXTRA_INDEX_URL = await serve(t, (_, response) => response.writeHead(401).end())
+  const PIP_FIND_LINKS = await serve(t, (_, response) => response.end(LINK))
+  const { get, files } = await open(t, { PIP_INDEX_URL, PIP_EXTRA_INDEX_URL, PIP_FIND_LINKS })
+  t.is((await get()).status, 502)
+  t.like(await files(), [{ filename: 'a-2.zip' }, { filename: 'a-1.tar.gz' }])
+})

@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { parseRange } from '../../../files/job-api/range.ts'
 import { JobApiRefusal, type JobApiRoute, pathOf, sendPart } from '../../../files/job-api/route.ts'
-import { release } from '../../../files/web/web-client.ts'
+import { release, STALLED } from '../../../files/web/web-client.ts'
 import { Semaphore } from '../../../core/semaphore.ts'
 import type { PipSettings } from '../packages/pip-settings.ts'
 import { normalName } from '../packages/requirements.ts'
@@ -146,10 +146,16 @@ export class PackageIndex implements JobApiRoute {
   }
 }
 
-/** As in pip, an index that fails does not hide the files of the others. But it is never taken for a missing project. */
+/** An index with such an error is likely to answer again soon. Without its files, the job could get other versions. */
+function isTemporary({ code = '' }: NodeJS.ErrnoException): boolean {
+  return /^HTTP (5|429)/.test(code) || ['ECONNRESET', STALLED].includes(code)
+}
+
+/** As in pip, an index that is gone does not hide the files of the others. But it is never taken for a missing project. */
 async function merge(upstreams: readonly Upstream[], project: string, signal: AbortSignal): Promise<Listing> {
   const answers = await Promise.allSettled(upstreams.map(async (each) => await each.list(project, signal)))
   signal.throwIfAborted()
+  for (const answer of answers) if (answer.status === 'rejected' && isTemporary(answer.reason)) throw answer.reason
   const listing: Listing = new Map()
   const names = new Set<string>()
   for (const [at, answer] of answers.entries()) {
