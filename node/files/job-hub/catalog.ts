@@ -29,8 +29,6 @@ export interface CatalogOptions extends Patience {
   askRequester: (question: HubQuestion) => Promise<unknown>
   /** The job's `--data`. */
   sets: () => readonly NamedSet[]
-  /** Whether there is no other member or later attempt to agree with. */
-  isAlone: () => boolean
 }
 
 interface Entry {
@@ -108,10 +106,8 @@ export class Catalog {
   }
 
   async #pin(repository: string, revision: string, commit: string): Promise<string> {
-    const { askRequester, isAlone } = this.#options
-    const ask = async (): Promise<string> =>
-      GIT_DIGEST.parse(await askRequester({ ask: 'pin', repository, revision, commit }))
-    return isAlone() ? await ask().catch(() => commit) : await this.#withRequester(ask)
+    const question = { ask: 'pin', repository, revision, commit } as const
+    return await this.#withRequester(async () => GIT_DIGEST.parse(await this.#options.askRequester(question)))
   }
 
   async #withRequester<T>(ask: () => Promise<T>): Promise<T> {

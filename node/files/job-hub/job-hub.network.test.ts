@@ -46,7 +46,7 @@ async function setUp(t: ExecutionContext) {
     const notes: string[] = []
     const route = new JobHub({
       ...{ cache, askRequester, client: models.providerHub, signal: ended.signal, patienceMs: 0 },
-      ...{ sets: () => [], members: () => [], isAlone: () => false, trafficLeftBytes: () => Infinity, onUse() {} },
+      ...{ sets: () => [], members: () => [], trafficLeftBytes: () => Infinity, onUse() {} },
       onNote: async (text) => void notes.push(text),
       onFailed({ message }) {
         failures.push(message)
@@ -138,11 +138,25 @@ test('a name keeps its commit for other members when the branch moves', async (t
   t.is(await read(), 'card')
 })
 
-test('without its requester, only a job on one provider resolves a branch', async (t) => {
+test('without its requester, a job resolves a commit but no branch', async (t) => {
   const { member } = await setUp(t)
-  const askRequester = async (): Promise<never> => await Promise.reject(new Error('offline'))
-  t.is((await (await member({ askRequester, isAlone: () => true })).get('/api/models/a/b')).status, 200)
-  t.regex(await (await (await member({ askRequester })).get('/api/models/a/b')).text(), /keep it online/)
+  const { get } = await member({ askRequester: async () => await Promise.reject(new Error('offline')) })
+  t.is((await get(`/api/models/a/b/revision/${COMMIT}`)).status, 200)
+  t.regex(await (await get('/api/models/a/b')).text(), /keep it online/)
+})
+
+test('a branch waits for an offline requester, so that the next attempt gets the same commit', async (t) => {
+  const { hub, member, askRequester } = await setUp(t)
+  let tries = 0
+  const first = await member({
+    patienceMs: 10_000,
+    askRequester: async (question) =>
+      await (tries++ === 0 ? Promise.reject(new Error('offline')) : askRequester(question))
+  })
+  t.like(await (await first.get('/api/models/a/b')).json(), { sha: COMMIT })
+  hub.models.set(`a/b@${COMMIT}`, MODEL)
+  hub.models.set('a/b', { ...MODEL, commit: 'd1'.repeat(20) })
+  t.like(await (await (await member()).get('/api/models/a/b')).json(), { sha: COMMIT })
 })
 
 test('weights come from the cache or from another member', async (t) => {

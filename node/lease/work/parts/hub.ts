@@ -13,7 +13,7 @@ export function addHub(
   context: LeaseContext & Pick<LeaseWorkOptions, 'bulk' | 'models' | 'client' | 'privileged' | 'traffic'>,
   { door, data, network, program, reports }: Pick<LeaseParts, 'door' | 'data' | 'network' | 'program' | 'reports'>
 ): void {
-  const { self, name, requester, job, attempt, bulk, models, client, privileged, info, ended: signal } = context
+  const { self, name, requester, job, attempt, bulk, models, client, privileged, ended: signal } = context
   if (bulk === undefined || data === undefined) return
   let members: HttpSource[] | undefined
   const sourceOf = ({ peer, address }: { peer: string; address: string }): HttpSource =>
@@ -32,7 +32,6 @@ export function addHub(
     cache: bulk.cache,
     sets: () => data.sets,
     members: () => (members ??= network.members.filter(({ peer }) => peer !== self).map(sourceOf)),
-    isAlone: () => network.members.length === 1 && info()?.isElastic !== true,
     askRequester: async (question) => await client.askHub(requester, { kind: 'hub', job, attempt, question }, signal),
     trafficLeftBytes: () => context.traffic?.leftBytes ?? Infinity,
     onUse: (manifest) => reports.emit('hub:file', { manifest, isCached: bulk.cache.has(manifest) }),
