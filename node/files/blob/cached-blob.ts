@@ -160,11 +160,13 @@ export class CachedBlob implements Holding, ChunkTarget {
    * equal digests mean equal bytes at the same places.
    */
   async linkFrom(other: CachedBlob): Promise<void> {
+    // With a false size, `linkEarly` would truncate the other blob's file.
+    const keyOf = ({ sealed }: CachedBlob, file: number): string =>
+      `${sealed.files[file]!.sizeBytes} ${contentOf(sealed, file)}`
     const theirs = new Map<string, number>()
-    for (const file of other.sealed.files.keys())
-      if (other.hasFile(file)) theirs.set(contentOf(other.sealed, file), file)
+    for (const file of other.sealed.files.keys()) if (other.hasFile(file)) theirs.set(keyOf(other, file), file)
     for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
-      const same = theirs.get(contentOf(this.sealed, file))
+      const same = theirs.get(keyOf(this, file))
       if (same === undefined || this.hasFile(file)) continue
       // A file that cannot be linked is fetched.
       const linked = other.linkFile(same, this.filePath(file)).then(() => {

@@ -59,3 +59,12 @@ test('after another boot of the machine a complete file is verified, and the res
   t.is((await after.find(part.sealed.digest))?.have.count, 0)
   t.is(openManifest(whole.sealed.bytes).digest, whole.sealed.digest)
 })
+
+test('a cached file is not reused for a manifest that states another size', async (t) => {
+  const cache = await cacheOf(t)
+  const blob = await cache.hold(listOf(), 'me')
+  for (const { index, at, length } of blob.sealed.chunks) await blob.write(index, CONTENT.subarray(at, at + length))
+  const files = [{ path: 'short', sizeBytes: 1, sha256: digest(CONTENT) }]
+  t.false((await cache.hold(sealManifest({ name: '', chunker: fixedChunker(MIB), files }), 'me')).hasFile(0))
+  t.true((await cache.hold(listOf('same'), 'me')).hasFile(0))
+})
