@@ -1,12 +1,16 @@
 /**
  * The node's cache of fetched data sets, complete or in part, up to a limit. Blobs that nobody holds are deleted when
- * room is needed, the least recently used first. Each blob is a folder `DIGEST.DISKBYTES` with its `manifest`, its
+ * room is needed, the least recently used first. Each blob is a folder `KEY.DISKBYTES` with its `manifest`, its
  * bitfield `have`, and its files by index. Files are written in place, so a complete one can be linked into a lease and
  * served without a copy.
+ *
+ * Knowing a digest does not prove access, since hubs publish those of gated files. So a blob that is held for a
+ * `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
  */
+import { hash } from 'node:crypto'
 import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Digest } from '../../../protocol/messages/messages.ts'
+import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
 import { CachedBlob, diskBytesOf } from './cached-blob.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
@@ -24,7 +28,7 @@ const MAX_KEPT_SHARE = 0.5
 const KEPT = 'kept-until'
 /** What is free beyond the reserve, so that jobs come at all. */
 const ROOM_BYTES = 1024 * MIB
-const FOLDER = /^([0-9a-f]{64})\.(\d{1,15})$/
+const FOLDER = /^([0-9a-f]{64}(?:-[0-9a-f]{64})?)\.(\d{1,15})$/
 
 export interface BlobCacheOptions {
   /** Its folder, which nothing else uses. Created by `open`. */
@@ -52,8 +56,9 @@ export class BlobCache {
   /** Files that others put there are deleted by the next `open`. */
   readonly dir: string
   #freeBytes: () => Promise<number>
-  #entries = new Map<Digest, Entry>()
-  #undeleted = new Map<Digest, Entry>()
+  /** By `keyOf`. */
+  #entries = new Map<string, Entry>()
+  #undeleted = new Map<string, Entry>()
   /** Holds, releases and deletions run one after the other. */
   #changes = new Queue()
 
@@ -67,11 +72,11 @@ export class BlobCache {
   async open(): Promise<void> {
     await makeFolder(this.dir, 0o700)
     for (const name of await readdir(this.dir)) {
-      const [, digest = '', diskBytes = ''] = FOLDER.exec(name) ?? []
-      const found = digest === '' ? undefined : await stat(join(this.dir, name, 'manifest')).catch(() => undefined)
+      const [, key = '', diskBytes = ''] = FOLDER.exec(name) ?? []
+      const found = key === '' ? undefined : await stat(join(this.dir, name, 'manifest')).catch(() => undefined)
       if (found === undefined) await rm(join(this.dir, name), { recursive: true, force: true })
       else
-        this.#entries.set(digest, {
+        this.#entries.set(key, {
           diskBytes: Number(diskBytes),
           usedAt: found.mtimeMs,
           holders: new Set(),
@@ -102,43 +107,43 @@ export class BlobCache {
     return sum([...this.#entries.values()].filter(isKept))
   }
 
-  /** What is here of a blob, for others to read. It may be deleted at any time unless somebody holds it. */
-  async find(digest: Digest): Promise<CachedBlob | undefined> {
-    const entry = this.#entries.get(digest)
-    if (entry === undefined) return undefined
-    return await this.#load(digest, entry).catch(() => undefined)
+  /** The requester's blob, or else the shared one. It may be deleted at any time unless somebody holds it. */
+  async find(digest: Digest, requester?: PeerId): Promise<CachedBlob | undefined> {
+    const key = [keyOf(digest, requester), digest].find((each) => this.#entries.has(each))
+    if (key === undefined) return undefined
+    return await this.#load(key, this.#entries.get(key)!).catch(() => undefined)
   }
 
   /**
    * A blob to fetch into and to read from. It stays until `release(holder)`; several holders share it, with the chunks
    * that it has. Rejects with `cache-full` if the limit leaves no room even without the blobs that nobody holds.
    */
-  async hold(manifest: Manifest, holder: string): Promise<CachedBlob> {
-    const { digest } = manifest
+  async hold(manifest: Manifest, holder: string, requester?: PeerId): Promise<CachedBlob> {
+    const key = keyOf(manifest.digest, requester)
     const entry = await this.#changes.run(async () => {
-      const there = this.#entries.get(digest) ?? (await this.#create(manifest))
+      const there = this.#entries.get(key) ?? (await this.#create(manifest, requester))
       there.holders.add(holder)
-      await this.#touch(digest, there)
+      await this.#touch(key, there)
       return there
     })
     // The blob is held from here on, so nothing deletes it. Verifying it after a restart of the machine takes long, and
     // happens outside of the turn so that other blobs do not wait.
-    return await this.#load(digest, entry, manifest).catch((error: unknown) => {
+    return await this.#load(key, entry, manifest).catch((error: unknown) => {
       entry.holders.delete(holder)
       throw error
     })
   }
 
-  async #create(manifest: Manifest): Promise<Entry> {
-    const { digest } = manifest
+  async #create(manifest: Manifest, requester: PeerId | undefined): Promise<Entry> {
+    const key = keyOf(manifest.digest, requester)
     const diskBytes = diskBytesOf(manifest)
-    const folder = this.#folder(digest, diskBytes)
+    const folder = this.#folder(key, diskBytes)
     try {
       const blob = await CachedBlob.create(folder, manifest)
-      await this.#linkFromOthers(blob)
+      await this.#linkFromOthers(blob, requester)
       await this.#evict(diskBytes, blob.missingBytes)
       const entry = { diskBytes, usedAt: 0, holders: new Set<string>(), keptUntilAt: 0, blob: Promise.resolve(blob) }
-      this.#entries.set(digest, entry)
+      this.#entries.set(key, entry)
       return entry
     } catch (error) {
       await rm(folder, { recursive: true, force: true })
@@ -188,12 +193,14 @@ export class BlobCache {
 
   /**
    * Links the files that other versions of a data set have in common with this one, so that only changed files are
-   * fetched. Blobs that would have to be verified first are left out.
+   * fetched. Other requesters' blobs are left out, and so are blobs that would have to be verified first.
    */
-  async #linkFromOthers(blob: CachedBlob): Promise<void> {
-    for (const [digest, entry] of this.#entries) {
-      if (!(await CachedBlob.isKnown(this.#folder(digest, entry.diskBytes)))) continue
-      const other = await this.#load(digest, entry).catch(() => undefined)
+  async #linkFromOthers(blob: CachedBlob, requester: PeerId | undefined): Promise<void> {
+    for (const [key, entry] of this.#entries) {
+      const digest = digestOf(key)
+      if (key !== digest && key !== keyOf(digest, requester)) continue
+      if (!(await CachedBlob.isKnown(this.#folder(key, entry.diskBytes)))) continue
+      const other = await this.#load(key, entry).catch(() => undefined)
       if (other !== undefined) await blob.linkFrom(other)
       if (entry.holders.size === 0) await this.#unload(entry)
     }
@@ -204,9 +211,9 @@ export class BlobCache {
   async release(holder: string): Promise<void> {
     await this.#changes
       .run(async () => {
-        for (const [digest, entry] of this.#entries) {
+        for (const [key, entry] of this.#entries) {
           if (!entry.holders.delete(holder)) continue
-          await this.#touch(digest, entry)
+          await this.#touch(key, entry)
           if (entry.holders.size === 0) await this.#unload(entry)
         }
       })
@@ -214,7 +221,11 @@ export class BlobCache {
   }
 
   has(digest: Digest): boolean {
-    return this.#entries.has(digest) || this.#undeleted.has(digest)
+    return this.#copies(digest).length > 0
+  }
+
+  #copies(digest: Digest): Array<[string, Entry]> {
+    return [...new Map([...this.#undeleted, ...this.#entries])].filter(([key]) => digestOf(key) === digest)
   }
 
   isKept(digest: Digest): boolean {
@@ -227,17 +238,18 @@ export class BlobCache {
     await this.#changes.run(async () => {
       for (const [each, entry] of this.#undeleted) if (!this.#entries.has(each)) await this.#drop(each, entry)
     })
-    const folders = new Map([...this.#entries].map(([each, { diskBytes }]) => [each, this.#folder(each, diskBytes)]))
+    const folders = new Map(
+      [...this.#entries].map(([key, { diskBytes }]) => [digestOf(key), this.#folder(key, diskBytes)])
+    )
     return await overlapping(digest, folders)
   }
 
-  /** Deletes a blob unless somebody holds it. Resolves with whether it is gone. */
+  /** Deletes all copies of a blob unless somebody holds one. Resolves with whether it is gone. */
   async remove(digest: Digest): Promise<boolean> {
     return await this.#changes.run(async () => {
-      const entry = this.#entries.get(digest) ?? this.#undeleted.get(digest)
-      if (entry === undefined) return true
-      if (entry.holders.size > 0) return false
-      await this.#drop(digest, entry)
+      const copies = this.#copies(digest)
+      if (copies.some(([, entry]) => entry.holders.size > 0)) return false
+      for (const [key, entry] of copies) await this.#drop(key, entry)
       return true
     })
   }
@@ -255,19 +267,19 @@ export class BlobCache {
     const held = this.usedBytes - sum(idle.map(([, entry]) => entry))
     if (diskBytes > 0 && held + diskBytes > this.maxBytes) throw full(diskBytes, held, this.maxBytes)
     idle.sort(([, a], [, b]) => a.usedAt - b.usedAt)
-    for (const [digest, entry] of idle) {
+    for (const [key, entry] of idle) {
       if (this.usedBytes + diskBytes <= this.maxBytes && (await this.#freeBytes()) >= missingBytes) return
-      await this.#drop(digest, entry)
+      await this.#drop(key, entry)
     }
   }
 
-  async #drop(digest: Digest, entry: Entry): Promise<void> {
-    this.#entries.delete(digest)
+  async #drop(key: string, entry: Entry): Promise<void> {
+    this.#entries.delete(key)
     // If this fails, also in an eviction, the blob must not be reported as gone.
-    this.#undeleted.set(digest, entry)
+    this.#undeleted.set(key, entry)
     await this.#unload(entry)
-    await rm(this.#folder(digest, entry.diskBytes), { recursive: true, force: true })
-    this.#undeleted.delete(digest)
+    await rm(this.#folder(key, entry.diskBytes), { recursive: true, force: true })
+    this.#undeleted.delete(key)
   }
 
   async #unload(entry: Entry): Promise<void> {
@@ -276,10 +288,10 @@ export class BlobCache {
     await blob?.close()
   }
 
-  #load(digest: Digest, entry: Entry, manifest?: Manifest): Promise<CachedBlob> {
-    const folder = this.#folder(digest, entry.diskBytes)
+  #load(key: string, entry: Entry, manifest?: Manifest): Promise<CachedBlob> {
+    const folder = this.#folder(key, entry.diskBytes)
     entry.blob ??= (async () => {
-      const known = manifest ?? openManifest(await readFile(join(folder, 'manifest')), digest)
+      const known = manifest ?? openManifest(await readFile(join(folder, 'manifest')), digestOf(key))
       return await CachedBlob.load(folder, known)
     })()
     entry.blob.catch(() => {
@@ -288,17 +300,26 @@ export class BlobCache {
     return entry.blob
   }
 
-  async #touch(digest: Digest, entry: Entry): Promise<void> {
+  async #touch(key: string, entry: Entry): Promise<void> {
     const last = Math.max(...[...this.#entries.values()].map(({ usedAt }) => usedAt))
     entry.usedAt = Math.max(Date.now(), last + 1)
     const at = new Date(entry.usedAt)
     // Only the order of deletions after a restart depends on this time.
-    await utimes(join(this.#folder(digest, entry.diskBytes), 'manifest'), at, at).catch(() => {})
+    await utimes(join(this.#folder(key, entry.diskBytes), 'manifest'), at, at).catch(() => {})
   }
 
-  #folder(digest: Digest, diskBytes: number): string {
-    return join(this.dir, `${digest}.${diskBytes}`)
+  #folder(key: string, diskBytes: number): string {
+    return join(this.dir, `${key}.${diskBytes}`)
   }
+}
+
+/** The peer ID is hashed because the key becomes a directory's name. */
+function keyOf(digest: Digest, requester: PeerId | undefined): string {
+  return requester === undefined ? digest : `${digest}-${hash('sha256', requester)}`
+}
+
+function digestOf(key: string): Digest {
+  return key.split('-')[0]!
 }
 
 function isKept({ keptUntilAt }: Entry): boolean {

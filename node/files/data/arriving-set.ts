@@ -13,7 +13,7 @@ import { type BlobFetch, fetchBlob } from '../blob/fetch.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { FetchEvent, SourceProgress } from '../blob/fetch-types.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import type { BlobSource } from '../blob/source.ts'
+import type { BlobSource, Holding } from '../blob/source.ts'
 import { DataError, DataErrorCode, failureOf, withoutDigest } from './errors.ts'
 import type { SetProgress } from './progress.ts'
 import type { ServedSet } from './route.ts'
@@ -50,6 +50,8 @@ export interface ArrivingSetOptions {
   hub?: ((manifest: Manifest) => BlobSource | undefined) | undefined
   /** Whether files of this list may come from the hub alone, and from no node. Default: they may come from everywhere. */
   isHubAlone?: (manifest: Manifest) => boolean
+  /** Whether other requesters may reuse the cached files. Default: no. */
+  isShared?: (manifest: Manifest) => Promise<boolean>
   signal: AbortSignal
   /** For how long nothing may arrive after a request to the hub has timed out. */
   silencePatienceMs?: number
@@ -188,6 +190,11 @@ export class ArrivingSet implements ServedSet {
     if (this.#isFromHub) await this.whenComplete()
   }
 
+  /** The chunks that are here. Undefined until the cache has made room. */
+  get holding(): Holding | undefined {
+    return this.#blob
+  }
+
   /** Host file with the content of a complete file. */
   path(file: number): string | undefined {
     return this.#blob?.filePath(file)
@@ -225,8 +232,8 @@ export class ArrivingSet implements ServedSet {
 
   /** Fetches and checks the manifest, and reserves room for the set in the cache. */
   async #open(): Promise<CachedBlob> {
-    const { dataset, cache, holder, signal } = this.#options
-    const cached = await cache.find(dataset.manifest.sha256)
+    const { dataset, cache, requester, signal } = this.#options
+    const cached = await cache.find(dataset.manifest.sha256, requester)
     const manifest = cached?.sealed ?? (await this.#fetchManifest())
     if (manifest.sizeBytes !== dataset.sizeBytes)
       throw new Error(`it has ${manifest.sizeBytes} bytes, but ${dataset.sizeBytes} were agreed`)
@@ -235,10 +242,25 @@ export class ArrivingSet implements ServedSet {
     this.#isFromHub = manifest.hub !== undefined
     this.#isHubAlone = this.#options.isHubAlone?.(manifest) === true
     if (this.#isFromHub || this.#isHubAlone) this.#hub = this.#openHub(manifest)
-    this.#blob = await cache.hold(manifest, holder)
+    this.#blob = await this.#hold(manifest, cached)
     const { have } = this.#blob
     for (const { index, length } of manifest.chunks) if (have.has(index)) this.#cachedBytes += length
     return this.#blob
+  }
+
+  async #hold(manifest: Manifest, cached: CachedBlob | undefined): Promise<CachedBlob> {
+    const { cache, holder, requester, isShared, signal } = this.#options
+    const shared = await cache.find(manifest.digest)
+    // Anyone can create an empty shared blob with this manifest, so only a complete one is used without a check.
+    if (shared?.have.isFull === true) {
+      const held = await cache.hold(manifest, holder)
+      // It may have been evicted meanwhile.
+      if (held.have.isFull) return held
+    }
+    const hasOwn = cached !== undefined && cached !== shared
+    const isPrivate = hasOwn || (await isShared?.(manifest)) !== true
+    signal.throwIfAborted()
+    return await cache.hold(manifest, holder, isPrivate ? requester : undefined)
   }
 
   #openHub(manifest: Manifest): BlobSource {

@@ -5,7 +5,7 @@
 import type { BlobSource } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { StoredTokens } from '../web/stored-tokens.ts'
-import { parseHubAddress } from './address.ts'
+import { parseHubAddress, parsePinned } from './address.ts'
 import { ModelError, ModelErrorCode } from './errors.ts'
 import { HubClient, Repository } from './hub-client.ts'
 import { type KnownModel, readKnownModel } from './known-model.ts'
@@ -19,6 +19,9 @@ const LIST_MS = 30 * 60_000
 /** A command that asks what a model is goes on without an answer after this time, or somewhat later for hubs known as slow. */
 const DESCRIBE_MS = 15_000
 const MAX_DESCRIBE_MS = 120_000
+/** A hub restricts whole repositories, except for a few files such as the model card and the license. */
+const ACCESS_CHECK_FILES = 8
+const ACCESS_CHECK_MS = 10_000
 
 /** Who asks for a model. */
 export interface Asking {
@@ -97,6 +100,19 @@ export class Models {
   /** The hub as a source for leases on this node. Undefined if it asks none. Throws `BlobError` for a list of no hub. */
   source(manifest: Manifest): BlobSource | undefined {
     return this.#provider?.source(manifest)
+  }
+
+  /** Whether the hub for leases serves the largest of these files without a token. False if it does not answer. */
+  async isPublic({ hub = '', files }: Manifest, signal: AbortSignal): Promise<boolean> {
+    const pinned = parsePinned(hub)
+    if (pinned === undefined || this.#provider === undefined) return false
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_MS)])
+    const repository = new Repository(this.#provider, pinned.repository, deadline)
+    const checks = files
+      .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
+      .slice(0, ACCESS_CHECK_FILES)
+      .map(async ({ path }) => await repository.checkAccess(repository.fileUrl(pinned.commit, path)))
+    return (await Promise.allSettled(checks)).every(({ status }) => status === 'fulfilled')
   }
 
   /**

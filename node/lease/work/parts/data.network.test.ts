@@ -317,7 +317,7 @@ test('a full cache and a list of files with another size than agreed fail the le
 test('a full disk is a problem of the provider, so another one is tried', async (t) => {
   const [cache, set] = [await cacheOf(t), await hashed(t)]
   const full = await lease(t, cache)
-  const blob = await cache.hold(set.sealed, 'other')
+  const blob = await cache.hold(set.sealed, 'other', 'requester')
   blob.write = async () => await Promise.reject(new BlobError(BlobErrorCode.diskFull, 'not enough disk space'))
   full.begin([datasetOf(set)], new GatedSource('requester', set))
   await full.emitted('data:failed')

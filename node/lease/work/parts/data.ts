@@ -42,7 +42,7 @@ export interface LeaseDataOptions
   privileged: Pick<Privileged, 'connect' | 'makeGate'>
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
-  models?: Pick<Models, 'source'>
+  models?: Pick<Models, 'source' | 'isPublic'>
   /** The registries of images, and the mirror of packages. Absent on a node that runs no images. */
   images?: { registries: Pick<Images, 'source' | 'takesAny'>; packages: Pick<DebianPackages, 'source'> } | undefined
   /** Called once if a data set cannot be fetched. The message names the set, the file and the source. */
@@ -100,7 +100,9 @@ export class LeaseData {
     const { models } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
     const gate = async (): Promise<FileGate | undefined> => await (this.#gate ??= this.#makeGate())
-    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, gate })
+    const isShared = async (manifest: Manifest): Promise<boolean> =>
+      (await models?.isPublic(manifest, this.#stopping.signal)) === true
+    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, gate, isShared })
   }
 
   /** Starts to fetch the layers of the job's image, or its packages. */
@@ -111,7 +113,14 @@ export class LeaseData {
     // An owner who names registries wants no layers that a requester made up.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
-    this.#image = this.#start(dataset, join(folder, '.image'), { hub, gate: async () => undefined, isHubAlone })
+    // The unpacked layers are shared by digest too.
+    const isShared = async (): Promise<boolean> => true
+    this.#image = this.#start(dataset, join(folder, '.image'), {
+      hub,
+      gate: async () => undefined,
+      isHubAlone,
+      isShared
+    })
     return this.#image
   }
 
@@ -119,7 +128,7 @@ export class LeaseData {
   #start(
     dataset: Dataset,
     folder: string,
-    own: Pick<ArrivingSetOptions, 'hub' | 'gate' | 'isHubAlone'>
+    own: Pick<ArrivingSetOptions, 'hub' | 'gate' | 'isHubAlone' | 'isShared'>
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, lease, requester, job, attempt } = this.#options
@@ -169,8 +178,7 @@ export class LeaseData {
 
   /** The chunks of a data set that are here, for the other members. Undefined for sets of other jobs. */
   async holding(address: Digest): Promise<Holding | undefined> {
-    const isOfJob = this.#sets.some((set) => set.address === address)
-    return isOfJob ? await this.#options.bulk.cache.find(address) : await this.hubFiles?.holding(address)
+    return this.#sets.find((set) => set.address === address)?.holding ?? (await this.hubFiles?.holding(address))
   }
 
   /**

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer as createHttpServer } from 'node:http'
@@ -14,6 +15,7 @@ import { cacheOf, noise, scratch } from '../../../files/data/_sets.ts'
 import { ListedSet } from '../../../files/blob/source.ts'
 import { listedModel, testHub, type TestHub, type TestModel } from '../../../files/models/_hub.ts'
 import { Models } from '../../../files/models/models.ts'
+import { sealListed } from '../../../files/web/web-source.ts'
 import { dataCause, LeaseData } from './data.ts'
 
 const WEIGHTS = noise(9 * 2 ** 20, 1)
@@ -35,19 +37,25 @@ interface Others {
   connect?: () => Promise<Socket>
   /** The hub that the requester named. */
   named?: BlobSource
+  requester?: string
 }
 
 /** The data sets of one lease, which fetches the model. */
-async function lease(t: ExecutionContext, hub: Hub, cache: BlobCache, { connect, named }: Others = {}) {
+async function lease(
+  t: ExecutionContext,
+  hub: Hub,
+  cache: BlobCache,
+  { connect, named, requester = 'anna' }: Others = {}
+) {
   const folder = await scratch(t)
   const failed = Promise.withResolvers<Error>()
   const data = new LeaseData({
     ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, folder, name: '0123456789' },
-    requester: 'requester',
+    requester,
     privileged: { connect: connect ?? (async () => await Promise.reject(new Error('nobody is there'))) },
     bulk: {
       cache,
-      dataSource: () => new LocalSource('requester', async () => new ListedSet(hub.manifest, named), true),
+      dataSource: () => new LocalSource(requester, async () => new ListedSet(hub.manifest, named), true),
       keptSource: () => new LocalSource('nobody', async () => new ListedSet(hub.manifest))
     },
     models: hub.own,
@@ -65,7 +73,7 @@ async function lease(t: ExecutionContext, hub: Hub, cache: BlobCache, { connect,
   return { data, begin, ready, failed: failed.promise, file: join(data.folder, 'model', 'm.gguf') }
 }
 
-test('a model comes from the hub, is ready when it is complete, and is fetched once for all jobs', async (t) => {
+test('a model comes from the hub, is ready when it is complete, and is fetched once for all requesters', async (t) => {
   const [hub, cache] = [await hubOf(t), await cacheOf(t)]
   const first = await lease(t, hub, cache)
   first.begin()
@@ -73,7 +81,7 @@ test('a model comes from the hub, is ready when it is complete, and is fetched o
   t.true((await readFile(first.file)).equals(WEIGHTS))
   t.like(first.data.progress()[0], { state: 'complete', fromMembersBytes: 0, cachedBytes: 0 })
   hub.asked.length = 0
-  const second = await lease(t, hub, cache)
+  const second = await lease(t, hub, cache, { requester: 'ben' })
   second.begin()
   await second.ready()
   t.true((await readFile(second.file)).equals(WEIGHTS))
@@ -123,6 +131,25 @@ test("a gated model comes through the requester, whose token reaches neither a p
   const alone = await lease(t, gated, await cacheOf(t))
   alone.begin()
   t.regex((await alone.failed).message, /answers 401 for config\.json: this provider cannot download it/)
+})
+
+test('a cached gated model is reused for its requester, but not for another who knows its digests', async (t) => {
+  const [hub, cache] = [await hubOf(t), await cacheOf(t)]
+  hub.models.set('a/b', { ...MODEL, isGated: true, token: 'hf_mine' })
+  hub.models.set('a/public', { ...MODEL, files: { 'm.gguf': noise(WEIGHTS.length, 2) } })
+  hub.own.useToken('hf_mine')
+  const outcome = async (manifest: Manifest, others: Others): Promise<string> => {
+    const { begin, ready } = await lease(t, { ...hub, manifest }, cache, others)
+    begin()
+    return await ready().then(() => 'complete', String)
+  }
+  const earlier = await cache.hold(hub.manifest, 'another lease')
+  t.is(await outcome(hub.manifest, { named: hub.own.passedOn(hub.manifest, hub.url)! }), 'complete')
+  t.is(await outcome(hub.manifest, {}), 'complete')
+  t.regex(await outcome(hub.manifest, { requester: 'ben' }), /answers 401/)
+  const file = { path: 'm.gguf', sizeBytes: WEIGHTS.length, sha256: hash('sha256', WEIGHTS, 'buffer') }
+  t.regex(await outcome(sealListed([file], '', `a/public@${MODEL.commit}`), { requester: 'ben' }), /does not match/)
+  t.is(earlier.have.count, 0)
 })
 
 test('while a busy hub is waited for, the requester is told why', async (t) => {
