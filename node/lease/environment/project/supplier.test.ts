@@ -122,3 +122,22 @@ test('a requirements file with paths is refused if it has an option that would b
   const dir = projectFolder(t, { 'r.txt': './lab\n--no-binary tqdm' })
   await t.throwsAsync(readNamedFile(join(dir, 'r.txt'), dir, {}), { message: /line 2: '--no-binary'/ })
 })
+
+test('a fetched package cannot use the variables, index logins or files of this machine', async (t) => {
+  const host = await privateHost(t)
+  const env = { TOKEN: 'secret', UV_INDEX_OURS_USERNAME: 'me', UV_INDEX_OURS_PASSWORD: 'secret' }
+  const url = `http://me:\${TOKEN}@${host}/${WHEEL}`
+  const ask = async (source: string, own = '') => {
+    const cwd = projectFolder(t, {
+      'pyproject.toml': `[project]\nname = "kit"\ndependencies = ["lab==1"]\n[tool.uv.sources]\nlab = { ${source} }
+[[tool.uv.index]]\nname = "ours"\nurl = "http://${host}/simple"\nexplicit = true`
+    })
+    for (const words of ['init -q', 'add .', '-c user.name=a -c user.email=a@example.com commit -qm first'])
+      execFileSync('git', words.split(' '), { cwd })
+    return await send(t, { 'a.py': 'import kit', 'requirements.txt': `kit @ git+file://${cwd}\n${own}` }, env)
+  }
+  await t.throwsAsync(ask(`url = "${url}"`), { message: /source for lab names a variable/ })
+  await t.throwsAsync(ask(`url = "file://${projectFolder(t, { notes: '' })}/notes"`), { message: /names a path/ })
+  t.regex((await ask('index = "ours"')).unfetched?.join() ?? '', /401/)
+  t.is((await ask(`url = "${url}"`, `lab @ ${url}`)).files[WHEEL], 'code')
+})

@@ -26,6 +26,7 @@ export interface SupplyOptions {
 }
 
 const BUILD_FILES = ['pyproject.toml', 'setup.py']
+const REMOTE = /^((https?|ssh|git):\/\/|[\w.-]+@[\w.-]+:)/
 
 /** Where a job finds a package, and where it is on this machine. */
 type Place = Pick<Supplied, 'kind' | 'path'> & { here: string; sentFrom?: string }
@@ -131,14 +132,18 @@ class Supplier {
     const own = await readPyproject(path, { extras: parent.origin?.extras ?? [], groups: [], uses: [] })
     const needs = own.packages.filter((each) => each.isMention !== true && each.folder !== '.')
     parent.needs = needs.map(({ name }) => name)
-    this.#file.indexUses.push(...(own.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const })))
+    const checkout = this.#checkoutWith(folder)
+    // The name of an index selects a login, so only the user's own files may give one.
+    if (checkout === undefined)
+      this.#file.indexUses.push(...(own.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const })))
     const hasSource = (each: Declared): boolean =>
       !each.isMention && (each.problem ?? each.indexes?.pinned) !== undefined
     for (const each of needs.filter(hasSource)) {
       if (this.#file.packages.some((other) => other.name === each.name && hasSource(other))) continue
+      if (checkout !== undefined) refuseLocalAccess(each)
       const moved = each.folder === undefined ? undefined : resolve(folder, each.folder)
       // Someone else's repository must not choose files of this machine.
-      if (moved !== undefined && this.#checkoutWith(folder) !== this.#checkoutWith(moved))
+      if (moved !== undefined && checkout !== this.#checkoutWith(resolve(moved, each.origin?.subdirectory ?? '')))
         throw new Error(`it depends on ${each.folder}, outside its repository`)
       this.#file.packages.push(
         moved === undefined ? each : { ...each, folder: moved, origin: { ...each.origin, path: moved } }
@@ -223,6 +228,16 @@ class Supplier {
     const { entries } = await selectEntries(folder, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
     return entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path))
   }
+}
+
+/** A fetched package must not have the user's variables or files sent anywhere. */
+function refuseLocalAccess({ name, origin: { git, url, path } = {}, indexes }: Declared): void {
+  const address = git ?? url ?? indexes?.pinned
+  const hasVariable = [address, path].some((each) => each?.includes('${'))
+  if (hasVariable || (address !== undefined && !REMOTE.test(address)))
+    throw new Error(
+      `its source for ${name} names a ${hasVariable ? 'variable' : 'path'} of this machine: declare that source in your own project, or add --with '${name} @ URL'`
+    )
 }
 
 function within(place: Place, subdirectory: string): Place {
