@@ -2,8 +2,9 @@
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
-import type { Declared, ProjectFile } from './declared.ts'
+import { type Declared, extrasAndMarker, type Origin, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './download-size.ts'
+import { holds, MACHINES } from './machines.ts'
 import { readPipLines } from './pip-lines.ts'
 import type { ScriptMetadata } from './script-metadata.ts'
 import { hasSources, Sources } from './sources.ts'
@@ -22,20 +23,24 @@ export async function withAdditions(
   { added = [], script }: Additions
 ): Promise<ProjectFile> {
   const inline = await read(script?.dependencies ?? [], dir)
-  const missing = inline.packages.filter((each) => !has(project.packages, each))
+  const own = await read(added, dir)
+  const asked = [...inline.packages, ...own.packages]
+  // The provider's index must not stand in where the marker of a package's only source is false.
+  const listed = project.packages.map((each) =>
+    has(asked, each) && hasSource(each) && linesFor(project.packages, each).length === 1 ? withoutMarker(each) : each
+  )
+  const missing = inline.packages.filter((each) => !hasEverywhere(listed, each))
   if (missing.length > 0 && script?.problem !== undefined)
     throw new LayerError(LayerErrorCode.requirements, script.problem)
-  const own = await read(added, dir)
   const replacing = own.packages.filter(({ line }) => line === '' || rangeIn(line) !== '')
   // Locks list the libraries of the CUDA build. A package that still needs one brings it back.
   const isCpuBuild = replacing.some(({ line }) => /^torch\s*==\S+\+cpu\b/.test(line))
-  const kept = [...project.packages, ...missing].filter(
+  const kept = [...listed, ...missing].filter(
     (each) => !has(replacing, each) && !(isCpuBuild && CUDA_LIBRARY.test(each.name))
   )
-  // A line with a marker may not apply on providers.
-  const certain = kept.filter(({ line, indexes = {} }) => !line.includes(';') || Object.keys(indexes).length > 0)
-  const further = own.packages.filter((each) => !has(certain, each) || each.line.includes('['))
-  const asked = [...inline.packages, ...own.packages]
+  const further = own.packages
+    .filter((each) => !hasEverywhere(kept, each) || each.line.includes('['))
+    .map((each) => (has(replacing, each) ? inPlaceOf(linesFor([...listed, ...missing], each), each) : each))
   return {
     ...project,
     packages: [...kept, ...further].map((each) => (has(asked, each) ? { ...each, isRequested: true } : each)),
@@ -55,8 +60,45 @@ async function read(lines: readonly string[], dir: string): Promise<ProjectFile>
   }
 }
 
-function has(packages: readonly Declared[], { name }: Declared): boolean {
-  return packages.some((each) => each.name === name && each.isMention !== true)
+/** Another version of a package keeps the extras and the indexes of the lines that it replaces. */
+function inPlaceOf(replaced: readonly Declared[], added: Declared): Declared {
+  const extras = [...new Set([added, ...replaced].flatMap((each) => termsOf(each).extras ?? []))]
+  if (added.origin !== undefined) return { ...added, origin: { ...added.origin, extras } }
+  const line = extras.length === 0 ? added.line : added.line.replace(/^([\w.-]+)\s*(\[.*?\])?/, `$1[${extras.join()}]`)
+  const searched = hasSource(added) || line.includes('+') ? undefined : replaced.find(({ indexes }) => indexes?.main)
+  return { ...added, line, indexes: (searched ?? added).indexes }
+}
+
+function termsOf({ origin, line }: Declared): Pick<Origin, 'extras' | 'marker'> {
+  return origin ?? extrasAndMarker(line)
+}
+
+function withoutMarker(declared: Declared): Declared {
+  const { line, origin } = declared
+  return {
+    ...declared,
+    line: line.replace(/\s*;.*?(?=\s+--hash|$)/, ''),
+    origin: origin && { ...origin, marker: undefined }
+  }
+}
+
+function hasSource({ problem, indexes = {} }: Declared): boolean {
+  return problem !== undefined || Object.keys(indexes).length > 0
+}
+
+function linesFor(packages: readonly Declared[], { name }: Declared): Declared[] {
+  return packages.filter((each) => each.name === name && each.isMention !== true)
+}
+
+function has(packages: readonly Declared[], wanted: Declared): boolean {
+  return linesFor(packages, wanted).length > 0
+}
+
+/** False if markers leave some providers without a package that their index may supply. */
+function hasEverywhere(packages: readonly Declared[], wanted: Declared): boolean {
+  const lines = linesFor(packages, wanted)
+  const markers = lines.map((each) => termsOf(each).marker)
+  return lines.some(hasSource) || MACHINES.every((machine) => markers.some((each) => !each || holds(each, machine)))
 }
 
 function nameIn(line: string): string {

@@ -132,12 +132,16 @@ export function isVendor(url: string): boolean {
 
 /** Gives a package with an origin the extras and the marker of its requirement line. */
 export function askedAs(declared: Declared, line: string): Declared {
+  return { ...declared, origin: declared.origin && { ...declared.origin, ...extrasAndMarker(line) } }
+}
+
+export function extrasAndMarker(line: string): Pick<Origin, 'extras' | 'marker'> {
   const [bare = '', marker] = line.replace(/\s+--hash.*/, '').split(line.includes('://') ? /\s;|;\s/ : ';')
   const extras = /\[([\w\s,.-]+)\]/
     .exec(bare)?.[1]
     ?.split(',')
     .map((each) => each.trim())
-  return { ...declared, origin: declared.origin && { ...declared.origin, extras, marker: marker?.trim() } }
+  return { extras, marker: marker?.trim() }
 }
 
 /** The indexes that count for a package. Undefined if it comes from the provider's index. */
