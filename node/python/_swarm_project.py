@@ -4,6 +4,7 @@ Its arguments are the paths of uv and of the venv's Python. It prints only why i
 """
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -15,12 +16,16 @@ UV, PYTHON = sys.argv[1:]
 # A conda environment takes the place of the venv.
 PYTHON = os.environ.get("SWARM_PYTHON", PYTHON)
 EDITABLE = ("--no-sources", "--no-deps", "--editable", ".")
+VERSION_VARIABLE = re.compile(r"(SETUPTOOLS_SCM_PRETEND|PDM_BUILD_SCM|PBR)_VERSION|\w+_DYNAMIC_VERSIONING_BYPASS")
+# These would give the project's version to every package that uv builds.
+VERSIONS = {name: os.environ.pop(name) for name in list(os.environ) if VERSION_VARIABLE.fullmatch(name)}
 
 
 def uv_pip(command: str, *args: str) -> str:
     # The project's settings for uv name indexes that the sandbox cannot reach.
     argv = [UV, "pip", command, "--no-config", "--python", PYTHON, *args]
-    return subprocess.run(argv, check=True, capture_output=True, errors="replace").stdout
+    env = {**os.environ, **VERSIONS} if "--editable" in args else None
+    return subprocess.run(argv, env=env, check=True, capture_output=True, errors="replace").stdout
 
 
 def build_system() -> dict[str, Any]:
@@ -49,8 +54,9 @@ def install() -> None:
     try:
         uv_pip("install", "--quiet", *EDITABLE)
     except subprocess.CalledProcessError as error:
-        # Many a setup.py imports torch or NumPy without declaring it.
-        if "ModuleNotFoundError" not in error.stderr:
+        # Many a setup.py imports torch or NumPy without declaring it. In isolation, a build requirement without a wheel
+        # gets the project's version, which uv rejects.
+        if not re.search("ModuleNotFoundError|does not match given version", error.stderr):
             raise
         install_without_isolation([*requires, "wheel"])
 
@@ -58,6 +64,9 @@ def install() -> None:
 # The program's module path would end the isolation of the build.
 os.environ.pop("PYTHONPATH", None)
 try:
-    install()
+    # On disk, since /tmp is a small part of the job's memory.
+    with tempfile.TemporaryDirectory(prefix=".build-", dir="/ray", ignore_cleanup_errors=True) as scratch:
+        os.environ["TMPDIR"] = scratch
+        install()
 except subprocess.CalledProcessError as failure:
     sys.exit(failure.stderr)

@@ -29,7 +29,8 @@ export class LeaseSourceBuilds {
     signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       workDir: Inside.work,
-      scratchDir: '/tmp/swarm-sources',
+      // On disk, since /tmp is a small part of the job's memory.
+      scratchDir: `${Inside.ray}/.swarm-builds`,
       run: async (doing, script, args) => {
         await this.#opened.promise
         const argv = ['/bin/sh', '-c', script, `${Inside.runtime}/bin/python`, ...args]

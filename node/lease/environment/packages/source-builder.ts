@@ -40,8 +40,11 @@ const Pylock = z.looseObject({ packages: z.array(Package).default([]) })
 const MAX_FAILED_BUILDS = 20
 const LAST_LINES = 25
 const BUILD = '# swarm: build '
-/** The upload has no `.git`. The project's version does not matter for finding its dependencies. */
-const ANY_VERSION = 'export SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0\n'
+/**
+ * The upload has no `.git`, and the project's version does not matter for finding its dependencies. The variables would
+ * give every package that version, so this call puts the project's metadata alone into uv's cache.
+ */
+const ANY_VERSION = `SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0 ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
 const FAILED = /Failed to (?:download and )?build `([\w.-]+)==/
 const NAMES_URL = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)[^`]*`[\w.-]+ @ (?!file:)/
 
@@ -91,7 +94,7 @@ export class SourceBuilder {
       if (end.code === 0) {
         this.#packages = packagesIn(end.output)
         const lines = this.#packages.flatMap((each) => this.#buildLine(each))
-        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --reinstall --target trial')
+        if (lines.length > 0) end = await this.#install(lines, '--python "$0" --reinstall --target trial', 'trial')
         if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
       }
       if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return end
@@ -109,13 +112,14 @@ export class SourceBuilder {
 
   /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
   async install(lines: readonly string[], python: string): Promise<void> {
-    const { code, output } = await this.#install(lines, `--python ${quoted(python)} --reinstall`)
+    const { code, output } = await this.#install(lines, `--python ${quoted(python)} --reinstall`, 'cache tmp')
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
-  async #install(lines: readonly string[], flags: string): ReturnType<BuildSandbox['run']> {
+  /** @param leftovers directories that are removed afterwards */
+  async #install(lines: readonly string[], flags: string, leftovers: string): ReturnType<BuildSandbox['run']> {
     const names = lines.map((line) => (line.startsWith('-e ') ? posix.basename(line) : line.split(/[ =]/)[0]))
-    const script = `${UV} pip install --quiet --no-deps --no-sources ${flags} -r builds.txt && rm -rf trial`
+    const script = `${UV} pip install --quiet --no-deps --no-sources ${flags} -r builds.txt && { rm -rf ${leftovers} || true; }`
     return await this.#run(`building ${names.join(', ')}`, script, { 'builds.txt': lines.join('\n') })
   }
 
@@ -199,6 +203,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     ]
     const added = {
       'requirements.txt': this.#supplied.flatMap((each) => (each.isConstraint ? [] : lineOf(each))),
+      'project.txt': this.#supplied.flatMap((each) => (each.kind === 'project' ? lineOf(each) : [])),
       'constraints.txt': constraints,
       'own-constraints.txt': constraints,
       'overrides.txt': this.#overridesUrls ? named.flatMap((each) => (each.kind === 'sent' ? lineOf(each) : [])) : []
@@ -233,8 +238,9 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
   async #run(doing: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
     const { workDir, scratchDir, run } = this.#sandbox
     const sent = quoted(`${workDir}/${SENT_FOLDER}`)
-    const start = `BUILD=${quoted(scratchDir)}; mkdir -p "$BUILD" && cd "$BUILD" || exit 1
+    const start = `BUILD=${quoted(scratchDir)}; mkdir -p "$BUILD/tmp" && cd "$BUILD" || exit 1
 export UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never UV_CACHE_DIR="$BUILD/cache" UV_LINK_MODE=copy UV_NO_WRAP=1 NO_COLOR=1
+export TMPDIR="$BUILD/tmp"
 unset PYTHONPATH FORCE_COLOR
 [ -d sent ] || [ ! -d ${sent} ] || cp -RP ${sent} sent || exit 1
 while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
