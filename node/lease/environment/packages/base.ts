@@ -10,6 +10,8 @@ import { type LockEntry, normalName } from './requirements.ts'
  */
 const UNPINNED = new Set(['pip', 'setuptools', 'wheel', 'uv'])
 
+export const WITHOUT_RAY_ADVICE = 'if the program does not use Ray, add --ray none'
+
 const LIST_PACKAGES = `
 import json
 from importlib.metadata import distributions
@@ -115,7 +117,7 @@ export async function entriesBeyondBase(
 function clash({ name, version }: LockEntry, by: string, base: Base, isForeign: boolean): LayerError {
   return new LayerError(
     LayerErrorCode.clash,
-    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}`,
+    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}; ${WITHOUT_RAY_ADVICE}`,
     { isFinal: !isForeign }
   )
 }

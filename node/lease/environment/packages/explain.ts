@@ -1,5 +1,6 @@
 /** Explains failures of pip: which line of the file or which package, what is wrong with it, and what to do. */
 import { LayerError, LayerErrorCode } from '../errors.ts'
+import { WITHOUT_RAY_ADVICE } from './base.ts'
 import { nameIn, parseCause, type PipProblem } from './pip-problem.ts'
 import { normalName, placeOf, type Requirement } from './requirements.ts'
 
@@ -23,7 +24,8 @@ export function explainPip(
       return missing(problem, requirements, all, isForeign)
     case 'clash': {
       const text = causes(problem, requirements)
-      return new LayerError(LayerErrorCode.clash, `conflicting requirements: ${text}`, {
+      const advice = text.includes("Ray's own environment") ? `; ${WITHOUT_RAY_ADVICE}` : ''
+      return new LayerError(LayerErrorCode.clash, `conflicting requirements: ${text}${advice}`, {
         isFinal: !text.includes(OF_HOST)
       })
     }

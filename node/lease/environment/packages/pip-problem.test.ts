@@ -23,7 +23,7 @@ ERROR: ResolutionImpossible: for help visit https://pip.pypa.io`)
   t.is(error.code, LayerErrorCode.clash)
   t.is(
     error.message,
-    "conflicting requirements: requirements, line 2: 'click<7' is required; Ray's own environment has click==8.5.1"
+    "conflicting requirements: requirements, line 2: 'click<7' is required; Ray's own environment has click==8.5.1; if the program does not use Ray, add --ray none"
   )
   t.true(error.isFinal)
   const deep =
@@ -55,9 +55,9 @@ The conflict is caused by:
   t.is(clashWith('numpy==1.26'), `conflicting requirements: seaborn 1 depends on numpy>=2; ${line}`)
   t.is(
     clashWith('numpy==1.26,==2.4.6'),
-    `conflicting requirements: seaborn 1 depends on numpy>=2; ${line}; Ray's own environment has numpy==2.4.6`
+    `conflicting requirements: seaborn 1 depends on numpy>=2; ${line}; Ray's own environment has numpy==2.4.6; if the program does not use Ray, add --ray none`
   )
-  t.regex(clashWith('click==8.5.1'), /; Ray's own environment has click==8\.5\.1$/)
+  t.regex(clashWith('click==8.5.1'), /; Ray's own environment has click==8\.5\.1; .*--ray none$/)
 })
 
 const missing = (requirement: string, versions: string): string =>

@@ -17,7 +17,7 @@ import { type LockEntry, normalName, placeOf, parseRequirements, pinnedLock, typ
 import { checkReached, reasonOf, type UvEnd, uvFlags, whyNoUv, withUv } from './uv.ts'
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
-import { ONLY_WHEELS, REPORT, resolveWheels, UNBUILT } from './uv-resolve.ts'
+import { ONLY_WHEELS, REPORT, rayConflict, resolveWheels, UNBUILT } from './uv-resolve.ts'
 import type { Wish } from './wish-format.ts'
 import { type FoundWish, resolveWish } from './wished.ts'
 
@@ -102,7 +102,11 @@ class Resolver {
     if (this.#run.builder === undefined)
       return await withUv(this.#host, this.#run.onProgress, askUv, async () => await this.#askPip(requirements))
     const end = await askUv('')
-    if ('output' in end) throw new LayerError(LayerErrorCode.clash, `requirements: ${reasonOf(end.output)}`)
+    if ('output' in end)
+      throw new LayerError(
+        LayerErrorCode.clash,
+        `requirements: ${rayConflict(end.output, this.#base) ?? reasonOf(end.output)}`
+      )
     return end.result
   }
 
@@ -143,9 +147,7 @@ class Resolver {
   async #compile(requirements: readonly PinnedRequirement[], flags: string, pins = ''): Promise<UvEnd<LockEntry[]>> {
     const { builder, withoutRay = false, wish } = this.#run
     if (builder === undefined) return await this.#compileWheels(requirements, flags, pins)
-    // The sandbox sees all indexes as one, so packages that are pinned to one of them are chosen here.
-    const pinned = requirements.filter(({ index }) => index !== undefined)
-    const chosen = pinned.length === 0 ? { result: [] } : await this.#compileWheels(pinned, `${flags} --no-deps`, '')
+    const chosen = await this.#choosePinned(requirements, flags)
     if ('output' in chosen) return chosen
     const { constraints = [] } = await this.#host.settings()
     const limits = await Promise.all(constraints.map(async (file) => constraintsIn(await readFile(file, 'utf8'))))
@@ -154,6 +156,18 @@ class Resolver {
     const end = await builder.compile(files, withoutRay, isOwnLock ? ' --no-deps' : '')
     if ('output' in end) return end
     return { result: end.result.map((entry) => chosen.result.find(({ name }) => name === entry.name) ?? entry) }
+  }
+
+  /** The sandbox sees all indexes as one, so packages that are pinned to one of them are chosen outside it. */
+  async #choosePinned(requirements: readonly PinnedRequirement[], flags: string): Promise<UvEnd<LockEntry[]>> {
+    const names = new Set(requirements.flatMap(({ name, index }) => (index === undefined ? [] : name)))
+    if (names.size === 0) return { result: [] }
+    const lines = requirements.filter(({ name }) => names.has(name))
+    // They must fit each other, as torchvision fits one torch. That fails if a dependency needs a build.
+    const together = await this.#compileWheels(lines, flags, '')
+    for (const name of this.#unbuilt.keys()) if (!names.has(name)) this.#unbuilt.delete(name)
+    if ('output' in together) return await this.#compileWheels(lines, `${flags} --no-deps`, '')
+    return { result: together.result.filter(({ name }) => names.has(name)) }
   }
 
   async #compileWheels(

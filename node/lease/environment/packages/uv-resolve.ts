@@ -1,11 +1,14 @@
 /** The shell script in which uv resolves requirements. Its `$0` is the managed Python, and `$BUILD` has its input files. */
+import { type Base, WITHOUT_RAY_ADVICE } from './base.ts'
 import { PYLOCK_TO_JSON } from './pylock.ts'
-import { UV } from './uv.ts'
+import { reasonOf, UV } from './uv.ts'
 
 export const REPORT = 'report.json'
 export const ONLY_WHEELS = '--only-binary=:all:'
 /** Lists the releases that uv passed over for lack of a wheel, as `name==version`. */
 export const UNBUILT = 'unbuilt.txt'
+
+const LACKS_RAY = "this provider's index lacks its Ray or a dependency of it"
 
 /** uv prefers the versions in an output that exists already, and so those of the base. */
 const PREFER_BASE = 'cp "$BUILD/base.toml" pylock.toml'
@@ -13,13 +16,19 @@ const PREFER_BASE = 'cp "$BUILD/base.toml" pylock.toml'
 /**
  * uv is asked first for what fits the base as it is, which takes the fewest questions to the index. If there is nothing,
  * it may choose other versions of the base's packages, as far as Ray runs with them. An index that did not answer is not
- * waited for a second time, nor is a failed build.
+ * waited for a second time, nor is a failed build. Only the error that counts is printed, since the lines that it names
+ * are loosened: the second one, unless the index cannot supply Ray at all.
  */
 const WITH_RAY = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
-  cat first.log
-  if grep -qE 'error sending request|Failed to (download and )?build|build backend' first.log; then exit 1; fi
+  if grep -qE 'error sending request|Failed to (download and )?build|build backend' first.log; then cat first.log; exit 1; fi
   ${PREFER_BASE}
-  resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" || exit 1
+  resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" > second.log 2>&1 || {
+    if grep -qF 'ray[default]' second.log && resolve "$BUILD/ray.txt" 2>&1 | grep -q 'No solution found'
+    then cat first.log; echo "${LACKS_RAY}"
+    else cat second.log
+    fi
+    exit 1
+  }
 }`
 
 /**
@@ -67,4 +76,14 @@ export function resolveSources(flags: string, withoutRay: boolean): string {
 resolve() { ${COMPILE} --no-sources -o pylock.toml "$@"${flags}; }
 ${withoutRay ? WITHOUT_RAY : WITH_RAY}
 exec "$0" -I -c '${PYLOCK_TO_JSON}'`
+}
+
+/** Explains a failure of these scripts. Undefined if Ray has no part in it. */
+export function rayConflict(output: string, base: Base): string | undefined {
+  const advice = `${WITHOUT_RAY_ADVICE}. ${reasonOf(output)}`
+  const pins = new Set(output.match(/[\w.[\]-]+==[\w.+!]*\w/g))
+  if (!output.includes(LACKS_RAY))
+    return pins.has(`ray[default]==${base.get('ray')}`) ? `the packages conflict with Ray; ${advice}` : undefined
+  const held = [...base].map(([name, version]) => `${name}==${version}`).filter((pin) => pins.has(pin))
+  return held.length === 0 ? undefined : `${LACKS_RAY}, so Ray's ${held.join(', ')} cannot be replaced; ${advice}`
 }

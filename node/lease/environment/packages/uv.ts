@@ -19,6 +19,9 @@ export const PUBLIC_INDEX = 'https://pypi.org/simple'
 /** Threads of uv on hosts with many cores. More do not make it faster, and each counts as a process. */
 const THREADS = '8'
 
+/** uv can list hundreds of releases, and a job's error has 1,000 characters. This much of each end is kept. */
+const REASON_END_CHARS = 370
+
 /** uv's variable for each of pip's. Values with several words keep their blanks unless `separator` says otherwise. */
 const VARIABLES: ReadonlyArray<readonly [pip: string, uv: readonly string[], separator?: string]> = [
   ['REQUESTS_CA_BUNDLE', ['SSL_CERT_FILE']],
@@ -103,8 +106,14 @@ export function checkReached(output: string): void {
   if (cause !== undefined) throw explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause }, [])
 }
 
-/** uv's own reason: the last of its lines `error: …` and `cause: …`. Addresses in it are nobody else's business. */
+/** uv's own reason: its last paragraph `error: …` or `cause: …`. Addresses in it are nobody else's business. */
 export function reasonOf(output: string): string {
-  const reasons = [...output.matchAll(/^\s*(?:error|cause): (.+)$/gm)].map(([, text = '']) => text)
-  return (reasons.at(-1) ?? 'no reason given').slice(0, 300).replaceAll(/[a-z+]+:\/\/[^\s'",)]+/g, '(an address)')
+  const reasons = [...output.matchAll(/^ *(?:error|cause): (.+(?:\n +(?!cause: |hint: )\S.*)*)/gm)].map(
+    ([, text = '']) => text
+  )
+  const reason = (reasons.at(-1) ?? 'no reason given')
+    .replaceAll(/\s+/g, ' ')
+    .replaceAll(/[a-z+]{1,20}:\/\/[^\s'",)]+/g, '(an address)')
+  if (reason.length <= 2 * REASON_END_CHARS) return reason
+  return `${reason.slice(0, REASON_END_CHARS).replace(/\S*$/, '')}…${reason.slice(-REASON_END_CHARS).replace(/^\S*/, '')}`
 }

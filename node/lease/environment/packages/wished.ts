@@ -8,6 +8,7 @@ import { type FindSource, type PinnedRequirement, PINNING_PROJECT } from './own-
 import { nameIn } from './pip-problem.ts'
 import { type LockEntry, normalName, parseRequirements, type Requirement } from './requirements.ts'
 import { reasonOf, type UvEnd } from './uv.ts'
+import { rayConflict } from './uv-resolve.ts'
 import { rangeIn, satisfies } from './version-ranges.ts'
 import { NO_FILE, type Wish } from './wish-format.ts'
 
@@ -55,7 +56,7 @@ export async function resolveWish(host: WishHost, all: readonly Requirement[], w
     const end = !host.builds && lines.every(({ isConstraint }) => isConstraint) ? { result: [] } : await host.ask(lines)
     if ('output' in end) {
       if (round >= MAX_ROUNDS || !search.yieldTo(end.output))
-        throw new LayerError(LayerErrorCode.clash, reasonOf(end.output))
+        throw new LayerError(LayerErrorCode.clash, rayConflict(end.output, host.installed) ?? reasonOf(end.output))
     } else if (!search.dropOtherFiles(end.result))
       return { lock: end.result, requirements: lines, changes: search.changes(end.result) }
   }
@@ -124,9 +125,11 @@ class WishSearch {
     const blamed = blame(reasons, this.lines)
     const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
     if (line === undefined) return false
+    const conflict = rayConflict(output, this.#installed)
     if (mayLoosen(line)) this.#loosen(line)
     else if (barred !== undefined)
       this.giveUp(line, `it depends on ${barred}, which is not available from its declared source`)
+    else if (conflict !== undefined && this.#isNeeded(line.name)) throw new LayerError(LayerErrorCode.clash, conflict)
     else this.giveUp(line, reasonOf(output).replace(/\.$/, ''))
     return true
   }

@@ -1,0 +1,66 @@
+import test, { type ExecutionContext } from 'ava'
+import { execa } from 'execa'
+import { makeWheels } from '../_index.ts'
+import { findEnvironment } from '../environment.ts'
+import { projectFolder } from '../project/_project.ts'
+import { parsePylock } from './pylock.ts'
+import { parseRequirements } from './requirements.ts'
+import { uvFiles } from './resolver-files.ts'
+import { resolveSources } from './uv-resolve.ts'
+import { termsLine, wishIn, withWish } from './wish-format.ts'
+import { resolveWish, type WishHost } from './wished.ts'
+
+const environment = await findEnvironment()
+const it = environment === undefined ? test.skip : test
+const NEEDS = '[needs the managed Python environment]'
+const BASE = new Map(Object.entries({ ray: '1', dep: '3' }))
+const WHEELS = [
+  ...['1', '2', '3'].map((version) => ({ name: 'dep', version })),
+  { name: 'app', version: '1', needs: 'dep<2' },
+  { name: 'tool', version: '1', needs: 'gone' },
+  { name: 'ray', version: '1', needs: 'dep>=2' }
+]
+
+async function resolve(t: ExecutionContext, lines: string, wheels = WHEELS) {
+  const links = projectFolder(t, {})
+  makeWheels(
+    links,
+    wheels.map((each) => ({ ...each, sizeBytes: 0 }))
+  )
+  const ask: WishHost['ask'] = async (some) => {
+    const cwd = projectFolder(t, uvFiles(some, BASE, undefined, ''))
+    const script = resolveSources(` --no-config --no-cache --no-index -f ${links}`, false)
+    const env = { BUILD: cwd, PATH: process.env['PATH'] }
+    const end = await execa('sh', ['-c', script, environment!.python], {
+      cwd,
+      env,
+      extendEnv: false,
+      all: true,
+      reject: false
+    })
+    return end.failed ? { output: end.all } : { result: parsePylock(end.stdout) }
+  }
+  const text = withWish('', `${termsLine({ needed: ['app', 'dep'] })}\n${lines}`)
+  return await resolveWish(
+    { ask, findSource: () => undefined, installed: BASE },
+    parseRequirements(text),
+    wishIn(text)!
+  )
+}
+
+it(`${NEEDS} a version that Ray allows is kept when another package cannot be installed`, async (t) => {
+  const { lock } = await resolve(t, 'dep==2\ntool')
+  t.deepEqual(
+    lock.map(({ name, version }) => `${name} ${version}`),
+    ['dep 2', 'ray 1']
+  )
+})
+
+it(`${NEEDS} an error that is due to Ray names the whole conflict and --ray none`, async (t) => {
+  await t.throwsAsync(resolve(t, 'app'), {
+    message: /conflict with Ray;.*--ray none(?=.*dep<2)(?=.*dep>=2).*unsatisfiable\.$/
+  })
+  await t.throwsAsync(resolve(t, 'app', WHEELS.slice(0, -1)), {
+    message: /index lacks its Ray.*dep==3 .*--ray none.*dep<2/
+  })
+})
