@@ -64,3 +64,15 @@ test('a word of the command may be longer than a file name', async (t) => {
   const command = ['python', '-c', 'import tqdm\n'.repeat(30), '--prompt', 'word '.repeat(1000)]
   t.deepEqual(linesIn(await findProject(projectFolder(t, FILES), command)), ['tqdm'])
 })
+
+test('an import in a module’s function selects no group for a package from git', async (t) => {
+  const dir = projectFolder(t, {
+    'pyproject.toml': `[project]\nname = "kit"\ndependencies = ["tqdm"]\n[dependency-groups]\nci = ["lab", "coverage"]
+[tool.uv.sources]\nlab = { git = "https://lab.example/lab" }`,
+    'kit.py': 'import tqdm\ndef rare():\n    import lab'
+  })
+  t.deepEqual(linesIn(await findProject(dir, ['python', '-c', 'import kit'])), ['tqdm'])
+  await t.throwsAsync(findProject(dir, ['python', '-c', 'import kit, lab']), {
+    message: /needs lab \(it comes from a git/
+  })
+})

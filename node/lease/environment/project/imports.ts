@@ -14,6 +14,8 @@ export interface ProgramNeeds {
   imports: ReadonlySet<string>
   /** The same without those that its modules import only if they are installed. */
   firmImports: ReadonlySet<string>
+  /** The same without those in the functions of its modules. */
+  eagerImports: ReadonlySet<string>
   /** The file that it starts computes the names of modules, so it may import any package. */
   importsByName: boolean
   /** A command starts code that cannot be seen, as `make train` or `python $SCRIPT` does. */
@@ -87,10 +89,10 @@ export async function programNeeds(
 }
 
 /**
- * How surely code runs: the command starts it, that file imports it by name, another module imports it, one imports it if
- * it can, or it only lies in the folder.
+ * How surely code runs: the command starts it, that file imports it by name, another module imports it, a function of a
+ * named one does, one imports it if it can, or it only lies in the folder.
  */
-const REACHES = ['started', 'named', 'imported', 'optional', 'beside'] as const
+const REACHES = ['started', 'named', 'imported', 'lazy', 'optional', 'beside'] as const
 type Reach = (typeof REACHES)[number]
 
 class Search implements ProgramNeeds {
@@ -99,6 +101,7 @@ class Search implements ProgramNeeds {
   readonly files = new Set<string>()
   readonly imports = new Set<string>()
   readonly firmImports = new Set<string>()
+  readonly eagerImports = new Set<string>()
   /** Names of programs that may not be where the command says, as in `cd scripts && python train.py`. */
   readonly elsewhere = new Set<string>()
   readonly roots: readonly string[]
@@ -185,10 +188,14 @@ class Search implements ProgramNeeds {
     const isStarted = this.reach === 'started'
     if (/\bsys\.path\b/.test(bare) && this.reach !== 'beside') this.changesPath = true
     // A library imports the packages of its extras in functions that most programs never call.
-    const guards = [FOR_TYPES, ...(isStarted ? [] : [GUARD]), ...(this.reach === 'imported' ? [FUNCTION] : [])]
-    const firm = isStarted ? 'named' : 'imported'
+    const guards = [
+      FOR_TYPES,
+      ...(isStarted ? [] : [GUARD]),
+      ...(isStarted || this.reach === 'named' ? [] : [FUNCTION])
+    ]
+    const firm = (at: number): Reach => (isStarted ? 'named' : isGuarded(bare, at, [FUNCTION]) ? 'lazy' : 'imported')
     for (const { 1: from, 2: members = '', 3: plain, index } of bare.matchAll(IMPORT))
-      this.#within(isGuarded(bare, index, guards) ? 'optional' : firm, () => {
+      this.#within(isGuarded(bare, index, guards) ? 'optional' : firm(index), () => {
         if (from === undefined) for (const name of namesIn(plain ?? '')) this.#module(name, folder)
         else if (from.startsWith('.')) this.#relative(from, members, folder)
         else this.#module(from, folder, namesIn(members))
@@ -217,6 +224,7 @@ class Search implements ProgramNeeds {
     // The file may be started, and the project may have another version of this module than providers.
     else if (module !== 'swarm' && module !== 'ray') this.startsUnseen = true
     if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
+    if (REACHES.indexOf(this.reach) < REACHES.indexOf('lazy')) this.eagerImports.add(module)
   }
 
   /** @param members what is taken of the module, which can be modules too */

@@ -54,8 +54,14 @@ export function jobPackages(
     among.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
   // A package that brings back a module may not install on a Python that still has it, and is then skipped.
   const firmUses = uses.filter((use) => !REMOVED_MODULES.has(use))
+  // The project does not install a package that it only mentions, so an optional import fails locally too.
+  const isOptional = (each: Declared): boolean => each.isMention === true && !each.supplied && !lockedPackage(each.name)
+  const eagerUses = [...needs.eagerImports, ...needs.commands]
   const used = declared.filter(
-    (each) => each.isRequested === true || (needs.importsByName && each.isMention !== true) || isUsed(each, firmUses)
+    (each) =>
+      each.isRequested === true ||
+      (needs.importsByName && each.isMention !== true) ||
+      isUsed(each, isOptional(each) ? eagerUses : firmUses)
   )
   const needed = withDependencies(namesOf(used), declared)
   const isLacking = (each: Declared): boolean =>
@@ -151,10 +157,10 @@ function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: P
 
 function refuse(packages: readonly Declared[]): void {
   if (packages.length === 0) return
-  const reasons = new Set(packages.map(({ name, problem }) => `${name} (${problem})`))
+  const reasons = [...Map.groupBy(packages, ({ name }) => name)].map(([name, [first]]) => `${name} (${first?.problem})`)
   throw new LayerError(
     LayerErrorCode.requirements,
-    `the program needs ${[...reasons].join(', ')}. A package of the same name from a provider's index is not a substitute`
+    `the program needs ${reasons.join(', ')}. A package of the same name from a provider's index is not a substitute`
   )
 }
 

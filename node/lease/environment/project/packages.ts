@@ -12,7 +12,7 @@ import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type ProgramNeeds, programNeeds } from './imports.ts'
-import { BASE_MODULES, KNOWN_MODULES, UNLOCKED_MODULES } from './python-modules.ts'
+import { BASE_MODULES, KNOWN_MODULES, provides, UNLOCKED_MODULES } from './python-modules.ts'
 import { pinnedPython } from './python-version.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
@@ -113,6 +113,7 @@ const ANY: ProgramNeeds = {
   modules: new Set(['']),
   imports: new Set(),
   firmImports: new Set(),
+  eagerImports: new Set(),
   importsByName: false,
   startsUnseen: false,
   changesPath: false,
@@ -245,7 +246,7 @@ async function findPackages(
       isLock ? !/^(ray|swarm)$/.test(module) : UNLOCKED_MODULES.has(module) || !KNOWN_MODULES.has(module)
     const uses = [...[...needs.firmImports].filter(counts), ...commands]
     // The next file need not say the same about sources.
-    const file = await read(join(dir, from), { ...asked, uses }).catch((error: unknown) => whyUnread(error))
+    const file = await readWanted(read, join(dir, from), { ...asked, uses }, needs).catch(whyUnread)
     if (typeof file === 'string') {
       if (wantsAll || needs.imports.size > 0) throw refusal(`${from} cannot be used: ${file}`)
       return { leftOut: [], unused: { from, why: file } }
@@ -286,6 +287,16 @@ async function findPackages(
     }
   }
   return { leftOut: [] }
+}
+
+/** A function that may never be called is no reason to fetch an optional package from git or a URL. */
+async function readWanted(read: Reader, path: string, wanted: Wanted, needs: ProgramNeeds): Promise<ProjectFile> {
+  const file = await read(path, wanted)
+  const remote = file.packages.filter(({ origin }) => origin?.git ?? origin?.url)
+  const uses = wanted.uses.filter(
+    (use) => needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => provides(name, use))
+  )
+  return uses.length === wanted.uses.length ? file : await read(path, { ...wanted, uses })
 }
 
 /** Where packages come from besides the project's files. */
