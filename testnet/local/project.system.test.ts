@@ -61,12 +61,12 @@ async function run(flags: string[] = [], program = PROGRAM) {
 it(`${NEEDS} a job gets the packages of its folder as far as they can be had, and its log says what differs`, async (t) => {
   const ended = await run(['--json'])
   t.is(ended.code, 0, ended.stderr)
-  const packageChanges = ['tiny-dep 1.2 instead of tiny_dep==1.1', 'no tiny-source']
+  const packageChanges = ['tiny-dep 1.2 instead of tiny_dep==1.1', 'no tiny-source (skipped: it cannot be installed)']
   t.like(JSON.parse(ended.stdout), { result: { packageChanges } })
   t.regex(ended.stderr, /using 2 packages from requirements\.txt; --requirements none skips them/)
   const log = ended.log()
-  t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source$/m)
-  t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny_dep==1\.1\n +no tiny-source$/m)
+  t.regex(log, /^swarm: packages of the folder: tiny-dep 1\.2 instead of tiny_dep==1\.1; no tiny-source \(.*\)$/m)
+  t.regex(ended.stderr, /^packages +tiny-dep 1\.2 instead of tiny_dep==1\.1\n +no tiny-source \(.*\)$/m)
   t.regex(log, /^program 7$/m)
   t.regex(log, /^worker 7$/m)
 })

@@ -141,7 +141,9 @@ export class PackageLocks {
         throw cause
       }
     )
-    const further = builder.changes.filter((change) => !changes.includes(`no ${change.split(' ')[0]}`))
+    const further = builder.changes.filter(
+      (change) => !changes.some((each) => each.startsWith(`no ${change.split(' ')[0]} `))
+    )
     return { lock: builder.format(lock), changes: [...changes, ...further] }
   }
 

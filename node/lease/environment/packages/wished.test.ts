@@ -34,12 +34,12 @@ test('what cannot be had gets another version or is left out, and the rest is in
   t.deepEqual(texts, ['humanize[x] ; python_version > "3.8"', 'tqdm', 'a', 'b'])
   t.deepEqual(changes, [
     'humanize 9.0 instead of humanize[x]==4.8 ; python_version > "3.8"',
-    'no private',
-    'no sklearn',
+    'no private (skipped: it cannot be installed)',
+    'no sklearn (skipped: it cannot be installed)',
     'a 9.0 instead of a<2'
   ])
   const other = await resolve(project({ ray: '==2.49.1', absent: ['tool'] }, 'tqdm'))
-  t.deepEqual(other.changes, ['no tool', 'ray 2.60.0 instead of ray==2.49.1'])
+  t.deepEqual(other.changes, ['no tool (skipped: it cannot be installed)', 'ray 2.60.0 instead of ray==2.49.1'])
 })
 
 test('a line that was loosened and keeps its version is no change', async (t) => {
@@ -52,7 +52,7 @@ test('a locked version is never replaced, not even as a dependency', async (t) =
   const gone = { 'lab==1': 'there is no version of lab==1 and you require lab==1' }
   await t.throwsAsync(resolve(project({ isLocked: true, needed: ['lab'] }, 'lab==1'), gone), { message: /needs lab/ })
   t.like(await resolve(project({ isLocked: true }, 'lab==1'), gone), {
-    changes: ['no lab'],
+    changes: ['no lab (skipped: it cannot be installed)'],
     requirements: [{ text: 'lab==1', isConstraint: true }]
   })
 })
@@ -85,7 +85,10 @@ test('a package of another index is installed only with its hash, or by a provid
     [A, other]
   ] as const) {
     await t.throwsAsync(resolve(lab(hash), problems), { message: /needs lab, / })
-    t.like(await resolve(lab(hash, []), problems), { texts: ['tqdm', 'lab<0'], changes: ['no lab'] })
+    t.like(await resolve(lab(hash, []), problems), {
+      texts: ['tqdm', 'lab<0'],
+      changes: ['no lab (skipped: it cannot be installed)']
+    })
   }
   const own = { PIP_INDEX_URL: 'https://me:secret@lab.example/simple/' }
   t.deepEqual((await resolve(lab(NO_FILE), other, own)).changes, ['lab 9.0 instead of lab==1'])

@@ -153,7 +153,7 @@ class WishSearch {
     if (!satisfies(versions.get('ray') ?? '', ray)) asked.set('ray', `ray${ray}`)
     return [...asked].flatMap(([name, text]) => {
       const version = versions.get(name)
-      if (version === undefined) return `no ${name}`
+      if (version === undefined) return `no ${name} (skipped: it cannot be installed)`
       if (this.#barred.has(name)) return `${name} ${version} instead of the project’s own`
       // A line that was loosened in vain keeps its version. `satisfies` sees only numbers.
       const range = rangeIn(text)
