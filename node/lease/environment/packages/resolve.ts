@@ -163,10 +163,11 @@ class Resolver {
     const names = new Set(requirements.flatMap(({ name, index }) => (index === undefined ? [] : name)))
     if (names.size === 0) return { result: [] }
     const lines = requirements.filter(({ name }) => names.has(name))
-    // They must fit each other, as torchvision fits one torch. That fails if a dependency needs a build.
+    // They must fit each other, as torchvision fits one torch. A dependency without a wheel would hold them back.
     const together = await this.#compileWheels(lines, flags, '')
-    for (const name of this.#unbuilt.keys()) if (!names.has(name)) this.#unbuilt.delete(name)
-    if ('output' in together) return await this.#compileWheels(lines, `${flags} --no-deps`, '')
+    const toBuild = [...this.#unbuilt.keys()].filter((name) => !names.has(name))
+    for (const name of toBuild) this.#unbuilt.delete(name)
+    if ('output' in together || toBuild.length > 0) return await this.#compileWheels(lines, `${flags} --no-deps`, '')
     return { result: together.result.filter(({ name }) => names.has(name)) }
   }
 
