@@ -23,6 +23,11 @@ test.after.always(async () => {
   rmSync(cache, { recursive: true, force: true })
 })
 
+/** Each provider has its own results. `cleanUp` starts the other one again. */
+async function leaveOneProvider(): Promise<void> {
+  await stage.testnet.stop(stage.providers[1]!)
+}
+
 async function run(dir: string, flags: string[], program = 'cat ~/id') {
   const common = ['--quiet', '--ray', 'none', '--memory', '500MB', '-C', dir, '-o', stage.output()]
   const { code, stdout, stderr } = await stage.swarm(
@@ -71,11 +76,10 @@ time.sleep(600)`
   t.regex(running.stdout, /found trained/)
   await stage.swarm(stage.requester, 'job', 'stop', job)
   await running.ended
-  // From here on, all jobs meet the same cache.
-  await stage.testnet.stop(lead)
 })
 
 it(`${NEEDS} a restored result equals what the script left`, async (t) => {
+  await leaveOneProvider()
   const dir = stage.folder('text')
   const setup = `${RANDOM}; mkdir -p a/b a/empty; mv main.py a/b/$'\\xff'; echo x > a/f; ln a/f hard; ln -s a/f soft
     chmod 555 a/b; echo y > /tmp/y; echo z > $SWARM_OUTPUT/z; rm /env/bin/ray`
@@ -84,6 +88,7 @@ it(`${NEEDS} a restored result equals what the script left`, async (t) => {
 })
 
 it(`${NEEDS} with declared inputs, everything that the script depends on still runs it again`, async (t) => {
+  await leaveOneProvider()
   const [dir, data] = [stage.folder(''), stage.folder('1')]
   for (const name of ['a.c', 'named.txt', 'patched.cfg']) writeFileSync(join(dir, name), '1')
   const setup = `${RANDOM}; cat named.txt; echo more >> *.cfg`
@@ -101,6 +106,7 @@ it(`${NEEDS} with declared inputs, everything that the script depends on still r
 })
 
 it(`${NEEDS} nothing is kept after a deletion, with --forget, or of a script that starts a process`, async (t) => {
+  await leaveOneProvider()
   const dir = stage.folder('')
   const kept = (): string[] => globSync(join(cache, '*-setup-*'))
   const before = kept()
