@@ -9,7 +9,7 @@ import { machine, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { findPython } from './python.ts'
-import { standalonePython } from './standalone.ts'
+import { condaForgeUrl, standalonePython } from './standalone.ts'
 
 const SUBDIR = process.arch === 'arm64' ? 'linux-aarch64' : 'linux-64'
 const PLACEHOLDER = '/opt/anaconda1anaconda2anaconda3'
@@ -70,4 +70,10 @@ it(`a Python with the GIL is installed from a mirror, once${hasPython ? '' : ' [
     code: 'ERR_NO_STANDALONE_PYTHON',
     message: 'Python 3.12 could not be installed from conda-forge: the setting condaMirror is none'
   })
+})
+
+it(`rattler names the address of conda-forge${hasPython ? '' : ' [needs Python]'}`, async (t) => {
+  const root = scratch(t)
+  t.regex(await condaForgeUrl(join(root, 'tool'), AbortSignal.timeout(300_000)), /^https:\/\/[\w.]+\/conda-forge$/)
+  t.deepEqual(readdirSync(root), [])
 })

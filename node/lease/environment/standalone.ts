@@ -98,6 +98,17 @@ async function download(minor: string, name: string, options: StandaloneOptions)
   }
 }
 
+/** The address of conda-forge that rattler uses for Pythons too. @param scratch a directory to create and remove */
+export async function condaForgeUrl(scratch: string, signal: AbortSignal): Promise<string> {
+  await mkdir(scratch, { mode: 0o700 })
+  try {
+    const code = 'import rattler; print(rattler.Channel("conda-forge").base_url.rstrip("/"))'
+    return (await command(await installRattler(scratch, signal), ['-I', '-c', code], { signal })).trim()
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
+  }
+}
+
 /** Returns a Python that has rattler. */
 async function installRattler(scratch: string, signal: AbortSignal | undefined): Promise<string> {
   const { executable } = await findPython(undefined, OLDEST_FOR_RATTLER)

@@ -15,11 +15,11 @@ export class CondaChannel implements JobApiRoute {
   downloadedBytes = 0
   /** Why a request has failed, if that is this provider's problem and not the job's. */
   problem: string | undefined
-  readonly #access: CondaAccess
+  readonly #access: CondaAccess & { url: string }
   readonly #web: WebClient
   readonly #closed = new AbortController()
 
-  constructor(access: CondaAccess) {
+  constructor(access: CondaAccess & { url: string }) {
     this.#access = access
     this.#web = new WebClient('conda-forge', { chosen: new URL(access.url).host, ...ownWebOptions(process.env) })
   }

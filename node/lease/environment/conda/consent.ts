@@ -2,11 +2,9 @@
 import type { Config } from '../../../core/config/index.ts'
 import { ownAncestors, toolAmong } from '../../../network/p2p/outside-starter.ts'
 
-const CONDA_FORGE = 'https://conda.anaconda.org/conda-forge'
-
 export interface CondaAccess {
-  /** conda-forge, or the owner's mirror of it. */
-  url: string
+  /** The owner's mirror. Without one, the first job that needs conda-forge looks up its address. */
+  url: string | undefined
   /** How much one job may download. */
   maxBytes: number
 }
@@ -15,7 +13,7 @@ export type CondaSettings = Pick<Config, 'conda' | 'condaMirror' | 'build' | 'ma
 
 export function condaAccess({ conda, condaMirror, build, maxEnvironmentsGib }: CondaSettings): CondaAccess | undefined {
   if (!conda || !build || condaMirror === 'none' || (condaMirror === undefined && mayBeTest())) return undefined
-  return { url: (condaMirror ?? CONDA_FORGE).replace(/\/+$/, ''), maxBytes: maxEnvironmentsGib * 2 ** 30 }
+  return { url: condaMirror?.replace(/\/+$/, ''), maxBytes: maxEnvironmentsGib * 2 ** 30 }
 }
 
 /** The nodes of Swarm's own tests and testnets use only a mirror that they name. */

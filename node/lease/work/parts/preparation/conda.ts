@@ -2,6 +2,7 @@
  * Installs a job's conda environment inside its sandbox, with `node/python/_swarm_conda`. The lead solves it, and the
  * other members install the lead's solution.
  */
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
 import { CONDA_UNSOLVED, needsConda } from '../../../../../protocol/fit/features.ts'
@@ -16,7 +17,7 @@ import type { CondaAccess } from '../../../environment/conda/consent.ts'
 import { CONDA_VARIABLE, CondaSpec } from '../../../environment/conda/spec.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
-import { RATTLER } from '../../../environment/standalone.ts'
+import { condaForgeUrl, RATTLER } from '../../../environment/standalone.ts'
 import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
 import type { DriverExit } from '../../../runtime/driver.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
@@ -41,6 +42,8 @@ const Activation = z.object({ variables: z.record(z.string(), z.string()), chang
 
 export interface LeaseCondaOptions {
   self: PeerId
+  /** The lease's folder on this host. */
+  folder: string
   info: () => { driver: PeerId | undefined; features?: string[] | undefined } | undefined
   effect: { withoutRay?: boolean | undefined }
   signal: AbortSignal
@@ -76,7 +79,9 @@ export class LeaseConda {
     const { data: spec } = CondaSpec.safeParse(valueIn(env[CONDA_VARIABLE] ?? ''))
     if (spec === undefined) throw new LayerError(LayerErrorCode.requirements, 'the conda environment is not valid')
     if (conda === undefined) throw new LayerError(LayerErrorCode.failed, 'this provider installs no conda environments')
-    const channel = new CondaChannel(conda)
+    const deadline = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])
+    conda.url ??= await condaForgeUrl(join(this.#options.folder, 'rattler'), deadline)
+    const channel = new CondaChannel({ ...conda, url: conda.url })
     door.own.add(channel)
     const job = { ...spec, env, rattler: RATTLER, hasRay: effect.withoutRay !== true, members: network.members.length }
     try {
