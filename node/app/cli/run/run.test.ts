@@ -193,6 +193,8 @@ test('a failed program that needs a package, or starts Ray by itself, is told wh
   }
   t.regex(advice("ModuleNotFoundError: No module named 'sklearn.svm'"), /--with scikit-learn/)
   t.regex(advice("RuntimeError: backend 'pytorch' failed to import."), /--with NAME/)
+  t.regex(advice("error: command 'swig' failed: No such file or directory"), /--apt swig/)
+  t.regex(advice('exec: mpiexec: not found'), /--with mpich/)
   t.regex(advice('torch.distributed.DistNetworkError: port: 29500, name: EADDRINUSE'), /with `torchrun`/)
   t.regex(
     advice('ValueError: When connecting to an existing cluster, num_cpus and num_gpus must not be provided.'),

@@ -207,7 +207,9 @@ class Supplier {
     const path = relative(this.#dir, here)
     const upload = await (this.#upload ??= this.#filesOf(this.#dir))
     if (BUILD_FILES.some((name) => upload.includes(`${path}/${name}`))) return { kind: 'editable', path, here }
-    const { id, folder } = await this.#store.addTree(here, await this.#filesOf(here, this.#dir))
+    // The working directory is uploaded anyway, but it can be a part of this package.
+    const apart = existsSync(join(this.#dir, '__init__.py')) ? [] : [this.#dir]
+    const { id, folder } = await this.#store.addTree(here, await this.#filesOf(here, ...apart))
     return { kind: 'sent', path: id, here, sentFrom: folder }
   }
 

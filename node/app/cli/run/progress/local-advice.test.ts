@@ -64,6 +64,15 @@ test("an example gets its repository's own package, not the release in the index
   const files = { 'p/a.py': 'import torch, solver', 'src/solver/__init__.py': '' }
   const packaged = desk(t, { ...files, 'setup.py': '' })
   t.true((await packaged.advice(error)).includes(`--with torch,${packaged.root}\``))
-  const loose = desk(t, files)
-  t.is(await loose.advice(error), `\`solver\` is outside the working directory: run the job from ${loose.root}`)
+  for (const more of [{}, { 'setup.py': '', 'p/__init__.py': '' }] as Array<Record<string, string>>) {
+    const { root, advice } = desk(t, { ...files, ...more })
+    t.true((await advice(error)).includes(`-C ${root} -- 'cd p && python a.py'`))
+  }
+})
+
+test('a module of an extra is answered with that extra', async (t) => {
+  const { advice } = desk(t, {
+    'p/pyproject.toml': '[project.optional-dependencies]\nhf = ["torch>=2"]\nui = ["rich"]'
+  })
+  t.regex(await advice("ModuleNotFoundError: No module named 'torch'"), /add `--extra hf`$/)
 })

@@ -1,7 +1,10 @@
 /** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { parse } from 'smol-toml'
+import * as z from 'zod'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
+import { readTextFile } from '../../../../core/disk/text-file.ts'
 import { reasonIn } from '../../../../core/text/last-words.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { normalName } from '../../../../lease/environment/packages/requirements.ts'
@@ -15,6 +18,8 @@ import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const PROJECT_FILES = [...PACKAGE_FILES, 'requirements.txt', 'environment.yml', 'environment.yaml']
+
+const Extras = z.object({ project: z.object({ 'optional-dependencies': z.record(z.string(), z.array(z.string())) }) })
 
 export interface LocalRun extends LocalFiles {
   command: readonly string[]
@@ -59,16 +64,21 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
     return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
   if (hasImage) return undefined
+  const extras = extrasWith(dir, module).map((name) => `\`--extra ${shellWord(name)}\``)
+  if (extras.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${extras.join(' or ')}`
   const file = [...folders, 'requirements']
     .flatMap((folder) => requirementFiles(dir, folder))
-    .find((path) => lists(join(dir, path), module))
+    .find((path) => lists(readTextFile(join(dir, path)), module))
   if (file !== undefined)
     return `\`${module}\` is listed in ${file}, which was not installed: add \`--requirements ${shellWord(join(dir, file))}\``
   const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
   const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
   const modules = [module, ...others].map((name) => ({ name, root: parentWith(dir, name) }))
-  const loose = modules.find(({ root }) => root !== undefined && !hasAny(root, PACKAGE_FILES))
-  if (loose !== undefined) return `\`${loose.name}\` is outside the working directory: run the job from ${loose.root}`
+  for (const { name, root } of modules) {
+    if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
+    const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
+    return `\`${name}\` needs the upload of ${root}: use \`-C ${shellWord(root)} -- ${shellWord(line)}\``
+  }
   // The index may have a release of the user's own package, which is other code.
   const packages = shellWord([...new Set(modules.map(({ name, root }) => root ?? packageOf(name)))].join())
   const why = hasAny(dir, PROJECT_FILES)
@@ -96,6 +106,13 @@ function requirementFiles(dir: string, folder: string): string[] {
   return paths.filter((path) => /requirements.*\.txt$/.test(path))
 }
 
-function lists(file: string, module: string): boolean {
-  return (readFileSync(file, 'utf8').match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
+function extrasWith(dir: string, module: string): string[] {
+  const file = join(dir, 'pyproject.toml')
+  const { data } = Extras.safeParse(existsSync(file) && parse(readTextFile(file)))
+  const extras = Object.entries(data?.project['optional-dependencies'] ?? {})
+  return extras.filter(([, lines]) => lists(lines.join('\n'), module)).map(([name]) => name)
+}
+
+function lists(text: string, module: string): boolean {
+  return (text.match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
 }

@@ -8,6 +8,7 @@ const IN_DOCKERFILE = 'install it in the Dockerfile and build with `--image .`'
 
 /** How a job gets a program or a library that is no package of Python. */
 function fromDebian(file: string): string {
+  if (/^mpi(run|exec)$/.test(file)) return 'add `--with mpich` or `--with openmpi`'
   const name = packageWith(file)
   return name === undefined
     ? 'add the Debian 12 package that provides it with `--apt NAME`, or use a container image that has it with `--image`'
@@ -37,6 +38,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
   [/\b(srun|sbatch): (?:command )?not found$/, () => 'run a Slurm batch script as `swarm run SCRIPT`, without `--`'],
+  [
+    /command '([\w.+-]+)' failed: No such file/,
+    (name) => `the build needs \`${name}\`: ${fromDebian(name)}`,
+    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+  ],
   [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
   [
     /(?:exec|sh|bash|setpriv).*?:? ([\w.+-]+): (?:command )?not found$/,

@@ -200,7 +200,9 @@ export function failureLines(
   if (outcome.lastLines.length > 0) {
     lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
   }
-  const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [outcome.detail] }
+  // Builds are isolated, so advice about their missing modules would not help.
+  const missingTools = outcome.lastLines.filter((line) => line.includes('failed: No such file'))
+  const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [...missingTools, outcome.detail] }
   const advice = local ?? programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
   return lines
