@@ -96,7 +96,7 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
     if (NAMES.test(name)) return fc.constantFrom('a', 'b')
     const usual = fc.constant(String(exampleOf({ type: 'string' }, name)).padEnd(minLength, 'a'))
     // fast-check cannot look ahead.
-    if (pattern?.includes('(?=') === true) return usual
+    if (/\(\?[=!]/.test(pattern ?? '')) return usual
     if (pattern !== undefined) return fc.stringMatching(new RegExp(pattern, pattern.includes('\\p') ? 'u' : ''))
     return fc.oneof({ weight: 3, arbitrary: usual }, fc.string({ minLength, unit: 'binary', maxLength: 20 }))
   }
