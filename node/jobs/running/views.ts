@@ -48,9 +48,10 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...given({
       projectChange: record?.installsProject && projectChange(job),
       condaChange:
-        job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables'
+        job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables',
+      pythonChange: pythonChange(job),
+      restrictedBy: job.spec.only?.map(({ label }) => label)
     }),
-    ...given({ pythonChange: pythonChange(job), restrictedBy: job.spec.only?.map(({ label }) => label) }),
     ...noLongerAllowed(state, job),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),

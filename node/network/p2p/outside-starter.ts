@@ -32,6 +32,15 @@ export function toolAmong(ancestors: Iterable<Ancestor>): string | undefined {
   return undefined
 }
 
+/** Whether one of Swarm's tools has started this process. True if that cannot be found out. */
+export function mayBeTest(): boolean {
+  try {
+    return toolAmong(ownAncestors()) !== undefined
+  } catch {
+    return true
+  }
+}
+
 /** The script that a command line runs. Its name need not have an ending: `node_modules/.bin/ava` is a link. */
 function programOf(words: readonly string[], folder: string): string | undefined {
   for (const word of words.slice(0, MAX_WORDS)) {

@@ -11,7 +11,7 @@ import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import { LOCKED_PYTHONS } from '../../../lease/environment/python-lock.ts'
 import { NO_MIRROR } from '../../../lease/environment/standalone.ts'
 import type { OtherPython, PythonSource } from '../../../lease/work/parts/python.ts'
-import { ownAncestors, toolAmong } from '../../../network/p2p/outside-starter.ts'
+import { mayBeTest } from '../../../network/p2p/outside-starter.ts'
 import type { Environments } from './environments.ts'
 
 /** Below the 30 minutes for which a job waits, so that its requester learns the reason. */
@@ -148,9 +148,5 @@ export class Pythons implements PythonSource {
 /** Whether a node installs Pythons. Those of Swarm's own tests and testnets do so only from a mirror that they name. */
 export function installsPythons(config: Pick<Config, 'installPythons' | 'build' | 'condaMirror'>): boolean {
   if (!config.installPythons || !config.build || config.condaMirror === NO_MIRROR) return false
-  try {
-    return config.condaMirror !== undefined || toolAmong(ownAncestors()) === undefined
-  } catch {
-    return false
-  }
+  return config.condaMirror !== undefined || !mayBeTest()
 }

@@ -110,6 +110,7 @@ async function packAndKeep(
     const { output, env, recipe, notify } = submission
     const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, datasets, image: system }) }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
+    const variables = variablesOf(submission)
     const record = {
       job,
       output,
@@ -119,17 +120,13 @@ async function packAndKeep(
       origin,
       ...more,
       ...marks,
-      ...(PROJECT_VARIABLE in variablesOf(submission) ? { installsProject: true as const } : {}),
+      ...(PROJECT_VARIABLE in variables ? { installsProject: true as const } : {}),
       logAttempt: 0,
       unpacked: []
     }
     await lineage.track(record)
     const conda = condaVariables(submission.packages?.conda, submission.needs.python)
-    await files.create(
-      record,
-      { ...variablesOf(submission), ...conda, ...setupVariables(asked.setup, asked.setupInputs) },
-      notify
-    )
+    await files.create(record, { ...variables, ...conda, ...setupVariables(asked.setup, asked.setupInputs) }, notify)
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),

@@ -1,6 +1,6 @@
 /** Whether a provider installs conda environments, and from where. */
 import type { Config } from '../../../core/config/index.ts'
-import { ownAncestors, toolAmong } from '../../../network/p2p/outside-starter.ts'
+import { mayBeTest } from '../../../network/p2p/outside-starter.ts'
 
 export interface CondaAccess {
   /** The owner's mirror. Without one, the first job that needs conda-forge looks up its address. */
@@ -11,16 +11,8 @@ export interface CondaAccess {
 
 export type CondaSettings = Pick<Config, 'conda' | 'condaMirror' | 'build' | 'maxEnvironmentsGib'>
 
+/** The nodes of Swarm's own tests and testnets use only a mirror that they name. */
 export function condaAccess({ conda, condaMirror, build, maxEnvironmentsGib }: CondaSettings): CondaAccess | undefined {
   if (!conda || !build || condaMirror === 'none' || (condaMirror === undefined && mayBeTest())) return undefined
   return { url: condaMirror?.replace(/\/+$/, ''), maxBytes: maxEnvironmentsGib * 2 ** 30 }
-}
-
-/** The nodes of Swarm's own tests and testnets use only a mirror that they name. */
-export function mayBeTest(): boolean {
-  try {
-    return toolAmong(ownAncestors()) !== undefined
-  } catch {
-    return true
-  }
 }

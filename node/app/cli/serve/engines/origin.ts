@@ -6,7 +6,7 @@ import { join, relative } from 'node:path'
 import { replaceFile } from '../../../../core/disk/replace-file.ts'
 import { ownWebOptions } from '../../../../files/web/own-options.ts'
 import { contentOf, WebClient } from '../../../../files/web/web-client.ts'
-import { mayBeTest } from '../../../../lease/environment/conda/consent.ts'
+import { mayBeTest } from '../../../../network/p2p/outside-starter.ts'
 import { plain } from '../../format/text.ts'
 import { PROGRAMS } from './engine.ts'
 

@@ -7,22 +7,19 @@ import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
 import { CONDA_UNSOLVED, needsConda } from '../../../../../protocol/fit/features.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../../protocol/limits.ts'
-import type { PeerId } from '../../../../../protocol/messages/messages.ts'
 import { valueIn } from '../../../../core/text/json.ts'
 import { jsonOf, reply } from '../../../../files/job-api/route.ts'
-import type { MeshAgent } from '../../../../files/job-api/mesh-agent.ts'
-import type { JobApiServer } from '../../../../files/job-api/server.ts'
 import { CondaChannel } from '../../../environment/conda/channel.ts'
-import type { CondaAccess } from '../../../environment/conda/consent.ts'
 import { CONDA_VARIABLE, CondaSpec } from '../../../environment/conda/spec.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { condaForgeUrl, RATTLER } from '../../../environment/standalone.ts'
 import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
-import type { DriverExit } from '../../../runtime/driver.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
+import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { whileSaying } from '../reports.ts'
+import type { LeasePreparation } from './preparation.ts'
 
 const PHASES = {
   solve: 'solving the conda environment',
@@ -40,26 +37,11 @@ const Failure = z.object({ fault: z.enum(['packages', 'provider', 'script']), re
 const Lines = z.array(z.string().max(1000)).max(10)
 const Activation = z.object({ variables: z.record(z.string(), z.string()), changes: Lines, notes: Lines })
 
-export interface LeaseCondaOptions {
-  self: PeerId
-  /** The lease's folder on this host. */
-  folder: string
-  info: () => { driver: PeerId | undefined; features?: string[] | undefined } | undefined
-  effect: { withoutRay?: boolean | undefined }
-  signal: AbortSignal
-  conda?: CondaAccess | undefined
-  preparation: {
-    tryRun: (command: {
-      doing: string
-      argv: string[]
-      env: Record<string, string>
-    }) => Promise<Pick<DriverExit, 'code' | 'summary' | 'lastLines'>>
-    progress: (doing: string) => void
-    note: (line: string) => void
-  }
-  program: { activate: (variables: Record<string, string>) => void }
-  door: { own: JobApiServer; mesh: JobApiServer; agent: MeshAgent }
-  network: { members: ReadonlyArray<{ peer: PeerId; address: string }> }
+export interface LeaseCondaOptions
+  extends Pick<LeaseContext, 'self' | 'folder' | 'info' | 'effect' | 'signal'>,
+    Pick<LeaseWorkOptions, 'conda'>,
+    Pick<LeaseParts, 'program' | 'door' | 'network'> {
+  preparation: LeasePreparation
 }
 
 export class LeaseConda {
