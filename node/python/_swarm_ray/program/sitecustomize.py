@@ -74,5 +74,9 @@ if "NNODES" in os.environ or _on_one_of_several:
 if "NNODES" in os.environ:
     _on_import["torch.optim.optimizer"] = _watch_training
     _on_import["torch.distributed.distributed_c10d"] = launchers.note_process_group
+if os.environ.get("SWARM_SYNC") and "NNODES" in os.environ:
+    from _swarm_sync import import_hooks
+
+    _on_import.update(import_hooks(os.environ["SWARM_SYNC"]))
 sys.meta_path.insert(0, _Finder(_on_import))
 run_next_sitecustomize(__file__)

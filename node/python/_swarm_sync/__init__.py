@@ -1,0 +1,34 @@
+"""`--sync`: changes how an unchanged DDP script synchronizes between providers (docs/decisions/slow-links.md).
+
+Every Python of the job imports this file, so it must not import torch.
+"""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Callable
+from types import ModuleType
+
+_COMMON = {
+    "torch": "ddp:install",
+    "torch.distributed.fsdp.fully_sharded_data_parallel": "refusals:fsdp",
+    "torch.distributed.fsdp._fully_shard._fsdp_state": "refusals:fully_shard",
+    "torch.distributed.optim.zero_redundancy_optimizer": "refusals:zero",
+    "deepspeed": "refusals:deepspeed",
+}
+_LOCAL = {
+    "torch.distributed.launcher.api": "local.torchrun:detach",
+    "transformers.trainer_callback": "local.libraries:transformers",
+    "lightning.pytorch.loops.fit_loop": "local.libraries:lightning",
+    "pytorch_lightning.loops.fit_loop": "local.libraries:lightning",
+}
+
+
+def import_hooks(mode: str) -> dict[str, Callable[[ModuleType], None]]:
+    """What to call after each module has been imported."""
+
+    def hook(target: str) -> Callable[[ModuleType], None]:
+        file, function = target.split(":")
+        return lambda module: getattr(importlib.import_module(f"{__name__}.{file}"), function)(module)
+
+    return {name: hook(target) for name, target in {**_COMMON, **(_LOCAL if mode == "local" else {})}.items()}

@@ -1,0 +1,216 @@
+"""One process's part in the training: which models it has, and when it flushes.
+
+A *flush* pauses all scripts, exchanges all that has not been sent, and leaves the same weights on all ranks. Any rank can
+ask for one alone. The others take part when they reach its position, or when they wait for it.
+"""
+
+from __future__ import annotations
+
+import functools
+import gc
+import hashlib
+import json
+import math
+import os
+import threading
+import weakref
+from collections.abc import Callable, Collection, Iterable
+
+import torch
+import torch.distributed as dist
+
+from ..alignment import Model, align, digest, layout
+from ..notices import SyncError, tell_node
+from .channel import Channel
+from .dialing import CONTROL
+from .leader import Leader
+from .mesh import Mesh
+from .summary import Summary
+from .waiting import wait
+
+_BROADCAST_BYTES = 1 << 26
+
+
+class Training:
+    def __init__(self, mesh: Mesh, summary: Summary) -> None:
+        self.mesh, self._summary = mesh, summary
+        self.models: list[Model] = []
+        # The processes of this provider, which use plain DDP among themselves.
+        self.provider_group: dist.ProcessGroup = None
+        self.steps: weakref.WeakKeyDictionary[torch.optim.Optimizer, int] = weakref.WeakKeyDictionary()
+        self.is_dirty = self.is_started = False
+        self._named: dict[torch.Tensor, str] = {}
+        self._identity = hashlib.sha256()
+        self._leader: Leader | None = None
+        self._learning_rates: list[float] = []
+        self._flushes = 0
+        # A checkpoint may be written by another thread.
+        self._lock = threading.RLock()
+        place, self._block = mesh.place, functools.partial(wait, mesh)
+        self._setup = Channel(mesh, "setup", CONTROL, range(place.world), self.wait)
+        self._buffers = Channel(mesh, "buffers", CONTROL, place.leaders, self._block)
+        self._forwards = Channel(mesh, "forward", CONTROL, place.siblings(place.id), self.wait)
+        self._pauses = Channel(mesh, "pause", CONTROL, place.siblings(place.id), self._block)
+
+    @property
+    def position(self) -> int:
+        return self.mesh.status[self.mesh.place.id].position
+
+    def owns(self, tensors: Iterable[torch.Tensor]) -> bool:
+        return any(each in self._named for each in tensors)
+
+    def wait(self, awaited: Callable[[], Collection[int]]) -> None:
+        """Waits for the scripts of other ranks, and meanwhile joins the rounds and flushes that hold them up."""
+
+        def duty(processes: list[int]) -> Callable[[], object] | None:
+            for each in self.mesh.present(processes):
+                if self.mesh.status[each].done:
+                    raise SyncError(f"{self.mesh.place.name(each)} has ended, but this rank still waits for it")
+            return self._duty(processes)
+
+        wait(self.mesh, awaited, duty)
+
+    def _duty(self, processes: list[int]) -> Callable[[], object] | None:
+        if self._asking(processes):
+            return self._flush
+        return self._leader.start if self._leader is not None and self._leader.is_behind(processes) else None
+
+    def _asking(self, processes: Iterable[int]) -> list[int]:
+        mesh = self.mesh
+        asking = [each for each in mesh.present(processes) if mesh.status[each].flush > self._flushes]
+        return [] if mesh.place.replacement else asking
+
+    def add(self, model: Model) -> None:
+        """All ranks call this together, as they do with DDP's constructor."""
+        if self.is_started:
+            self._stop()
+        if not self.mesh.place.replacement:
+            model.align(self._setup)
+        self._identity.update(layout(model.trainable.values()) + digest([*model.frozen.values(), *model.buffers()]))
+        self.models = [*(each for each in self.models if each.module is not model.module), model]
+
+    def _stop(self) -> None:
+        """Ends the rounds of the present models, and lets go of those that the script no longer has."""
+        mesh = self.mesh
+        if mesh.place.replacement:
+            raise SyncError("a replacement cannot follow the others to a further model")
+        self.align_positions()
+        for each in mesh.present(mesh.status):
+            if each >= mesh.place.world:
+                mesh.lose(each, "the script began to train another model")
+        self.close()
+        self._leader, self._named, self.is_started = None, {}, False
+        modules = [weakref.ref(vars(each).pop("module")) for each in self.models]
+        gc.collect()
+        for model, module in zip(self.models, modules):
+            model.module = module()
+        alive = self._setup.gather(bytes(each.module is not None for each in self.models)).values()
+        self.models = [each for index, each in enumerate(self.models) if all(part[index] for part in alive)]
+
+    def align_positions(self) -> None:
+        """For a line that all ranks reach, possibly after different numbers of steps."""
+        if self.is_started and not self.mesh.place.replacement:
+            self.mesh.update(position=max(map(int, self._setup.gather(b"%d" % self.position).values())))
+            self._flush()
+
+    def _start(self) -> None:
+        mesh, place = self.mesh, self.mesh.place
+        self._named = {each: name for model in self.models for name, each in model.trainable.items() if each.numel()}
+        if not place.replacement:
+            # The script may have loaded a checkpoint since it wrapped the model.
+            align(self._setup, list(self._named))
+            if mesh.lost and self.position == 0:
+                raise SyncError(f"{place.name(min(mesh.lost))} ended before the first step")
+        mesh.update(ready=True)
+        if place.is_leader:
+            self._leader = Leader(mesh, self._summary, self._block, self._named, self._identity.hexdigest()[:16])
+            if place.replacement:
+                self._leader.join()
+            self._summary.started(sum(each.numel() for each in self._named))
+            tell_node("started")
+        self.is_started = True
+
+    def before_forward(self) -> None:
+        with self._lock:
+            mesh = self.mesh
+            mesh.check()
+            if not self.is_started:
+                self._start()
+            if any(mesh.status[each].position <= self.position for each in self._asking(mesh.originals())):
+                self._flush()
+            if self._leader is not None:
+                self._leader.before_forward()
+            # Any flush that the provider's processes need happens in this wait, before they block in DDP.
+            self._forwards.gather()
+            self._follow_leader()
+            self.is_dirty = True
+            mesh.update(announce=False, position=self.position + 1)
+
+    def _follow_leader(self, asked_at: float = math.inf) -> float:
+        """Gives the provider's processes the leader's weights, if they have changed, and returns its `asked_at`."""
+        leader, news = self._leader, None
+        if leader is not None:
+            news = [leader.has_changed, leader.was_rejected, leader.learning_rates, asked_at]
+            leader.has_changed = leader.was_rejected = False
+        told = self._pauses.gather(json.dumps(news).encode())
+        has_changed, was_rejected, self._learning_rates, asked_at = json.loads(told[min(told)])
+        if has_changed and self.mesh.place.per_node > 1:
+            tensors = [each.data for each in (*self._named, *self._all_buffers())]
+            dist._broadcast_coalesced(self.provider_group, tensors, _BROADCAST_BYTES, 0)
+        for optimizer in self.steps if was_rejected else ():
+            # The weights were reset, and the optimizer's moments would spoil them again.
+            for value in (value for state in optimizer.state.values() for value in state.values()):
+                if torch.is_tensor(value) and value.is_floating_point():
+                    value.zero_()
+        return asked_at
+
+    def _all_buffers(self) -> list[torch.Tensor]:
+        return [each for model in self.models for each in model.buffers()]
+
+    def before_step(self, optimizer: torch.optim.Optimizer) -> None:
+        self.steps.setdefault(optimizer, 0)
+        groups = [group for each in self.steps for group in each.param_groups if group.get("lr") is not None]
+        if self.mesh.place.replacement:
+            # Its own schedule began late.
+            for group, rate in zip(groups, self._learning_rates):
+                group["lr"] = rate
+        elif self._leader is not None:
+            self._leader.learning_rates = [float(group["lr"]) for group in groups]
+        if self._leader is not None:
+            self._leader.before_step(optimizer)
+
+    def after_step(self, optimizer: torch.optim.Optimizer) -> None:
+        self.steps[optimizer] += 1
+        self.is_dirty = True
+        if self._leader is not None:
+            self._leader.after_step(optimizer)
+
+    def flush(self) -> None:
+        with self._lock:
+            while self.is_dirty and not self.mesh.place.replacement:
+                self._flush(self.position)
+
+    @torch.inference_mode(False)  # type: ignore[untyped-decorator]
+    def _flush(self, asked_at: float = math.inf) -> None:
+        self.mesh.update(flush=self._flushes + 1)
+        asked_at = min(map(float, self._pauses.gather(str(asked_at).encode()).values()))
+        if self._leader is not None:
+            asked_at = self._leader.flush(asked_at)
+            align(self._buffers, self._all_buffers())
+        # A slower rank asked, and has steps to make before it gets here.
+        self.is_dirty = self._follow_leader(asked_at) < self.position
+        self._flushes += 1
+
+    def finish(self) -> None:
+        """The script has ended. Serves the others until theirs have too, and flushes."""
+        mesh = self.mesh
+        mesh.update(done=True)
+        if self.is_started:
+            running = lambda: [each for each, status in mesh.originals().items() if not status.done]
+            wait(mesh, running, self._duty, patient=True)
+            if not mesh.place.replacement:
+                self._flush()
+
+    def close(self) -> None:
+        if self._leader is not None:
+            self._leader.rounds.close()
