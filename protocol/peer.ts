@@ -71,6 +71,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   exited: 'provider',
   progress: 'requester',
   members: 'either:provider',
+  syncStatus: 'either:provider',
   speedNote: 'nobody',
   unitTime: 'nobody'
 })

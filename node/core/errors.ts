@@ -11,6 +11,7 @@ export const NodeErrorCode = {
   logGone: 'ERR_LOG_GONE',
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
+  syncRefused: 'ERR_SYNC_REFUSED',
   sourceMissing: 'ERR_SOURCE_MISSING',
   outputBlocked: 'ERR_OUTPUT_BLOCKED',
   diskFull: 'ERR_DISK_FULL',

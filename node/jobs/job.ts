@@ -12,7 +12,8 @@ import type {
   PeerId,
   Requirements,
   UnitOffer,
-  UsageReceipt
+  UsageReceipt,
+  SyncMode
 } from '../../protocol/messages/messages.ts'
 import type { JobTimes, Relation } from '../../protocol/machine.ts'
 import type { RunTime } from '../../protocol/market/run-time.ts'
@@ -249,6 +250,8 @@ export interface JobView {
   restrictedBy?: string[]
   /** Names of the providers that still run it, although a later ban or change of friends excludes them. */
   noLongerAllowed?: string[]
+  /** With `--sync`: whether the mode became active in the latest attempt, and the lines for its summary. */
+  sync?: { mode: SyncMode; started: boolean; notes: string[] }
   output: string
   /** The planned, granted or leased providers, whichever is the latest. */
   members: JobMember[]

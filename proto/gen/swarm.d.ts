@@ -707,6 +707,9 @@ export namespace swarm {
         /** Requirements packed. */
         packed?: (boolean|null);
 
+        /** Requirements sync. */
+        sync?: (string|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -822,6 +825,9 @@ export namespace swarm {
 
             /** Requirements packed */
             packed?: (boolean|null);
+
+            /** Requirements sync */
+            sync?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4113,6 +4119,9 @@ export namespace swarm {
         /** Exited outcome. */
         outcome?: (swarm.Outcome.$Properties|null);
 
+        /** Exited sync. */
+        sync?: (swarm.SyncState.$Properties|null);
+
         /**
          * Encodes the specified Exited message. Does not implicitly {@link swarm.Exited.verify|verify} messages.
          * @param message Exited message or plain object to encode
@@ -4163,12 +4172,205 @@ export namespace swarm {
             /** Exited outcome */
             outcome?: (swarm.Outcome.$Properties|null);
 
+            /** Exited sync */
+            sync?: (swarm.SyncState.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of an Exited. */
         type $Shape = swarm.Exited.$Properties;
+    }
+
+    /**
+     * Properties of a SyncState.
+     * @deprecated Use swarm.SyncState.$Properties instead.
+     */
+    interface ISyncState extends swarm.SyncState.$Properties {
+    }
+
+    /** Represents a SyncState. */
+    class SyncState {
+
+        /**
+         * Constructs a new SyncState.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.SyncState.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SyncState started. */
+        started: boolean;
+
+        /** SyncState notes. */
+        notes: string[];
+
+        /** SyncState lost. */
+        lost: string[];
+
+        /** SyncState left. */
+        left: number;
+
+        /** SyncState savedBy. */
+        savedBy: string;
+
+        /**
+         * Encodes the specified SyncState message. Does not implicitly {@link swarm.SyncState.verify|verify} messages.
+         * @param message SyncState message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.SyncState.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SyncState message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.SyncState & swarm.SyncState.$Shape} SyncState
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.SyncState & swarm.SyncState.$Shape;
+
+        /**
+         * Creates a plain object from a SyncState message. Also converts values to other types if specified.
+         * @param message SyncState
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.SyncState, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this SyncState to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace SyncState {
+
+        /** Properties of a SyncState. */
+        interface $Properties {
+
+            /** SyncState started */
+            started?: (boolean|null);
+
+            /** SyncState notes */
+            notes?: (string[]|null);
+
+            /** SyncState lost */
+            lost?: (string[]|null);
+
+            /** SyncState left */
+            left?: (number|null);
+
+            /** SyncState savedBy */
+            savedBy?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SyncState. */
+        type $Shape = swarm.SyncState.$Properties;
+    }
+
+    /**
+     * Properties of a SyncStatus.
+     * @deprecated Use swarm.SyncStatus.$Properties instead.
+     */
+    interface ISyncStatus extends swarm.SyncStatus.$Properties {
+    }
+
+    /** Represents a SyncStatus. */
+    class SyncStatus {
+
+        /**
+         * Constructs a new SyncStatus.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.SyncStatus.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SyncStatus job. */
+        job: string;
+
+        /** SyncStatus attempt. */
+        attempt: number;
+
+        /** SyncStatus epoch. */
+        epoch: number;
+
+        /** SyncStatus sync. */
+        sync?: (swarm.SyncState.$Properties|null);
+
+        /** SyncStatus revision. */
+        revision: number;
+
+        /**
+         * Encodes the specified SyncStatus message. Does not implicitly {@link swarm.SyncStatus.verify|verify} messages.
+         * @param message SyncStatus message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.SyncStatus.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SyncStatus message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.SyncStatus & swarm.SyncStatus.$Shape} SyncStatus
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.SyncStatus & swarm.SyncStatus.$Shape;
+
+        /**
+         * Creates a plain object from a SyncStatus message. Also converts values to other types if specified.
+         * @param message SyncStatus
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.SyncStatus, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this SyncStatus to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace SyncStatus {
+
+        /** Properties of a SyncStatus. */
+        interface $Properties {
+
+            /** SyncStatus job */
+            job?: (string|null);
+
+            /** SyncStatus attempt */
+            attempt?: (number|null);
+
+            /** SyncStatus epoch */
+            epoch?: (number|null);
+
+            /** SyncStatus sync */
+            sync?: (swarm.SyncState.$Properties|null);
+
+            /** SyncStatus revision */
+            revision?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SyncStatus. */
+        type $Shape = swarm.SyncStatus.$Properties;
     }
 
     /**
@@ -5517,6 +5719,9 @@ export namespace swarm {
         /** Result lastReport. */
         lastReport?: (swarm.ProgramReport.$Properties|null);
 
+        /** Result sync. */
+        sync?: (swarm.SyncState.$Properties|null);
+
         /**
          * Encodes the specified Result message. Does not implicitly {@link swarm.Result.verify|verify} messages.
          * @param message Result message or plain object to encode
@@ -5575,6 +5780,9 @@ export namespace swarm {
 
             /** Result lastReport */
             lastReport?: (swarm.ProgramReport.$Properties|null);
+
+            /** Result sync */
+            sync?: (swarm.SyncState.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1195,6 +1195,7 @@ Requirements.prototype.forget = null;
 Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
+Requirements.prototype.sync = null;
 
 let $oneOfFields;
 
@@ -1213,6 +1214,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_packed", {
 get: $util.oneOfGetter($oneOfFields = ["packed"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_sync", {
+get: $util.oneOfGetter($oneOfFields = ["sync"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1277,6 +1284,8 @@ for (let i = 0; i < message.features.length; ++i)
 writer.uint32(202).string(message.features[i]);
 if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 writer.uint32(208).bool(message.packed);
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+writer.uint32(482).string(message.sync);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1530,6 +1539,13 @@ message.packed = reader.bool();
 message._packed = "packed";
 continue;
 }
+case 60: {
+if (wireType !== 2)
+break;
+message.sync = reader.stringVerify();
+message._sync = "sync";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1694,6 +1710,8 @@ object.features[j] = message.features[j];
 }
 if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 object.packed = message.packed;
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+object.sync = message.sync;
 return object;
 };
 
@@ -8118,6 +8136,15 @@ Exited.prototype.job = "";
 Exited.prototype.attempt = 0;
 Exited.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Exited.prototype.outcome = null;
+Exited.prototype.sync = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Exited.prototype, "_sync", {
+get: $util.oneOfGetter($oneOfFields = ["sync"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Exited.encode = function (message, writer, _depth) {
 if (!writer)
@@ -8134,6 +8161,8 @@ if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (t
 writer.uint32(24).uint64(message.epoch);
 if (message.outcome != null && $Object.hasOwnProperty.call(message, "outcome"))
 $root.swarm.Outcome.encode(message.outcome, writer.uint32(34).fork(), _depth + 1).ldelim();
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+$root.swarm.SyncState.encode(message.sync, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -8200,6 +8229,13 @@ break;
 message.outcome = $root.swarm.Outcome.decode(reader, reader.size(), $undefined, _depth + 1, message.outcome);
 continue;
 }
+case 60: {
+if (wireType !== 2)
+break;
+message.sync = $root.swarm.SyncState.decode(reader, reader.size(), $undefined, _depth + 1, message.sync);
+message._sync = "sync";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -8248,6 +8284,8 @@ else
 object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
 if (message.outcome != null && $Object.hasOwnProperty.call(message, "outcome"))
 object.outcome = $root.swarm.Outcome.toObject(message.outcome, options, _depth + 1);
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+object.sync = $root.swarm.SyncState.toObject(message.sync, options, _depth + 1);
 return object;
 };
 
@@ -8256,6 +8294,346 @@ return Exited.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Exited;
+})();
+
+swarm.SyncState = (function() {
+
+const SyncState = function (properties) {
+this.notes = [];
+this.lost = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+SyncState.prototype.started = false;
+SyncState.prototype.notes = $util.emptyArray;
+SyncState.prototype.lost = $util.emptyArray;
+SyncState.prototype.left = 0;
+SyncState.prototype.savedBy = "";
+
+SyncState.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.started != null && $Object.hasOwnProperty.call(message, "started") && message.started !== false)
+writer.uint32(8).bool(message.started);
+if (message.notes != null && message.notes.length)
+for (let i = 0; i < message.notes.length; ++i)
+writer.uint32(18).string(message.notes[i]);
+if (message.lost != null && message.lost.length)
+for (let i = 0; i < message.lost.length; ++i)
+writer.uint32(26).string(message.lost[i]);
+if (message.left != null && $Object.hasOwnProperty.call(message, "left") && message.left !== 0)
+writer.uint32(32).uint32(message.left);
+if (message.savedBy != null && $Object.hasOwnProperty.call(message, "savedBy") && message.savedBy !== "")
+writer.uint32(42).string(message.savedBy);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+SyncState.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.SyncState();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.started = value;
+else
+delete message.started;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if (!(message.notes && message.notes.length))
+message.notes = [];
+message.notes.push(reader.stringVerify());
+continue;
+}
+case 3: {
+if (wireType !== 2)
+break;
+if (!(message.lost && message.lost.length))
+message.lost = [];
+message.lost.push(reader.stringVerify());
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.left = value;
+else
+delete message.left;
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.savedBy = value;
+else
+delete message.savedBy;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+SyncState.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults) {
+object.notes = [];
+object.lost = [];
+}
+if (options.defaults) {
+object.started = false;
+object.left = 0;
+object.savedBy = "";
+}
+if (message.started != null && $Object.hasOwnProperty.call(message, "started"))
+object.started = message.started;
+if (message.notes && message.notes.length) {
+object.notes = $Array(message.notes.length);
+for (let j = 0; j < message.notes.length; ++j)
+object.notes[j] = message.notes[j];
+}
+if (message.lost && message.lost.length) {
+object.lost = $Array(message.lost.length);
+for (let j = 0; j < message.lost.length; ++j)
+object.lost[j] = message.lost[j];
+}
+if (message.left != null && $Object.hasOwnProperty.call(message, "left"))
+object.left = message.left;
+if (message.savedBy != null && $Object.hasOwnProperty.call(message, "savedBy"))
+object.savedBy = message.savedBy;
+return object;
+};
+
+SyncState.prototype.toJSON = function() {
+return SyncState.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return SyncState;
+})();
+
+swarm.SyncStatus = (function() {
+
+const SyncStatus = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+SyncStatus.prototype.job = "";
+SyncStatus.prototype.attempt = 0;
+SyncStatus.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+SyncStatus.prototype.sync = null;
+SyncStatus.prototype.revision = 0;
+
+SyncStatus.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
+writer.uint32(24).uint64(message.epoch);
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+$root.swarm.SyncState.encode(message.sync, writer.uint32(34).fork(), _depth + 1).ldelim();
+if (message.revision != null && $Object.hasOwnProperty.call(message, "revision") && message.revision !== 0)
+writer.uint32(40).uint32(message.revision);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+SyncStatus.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.SyncStatus();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.epoch = value;
+else
+delete message.epoch;
+continue;
+}
+case 4: {
+if (wireType !== 2)
+break;
+message.sync = $root.swarm.SyncState.decode(reader, reader.size(), $undefined, _depth + 1, message.sync);
+continue;
+}
+case 5: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.revision = value;
+else
+delete message.revision;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+SyncStatus.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.epoch = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.epoch = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.sync = null;
+object.revision = 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
+else if (typeof message.epoch === "number")
+object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+else
+object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+object.sync = $root.swarm.SyncState.toObject(message.sync, options, _depth + 1);
+if (message.revision != null && $Object.hasOwnProperty.call(message, "revision"))
+object.revision = message.revision;
+return object;
+};
+
+SyncStatus.prototype.toJSON = function() {
+return SyncStatus.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return SyncStatus;
 })();
 
 swarm.ProgramReport = (function() {
@@ -10750,6 +11128,15 @@ Result.prototype.outputs = $util.emptyArray;
 Result.prototype.log = null;
 Result.prototype.holders = $util.emptyArray;
 Result.prototype.lastReport = null;
+Result.prototype.sync = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Result.prototype, "_sync", {
+get: $util.oneOfGetter($oneOfFields = ["sync"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Result.encode = function (message, writer, _depth) {
 if (!writer)
@@ -10774,6 +11161,8 @@ for (let i = 0; i < message.holders.length; ++i)
 writer.uint32(50).string(message.holders[i]);
 if (message.lastReport != null && $Object.hasOwnProperty.call(message, "lastReport"))
 $root.swarm.ProgramReport.encode(message.lastReport, writer.uint32(58).fork(), _depth + 1).ldelim();
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+$root.swarm.SyncState.encode(message.sync, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -10859,6 +11248,13 @@ break;
 message.lastReport = $root.swarm.ProgramReport.decode(reader, reader.size(), $undefined, _depth + 1, message.lastReport);
 continue;
 }
+case 60: {
+if (wireType !== 2)
+break;
+message.sync = $root.swarm.SyncState.decode(reader, reader.size(), $undefined, _depth + 1, message.sync);
+message._sync = "sync";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -10915,6 +11311,8 @@ object.holders[j] = message.holders[j];
 }
 if (message.lastReport != null && $Object.hasOwnProperty.call(message, "lastReport"))
 object.lastReport = $root.swarm.ProgramReport.toObject(message.lastReport, options, _depth + 1);
+if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
+object.sync = $root.swarm.SyncState.toObject(message.sync, options, _depth + 1);
 return object;
 };
 

@@ -8,7 +8,8 @@ export const Feature = {
   packing: 'packing',
   setup: 'setup',
   slurm: 'slurm',
-  sourceBuilds: 'builds'
+  sourceBuilds: 'builds',
+  sync: 'sync'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 

@@ -312,6 +312,13 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     held: { outcome: { ...outcome, lastLines: [] }, leftMs: 590_000 },
     hearsLead: true
   },
+  syncStatus: {
+    type: 'syncStatus',
+    ...at,
+    epoch,
+    sync: { started: true, notes: ['5 steps a round'], lost: [alice], left: 1, savedBy: bob },
+    revision: 2
+  },
   renewAsk: { type: 'renewAsk', ...at, epoch, unitMs: 31_000 },
   leaseRenew: { type: 'leaseRenew', ...at, epoch, number: 2, unitMs: 20_000 },
   finish: { type: 'finish', ...at, outcome: { ...outcome, lastLines: [...outcome.lastLines] } },

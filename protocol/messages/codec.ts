@@ -104,7 +104,7 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
   result: { id: 24, maxKib: 256, required: [...ATTEMPT_FIELDS, 'outcome', 'outcome.cause', 'log', 'holders'] },
   resultAck: { id: 25, maxKib: 1, required: ATTEMPT_FIELDS },
   statusAsk: { id: 26, maxKib: 1, required: ATTEMPT_FIELDS },
-  exited: { id: 27, maxKib: 64, required: [...LEASE_FIELDS, 'outcome', 'outcome.cause'] },
+  exited: { id: 27, maxKib: 160, required: [...LEASE_FIELDS, 'outcome', 'outcome.cause'] },
   progress: { id: 28, maxKib: 4, required: [...LEASE_FIELDS, 'number'] },
   members: { id: 29, maxKib: 256, required: [...ATTEMPT_FIELDS, 'number', 'lost'] },
   speedNote: { id: 30, maxKib: 1, required: ['provider', 'family', 'gpus', 'stepsPerSecond'] },
@@ -122,7 +122,8 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
     maxKib: 8,
     required: [...ATTEMPT_FIELDS, 'to'],
     signed: [['receipt', 'receiptSignature']]
-  }
+  },
+  syncStatus: { id: 36, maxKib: 96, required: [...LEASE_FIELDS, 'sync'] }
 })
 
 const ALL_TYPES = Object.keys(MESSAGE_TYPES) as MessageType[]

@@ -107,6 +107,9 @@ export interface ImageNeed {
   libc?: string
 }
 
+export const SYNC_MODES = ['compressed', 'local'] as const
+export type SyncMode = (typeof SYNC_MODES)[number]
+
 /** What a job needs, for each of its nodes. Offers contain it, and queries for adverts use it as the filter. */
 export interface Requirements {
   nodes: number
@@ -150,6 +153,8 @@ export interface Requirements {
   forget?: boolean
   /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
   packed?: boolean | undefined
+  /** How the members' training processes synchronize. Absent: as the program does by itself. */
+  sync?: SyncMode | undefined
   /** What providers have to support, see `Feature`. */
   features?: string[]
   /** Members have to show relays `Commit.relayCommit` in place of the Commit. */

@@ -1,6 +1,7 @@
 /** Messages about the end of an attempt: its outcome, the usage, and the results. */
 import type { Blob, Digest, OfAttempt, OfLease, PeerId, Signed, UnitId } from './common.ts'
 import type { ProgramReport } from './running.ts'
+import type { SyncState } from './sync.ts'
 
 export const EndCause = {
   succeeded: 'succeeded',
@@ -147,6 +148,8 @@ export interface Result extends OfAttempt {
   holders: PeerId[]
   /** The last report of the program on the lead, for a requester that was away. */
   lastReport?: ProgramReport | undefined
+  /** With `needs.sync`: what all members reported, and whom the lead counts as lost. */
+  sync?: SyncState | undefined
 }
 
 export interface ResultAck extends OfAttempt {

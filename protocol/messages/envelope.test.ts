@@ -56,6 +56,7 @@ const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
 /** Messages with all fields of today. The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
 const goldenFile = golden('0.3.0')
+const releasedTypes = types.filter((type) => type !== 'syncStatus')
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {
@@ -73,12 +74,12 @@ test('golden vectors are decoded to the same messages as ever, which are encoded
   if (process.env.WRITE_MESSAGES === '1') {
     writeFileSync(
       goldenFile,
-      `${JSON.stringify(Object.fromEntries(types.map((type) => [type, toString(seal(signedSample(type)), 'hex')])), null, 2)}\n`
+      `${JSON.stringify(Object.fromEntries(releasedTypes.map((type) => [type, toString(seal(signedSample(type)), 'hex')])), null, 2)}\n`
     )
   }
   const vectors = JSON.parse(readFileSync(goldenFile, 'utf8')) as Record<string, string>
-  t.deepEqual(Object.keys(vectors).sort(), [...types].sort())
-  for (const type of types) {
+  t.deepEqual(Object.keys(vectors).sort(), [...releasedTypes].sort())
+  for (const type of releasedTypes) {
     const bytes = fromString(vectors[type] ?? '', 'hex')
     const opened = open(bytes)
     t.true(opened.ok, type)
@@ -144,7 +145,10 @@ const isLater = (field: string): boolean => LATER_FIELDS.includes(field)
 const HOLD_FIELDS = ['holdMs', 'held', 'family', 'speeds', 'speed']
 /** The types that 0.2.0 has. */
 const olderTypes = types.filter(
-  (type) => !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed'].includes(type)
+  (type) =>
+    !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed', 'syncStatus'].includes(
+      type
+    )
 )
 /** The fields that 0.2.0-drivers has and 0.2.0 has not. */
 const DRIVER_FIELDS = [

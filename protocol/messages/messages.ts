@@ -31,6 +31,7 @@ import type {
   UnitTime,
   UsageReceipt
 } from './end.ts'
+import type { SyncStatus } from './sync.ts'
 
 export * from './common.ts'
 export * from './market.ts'
@@ -75,6 +76,7 @@ export type Message =
   | Members
   | SpeedNote
   | UnitTime
+  | SyncStatus
 
 export type MessageType = Message['type']
 

@@ -1,6 +1,7 @@
 /** Messages while a program runs: heartbeats, signed usage, progress, and lost members. */
 import type { OfAttempt, OfLease, PeerId } from './common.ts'
 import type { EndCause, Outcome } from './end.ts'
+import type { SyncState } from './sync.ts'
 
 /**
  * Every second between the lead and each member, and every 2 s from each member to the requester. `count` is 0 before
@@ -50,6 +51,7 @@ export interface LeaseRenew extends OfLease {
 export interface Exited extends OfLease {
   type: 'exited'
   outcome: Outcome
+  sync?: SyncState | undefined
 }
 
 /** What the program reported about its progress. It is only a claim of the job, and its size is limited. */

@@ -155,7 +155,8 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
       return moveGang(gang, 'outcome', {
         outcome: record.outcome,
         outcomeAt: record.wall,
-        lastReport: record.lastReport
+        lastReport: record.lastReport,
+        ...(record.sync && { sync: record.sync })
       })
     case 'provider/gangEnded':
       return ended(gang, record.peer, record)

@@ -21,6 +21,7 @@ import type {
 import type { Issued } from './introductions.ts'
 import type { Introducer, ProviderLive, Usage } from './state.ts'
 import type { Introduced } from '../reputation/ledger.ts'
+import type { SyncState } from '../messages/sync.ts'
 
 /** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
 interface About extends JournalRecord {
@@ -86,7 +87,13 @@ export type DurableRecord = About &
     | { type: 'provider/gangReady'; peer: PeerId; ready: Signed<Lease> }
     /** Also starts the lead's own lease, so billing at the lead begins with this journal write. */
     | { type: 'provider/gangStarted'; leases: Array<Signed<Lease>>; mono: number; wall: number }
-    | { type: 'provider/gangOutcome'; outcome: Outcome; lastReport: ProgramReport | undefined; wall: number }
+    | {
+        type: 'provider/gangOutcome'
+        outcome: Outcome
+        lastReport: ProgramReport | undefined
+        sync?: SyncState
+        wall: number
+      }
     /** With `perNode`: the process of a member has ended. `mono` is when the lead heard of it. */
     | { type: 'provider/gangExited'; peer: PeerId; outcome: Outcome; mono: number }
     /** The program has failed, and its sandbox stays for a while. `mono` is when that began. */

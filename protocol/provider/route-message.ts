@@ -25,6 +25,7 @@ import { LeasePhase } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 import { onFreeRefused } from './bidding/waiting-calls.ts'
 import { refusal } from '../messages/make.ts'
+import { onSyncStatus } from './lease/sync.ts'
 
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
 export function onMessage(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct'): void {
@@ -70,6 +71,7 @@ const LEASE_HANDLERS: Handlers<LeaseRow> = Object.freeze({
   started: onStarted,
   heartbeat: onHeartbeat,
   members: onMembers,
+  syncStatus: onSyncStatus,
   leaseRenew: onLeaseRenew,
   finish: onFinish,
   leaseEndAck: onLeaseEndAck,

@@ -16,6 +16,7 @@ import { noteSlow } from './gang/slow.ts'
 import { isRunning } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
+import { onSyncReported } from './lease/sync.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(turn: Turn, report: Report): LeaseKey[] {
@@ -56,6 +57,7 @@ const ON_REPORT: {
     else onProgramExited(turn, gang, report)
   },
   reported: onReported,
+  syncReported: (turn, row, { reported }) => onSyncReported(turn, row, reported),
   preparing: (turn, { lease }, { line }) => turn.updateMember(lease, { preparing: { line, mono: turn.at.monoMs } }),
   stored: (turn, { lease }, { changes }) => turn.updateMember(lease, { stored: changes }),
   rankSaid: onRankSaid,

@@ -32,6 +32,7 @@ import { type Bids, NO_BIDS } from './bids.ts'
 import type { LeasePhase } from './lease-phases.ts'
 import type { Issued } from './introductions.ts'
 import type { Line } from './waiting.ts'
+import type { SyncState } from '../messages/sync.ts'
 
 /**
  * The usage of a lease when its end begins. `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
@@ -106,6 +107,7 @@ export interface Gang {
   outcomeAt?: number
   /** The last report of the program here. It goes into the Result, for a requester that was away. */
   lastReport?: ProgramReport | undefined
+  sync?: SyncState
   /** With `perNode`: how the members' processes ended, in the order in which the lead heard of it. */
   exits?: Array<{ peer: PeerId; outcome: Outcome; mono: number }>
   /** The program has failed, and its sandbox is kept since `mono`. Whatever ends the attempt now, this is its outcome. */
@@ -188,6 +190,8 @@ export interface MemberState extends InitialMember {
   othersPreparing?: Preparing
   /** When each silent member was last known to be only slow. */
   slowMono?: Record<PeerId, number>
+  /** What this member's training process has reported, and at the lead also those of the others. */
+  syncs?: Record<PeerId, SyncState>
 }
 
 /** The volatile part of the state, which is empty after a restart. */

@@ -131,6 +131,8 @@ function applyJob(job: Job, record: RequesterDurable): Job {
       return lost(job, record)
     case 'requester/replacing':
       return withGang(job, record.attempt, () => ({ replacing: record.replacing }))
+    case 'requester/synced':
+      return withGang(job, record.attempt, () => ({ sync: record.sync }))
     case 'requester/membersLost':
       return withGang(job, record.attempt, (gang) => withLosses(gang, record.lost, record.at))
     case 'requester/resulted':

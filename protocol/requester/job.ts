@@ -94,6 +94,8 @@ export interface Gang {
   lost?: Record<PeerId, { cause: EndCause; detail: string; at: number; replaced?: true }>
   /** The member that is to be replaced once the run's storage has more changes than this. */
   replacing?: Replacing | undefined
+  /** With `needs.sync`: whether training has started, and the lines for the job's summary. */
+  sync?: { started: boolean; notes: string[] }
 }
 
 /** A replacement that waits for the program to store something. */

@@ -77,6 +77,7 @@ export type RequesterDurable =
   | { type: 'requester/replacing'; job: JobId; attempt: number; replacing?: Replacing }
   /** With `minNodes`: these members are lost, and the attempt continues. */
   | { type: 'requester/membersLost'; job: JobId; attempt: number; lost: Loss[]; at: number }
+  | { type: 'requester/synced'; job: JobId; attempt: number; sync: NonNullable<Gang['sync']> }
   | ({ type: 'requester/resulted'; job: JobId; attempt: number; result: Result } & Judged)
   /** `worthMs`: what the use was worth, for the ledger of standing. Present if the receipt is countersigned. */
   | {

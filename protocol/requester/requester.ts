@@ -51,6 +51,7 @@ import { onOthers, onQuickerBid } from './running/slow-member.ts'
 import { stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
+import { onSyncStatus } from './running/sync.ts'
 
 /** Creates the machine. It has no state of its own. Keys of its timers begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
@@ -126,6 +127,7 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageO
   heartbeat: onHeartbeat,
   progress: onProgress,
   members: onMembers,
+  syncStatus: onSyncStatus,
   renewAsk: onRenewAsk,
   withdrawn: onLeadAnswer,
   finish: finishing.onFinish,

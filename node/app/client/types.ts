@@ -12,6 +12,8 @@ export interface JobFields {
   minNodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
   perNode?: boolean | undefined
+  /** for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP) */
+  sync?: 'compressed' | 'local' | undefined
   /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model) (default: none, CPU only) */
   gpus?: string | undefined
   /** CPU cores per node (default: 1) */
@@ -305,6 +307,7 @@ export interface ProgramJob {
   note?: string | undefined
   needs: {
     nodes: number
+    sync?: 'compressed' | 'local' | undefined
     cpus: number
     memoryMib: number
     region: string
@@ -441,6 +444,13 @@ export interface JobState {
   preparing?: string | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined
+  sync?:
+    | {
+        mode: 'compressed' | 'local'
+        started: boolean
+        notes: Array<string>
+      }
+    | undefined
   members: Array<{
     peer: string
     name: string
@@ -1095,6 +1105,7 @@ export interface Operations {
     body: {
       needs: {
         nodes: number
+        sync?: 'compressed' | 'local' | undefined
         cpus: number
         memoryMib: number
         region: string
@@ -1509,6 +1520,7 @@ export interface Operations {
       name: string
       needs: {
         nodes: number
+        sync?: 'compressed' | 'local' | undefined
         cpus: number
         memoryMib: number
         region: string
@@ -2432,6 +2444,7 @@ export interface Operations {
           note?: string | undefined
           needs: {
             nodes: number
+            sync?: 'compressed' | 'local' | undefined
             cpus: number
             memoryMib: number
             region: string

@@ -9,6 +9,7 @@ import { TARGETS } from '../../core/notify/target.ts'
 import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
 import { credits, type Described, text, time, whole, yes } from './kinds.ts'
+import { SYNC_MODES } from '../../../protocol/messages/common.ts'
 
 /** The headings under which `--help` lists the flags, in order. */
 export const FIELD_HEADINGS = {
@@ -232,6 +233,11 @@ export const JOB_FIELDS = {
     yes,
     'run the program on every provider, as torchrun and similar launchers require (default: run it once)',
     { topic: 'multiNode', to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: 'torchrun.md' }
+  ),
+  sync: field(
+    kinds.oneOf(SYNC_MODES),
+    'for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP)',
+    { topic: 'multiNode', to: 'needs.sync', not: ['study', 'service', 'notebook'], page: 'slow-links.md' }
   ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,

@@ -21,6 +21,7 @@ import { busyText } from '../../core/text/waiting-for-busy.ts'
 import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
+import { syncView } from './sync-view.ts'
 
 /** States that make no difference to a person share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -53,6 +54,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       restrictedBy: job.spec.only?.map(({ label }) => label)
     }),
     ...noLongerAllowed(state, job),
+    ...syncView(job),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),

@@ -2,6 +2,7 @@
  * The variables by which a program finds its place among the members of a job with `--per-node`. Launchers and libraries
  * read them in place of flags, so that a command written for one machine makes one training of all members.
  */
+import type { SyncMode } from '../../../protocol/messages/messages.ts'
 
 /** The port on which the process of rank 0 can listen for the others, at its mesh address. Ray does not use it. */
 export const MASTER_PORT = 20_050
@@ -73,5 +74,22 @@ function cpuVariables(rank: number, nodes: number): Record<string, string> {
     ACCELERATE_USE_CPU: 'true',
     MV2_COMM_WORLD_RANK: String(rank),
     MV2_COMM_WORLD_SIZE: String(nodes)
+  }
+}
+
+/** A member's part in a job with `--sync`. */
+export interface SyncPlace {
+  mode: SyncMode
+  minNodes: number
+  /** Counts the attempt's replacements from 1. It is 0 for a member that started the training. */
+  replacement: number
+}
+
+/** For `node/python/_swarm_sync`. */
+export function syncVariables({ mode, minNodes, replacement }: SyncPlace): Record<string, string> {
+  return {
+    SWARM_SYNC: mode,
+    ...(mode === 'local' && minNodes > 0 ? { SWARM_SYNC_MIN_NODES: String(minNodes) } : {}),
+    ...(replacement > 0 ? { SWARM_SYNC_REPLACEMENT: String(replacement) } : {})
   }
 }

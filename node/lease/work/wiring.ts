@@ -31,6 +31,7 @@ import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseSignals, LeaseWorkOptions } from './parts/parts.ts'
+import { syncRoute } from '../../files/job-api/sync.ts'
 
 /** With the steps before the program, which build on the other parts. */
 export interface ConnectedParts extends LeaseParts {
@@ -91,6 +92,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const preparation = new LeasePreparation({ ...context, program, files })
   preparation.add('project', projectStep(preparation))
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
+  door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   door.own.add(
     new PackageIndex({
       // The names that a program asks for would leave a job that has no egress.

@@ -15,6 +15,7 @@ import { isLost } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
+import { noteSync, syncOf } from '../lease/sync.ts'
 
 /**
  * At any member but the lead: its own process has ended. This is journalled and then repeated to the lead until Finish.
@@ -34,7 +35,8 @@ export function sendExited(turn: Turn, lease: string): void {
   const row = turn.row(lease)
   if (row?.commit === undefined || row.exited === undefined || !isRunning(row.phase)) return
   const { job, attempt, epoch, exited } = row
-  turn.send(row.commit.driver, { type: 'exited', job, attempt, epoch, outcome: exited })
+  const sync = row.needs.sync && { sync: syncOf(turn, lease) }
+  turn.send(row.commit.driver, { type: 'exited', job, attempt, epoch, outcome: exited, ...sync })
   turn.scheduleRepeat(timerKey('exited', lease), BACKOFF_END_CAP_MS)
 }
 
@@ -44,6 +46,7 @@ export function onExited(turn: Turn, gang: Gang, { from, body }: MessageOf<'exit
   if (!mine || !gang.commit.perNode || gang.started === undefined || from === turn.options.self)
     return turn.drop(from, body, 'not of a member’s own process under its epoch')
   if (gang.phase !== GangPhase.running) return sendLatest(turn, gang, from)
+  if (body.sync !== undefined) noteSync(turn, gang.lease, from, body.sync)
   recordExit(turn, gang, from, rankOutcome(from, body.outcome))
 }
 

@@ -11,6 +11,7 @@ import { epochOf } from '../lease/mesh.ts'
 import { startRunningTimers, isLeaseOf } from '../lease/start.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { graceMs } from '../lease/ending.ts'
+import { syncField } from '../lease/sync.ts'
 
 /** Journals a member's Ready. A late one is answered with what was decided since. */
 export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready'>): void {
@@ -124,7 +125,15 @@ export function decideOutcome(turn: Turn, gang: Gang, given: Outcome): void {
   const { lease, epoch } = gang
   const outcome = gang.held?.outcome ?? given
   const { lastReport } = turn.member(lease)
-  turn.record({ type: 'provider/gangOutcome', lease, epoch, outcome, lastReport, wall: turn.at.wallMs })
+  turn.record({
+    type: 'provider/gangOutcome',
+    lease,
+    epoch,
+    outcome,
+    lastReport,
+    ...syncField(turn, gang),
+    wall: turn.at.wallMs
+  })
   turn.clearTimers(lease, 'started', 'members', 'inspection')
   turn.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
   turn.updateMember(lease, { answered: false })

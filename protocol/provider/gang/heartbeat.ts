@@ -19,6 +19,9 @@ import { notePreparing, preparingField } from './preparing.ts'
 import { isSlow } from './slow.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
+import { sendSyncStatus } from '../lease/sync.ts'
+
+const SYNC_EVERY_BEATS = 5
 
 /** Sends the heartbeats of this second. Then the lead checks who is silent, and each member checks its tunnels. */
 export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
@@ -39,6 +42,7 @@ export function onHeartbeatTimer(turn: Turn, row: LeaseRow): void {
     ? beats % 2 === 1 || isInspected
     : isLead && preparingField(turn, row).preparing !== undefined
   for (const peer of heartbeatTargets(turn, row, toRequester)) sendHeartbeat(turn, row, peer)
+  if (beats % SYNC_EVERY_BEATS === 1) sendSyncStatus(turn, row)
   turn.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
   const gang = turn.gang(lease)
   if (gang !== undefined && gang.outcome === undefined) checkSilence(turn, gang)

@@ -138,6 +138,7 @@ export function choosePlan(
     ...(job.spec.needs.requirements === '' ? {} : { requirements: job.spec.needs.requirements }),
     confirm: job.spec.confirm,
     ...systemOf(job.spec),
+    ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),
     ...(job.spec.driverReason === undefined ? {} : { driver: job.spec.driverReason }),
     ...((job.spec.needs.dataBytes ?? 0) === 0 || job.spec.needs.hub === true ? {} : { data: true }),
     ...(job.spec.needs.egress === '' ? {} : { egress: job.spec.needs.egress })

@@ -14,6 +14,7 @@ import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
 import type { Turn } from '../turn.ts'
+import { takeSync } from './sync.ts'
 
 /** States in which an attempt may end without ending its job. */
 const FORMING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
@@ -237,6 +238,7 @@ function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): 
   if (nextJobState(job.state, 'result') === undefined) return
   const kept = { ...result, ...restrictToMembers(job, result) }
   takeLastReport(turn, job, result)
+  if (result.sync !== undefined) takeSync(turn, job, result.sync)
   if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(result.outcome))
   turn.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
   fetchResult(turn, turn.job(job.job))

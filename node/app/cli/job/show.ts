@@ -19,7 +19,7 @@ import { outcomeText } from '../run/progress/outcome.ts'
 import { nameOf, roleNames } from '../run/progress/text.ts'
 import { recipeText } from '../run/submission/recipe.ts'
 import { funnelLine } from '../run/progress/refusals.ts'
-import { failureLines, receiptLines } from '../run/progress/summary.ts'
+import { failureLines, receiptLines, syncLines } from '../run/progress/summary.ts'
 import { stateOf } from './list.ts'
 import { connectToJob } from './resolve.ts'
 import { dataTable } from './show-data.ts'
@@ -94,6 +94,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     conda: plain(view.condaChange ?? ''),
     python: plain(view.pythonChange?.replace(/^python /, '') ?? ''),
     flags: flags,
+    sync: syncLines(view),
     submitted: dateTime(view.submittedAt),
     started:
       startedAt === undefined

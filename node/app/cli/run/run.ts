@@ -143,7 +143,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return ExitCode.ok
   }
   err.line(`job ${err.colors.bold(job)}`)
-  if (needs.perNode === true && needs.nodes === 1)
+  if (needs.perNode === true && needs.nodes === 1 && needs.sync === undefined)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
   const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`

@@ -30,6 +30,8 @@ import { JobDataSchema } from './data.ts'
 import { ReceiptSchema } from './receipts.ts'
 import { IdleSchema, MemberUsageSchema } from './usage.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
+import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
+import { SYNC_MODES } from '../../../../protocol/messages/messages.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -154,7 +156,7 @@ export const SubmitSchema = SubmitFields.extend({ marksStderr: z.boolean().optio
 /** What all jobs of a program have in common that is started again and again: a submission without the fields that differ. */
 export const ProgramJobSchema = SubmitFields.omit(
   Object.fromEntries(OF_ONE_JOB.map((name) => [name, true])) as Record<OfOneJob, true>
-)
+).refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
 
 /** The job of a step. Its own name, folder and results come from the step. */
 export const StepJobSchema = SubmitFields.omit({
@@ -232,6 +234,7 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   command: z.array(z.string()),
   ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'projectChange', 'preparing'),
   ...all(z.array(z.string()).optional(), 'restrictedBy', 'noLongerAllowed'),
+  sync: z.object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) }).optional(),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
   funnel: FunnelSchema,

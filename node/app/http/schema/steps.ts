@@ -4,6 +4,7 @@ import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
 import { all, AbsolutePath, Count } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
+import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
 
 export const StepsSubmitSchema = z.object({
   name: ProgramName,
@@ -11,22 +12,24 @@ export const StepsSubmitSchema = z.object({
   file: AbsolutePath.optional(),
   steps: z
     .array(
-      z.object({
-        name: ProgramName,
-        after: z.array(z.string().min(1).max(64)).max(256).default([]),
-        job: StepJobSchema,
-        map: z
-          .object({
-            inputs: z.array(z.string().min(1)).min(1),
-            chunk: z.number().int().positive().optional(),
-            header: z.boolean().optional(),
-            from: AbsolutePath
-          })
-          .optional(),
-        dir: FolderSchema.shape.dir,
-        without: FolderSchema.shape.without,
-        env: SubmitSchema.shape.env
-      })
+      z
+        .object({
+          name: ProgramName,
+          after: z.array(z.string().min(1).max(64)).max(256).default([]),
+          job: StepJobSchema,
+          map: z
+            .object({
+              inputs: z.array(z.string().min(1)).min(1),
+              chunk: z.number().int().positive().optional(),
+              header: z.boolean().optional(),
+              from: AbsolutePath
+            })
+            .optional(),
+          dir: FolderSchema.shape.dir,
+          without: FolderSchema.shape.without,
+          env: SubmitSchema.shape.env
+        })
+        .refine(({ job, map }) => map === undefined || job.needs.sync === undefined, SYNC_ONLY_IN_JOBS)
     )
     .min(1)
     .max(256)

@@ -84,6 +84,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     forgets: needs.forget === true,
     versions: row.grant.versions,
     isPerNode: commit?.perNode === true,
+    sync: needs.sync && { mode: needs.sync, minNodes: needs.minNodes, replacement: 0 },
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
     buildsSources:

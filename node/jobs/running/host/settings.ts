@@ -61,6 +61,7 @@ export function hostSettings(
         Feature.mpi,
         Feature.packing,
         Feature.slurm,
+        Feature.sync,
         ...(condaAccess(config) ? [Feature.conda] : []),
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],

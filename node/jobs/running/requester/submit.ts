@@ -38,6 +38,7 @@ import { MARKS_VARIABLE } from '../../../files/transfer/log-marks.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
+import { syncProblem, withSync } from '../../fields/sync.ts'
 
 const MIB = 1024 * 1024
 
@@ -66,8 +67,10 @@ export async function packJob(
   options: SubmitOptions,
   signal?: AbortSignal
 ): Promise<PackedJob> {
+  const problem = syncProblem(submission)
+  if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   try {
-    return await packAndKeep(submission, options, signal)
+    return await packAndKeep({ ...submission, needs: withSync(submission.needs) }, options, signal)
   } catch (cause) {
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     throw new NodeError(

@@ -34,6 +34,7 @@ import type { MeetingPoints } from './network.ts'
 import type { StorageInfo } from './storage.ts'
 import type { DiskWatchOptions } from '../disk-watch.ts'
 import type { PythonSource } from './python.ts'
+import type { SyncPlace } from '../rank-variables.ts'
 
 /** What the work of a lease needs to know from the peer's state, because no effect contains it. */
 export interface LeaseInfo {
@@ -49,6 +50,7 @@ export interface LeaseInfo {
   isElastic?: boolean
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
+  sync?: SyncPlace | undefined
   /** Whether all members set the variables that make one training of their programs. Older versions do not. */
   joinsTrainings?: boolean
   /** Whether the lease is past Started, and so billed. */

@@ -25,7 +25,7 @@ import type { LeaseContext } from './parts.ts'
 import { RankLogs } from './ranks.ts'
 import { type Setup, setupIn, withoutSetup } from '../setup-variables.ts'
 import { hostNames } from '../names.ts'
-import { rankVariables } from '../rank-variables.ts'
+import { rankVariables, syncVariables } from '../rank-variables.ts'
 
 /**
  * The exit code for a program that a signal ended. Shells use 128 and the number of the signal, which is 9 for SIGKILL.
@@ -234,7 +234,8 @@ export class LeaseProgram {
     const { network, effect, info } = this.#options
     const gpus = effect.units.filter(isGpu).length
     const addresses = network.members.map(({ address }) => address)
-    return rankVariables({ rank, addresses, gpus, isShared: info()?.joinsTrainings === true, env })
+    const { joinsTrainings: isShared = false, sync } = info() ?? {}
+    return { ...rankVariables({ rank, addresses, gpus, isShared, env }), ...(sync && syncVariables(sync)) }
   }
 
   /** Merges the logs of all ranks into that of the program. */

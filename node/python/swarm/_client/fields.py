@@ -20,6 +20,9 @@ class Fields(TypedDict, total=False):
     min_nodes: int
     # run the program on every provider, as torchrun and similar launchers require (default: run it once)
     per_node: bool
+    # for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in
+    # the background; both change the result, and imply per_node (default: plain DDP)
+    sync: Literal["compressed", "local"]
     # GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model)
     # (default: none, CPU only)
     gpus: Union[str, int]

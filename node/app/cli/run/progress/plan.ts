@@ -59,13 +59,20 @@ export function dataLines(rows: readonly PlanRow[]): string[] {
   ]
 }
 
+function syncLine(mode: string, rows: readonly PlanRow[]): string {
+  if (rows.filter(({ role }) => role === 'member').length === 1) return '--sync has no effect on one provider'
+  const how = mode === 'local' ? 'take local steps and exchange updates in the background' : 'exchange 4-bit gradients'
+  return `--sync ${mode}: the providers ${how}, so the result differs from that of plain DDP`
+}
+
 /** What a person should know of a plan, line by line. @param isElastic whether the job may start again after a loss */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
-  const { egress, data, driver } = planned as Record<string, unknown>
+  const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...(data === true ? dataLines(rows) : []),
     ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
+    ...(typeof sync === 'string' ? [syncLine(sync, rows)] : []),
     ...(isElastic ? [savedLine(rows)] : [])
   ]
 }

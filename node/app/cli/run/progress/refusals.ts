@@ -33,8 +33,10 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
     'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
   [RefusalCode.forget]: () =>
     'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
-  [RefusalCode.feature]: () =>
-    'lacks a feature that the job needs: its owner has disabled it, or has to run `swarm update`',
+  [RefusalCode.feature]: (_, example) =>
+    example.includes('asked sync')
+      ? 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'
+      : 'lacks a feature that the job needs: its owner has disabled it, or has to run `swarm update`',
   [RefusalCode.image]: (_, example) => {
     const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
     return arch === undefined

@@ -48,8 +48,9 @@ export function printPackageChanges(err: Sink, changes: readonly string[] = []):
 }
 
 /** How a successful run differs from a local one. `--quiet` holds back all else, but not this. */
-export function printDifferences(err: Sink, { job, logParts }: JobView, result: JobResult | undefined): void {
+export function printDifferences(err: Sink, { job, logParts, sync }: JobView, result: JobResult | undefined): void {
   printPackageChanges(err, result?.packageChanges)
+  for (const note of sync?.notes ?? []) warn(err, plain(note))
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)
@@ -97,6 +98,10 @@ export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobVie
     .join('\n')
 }
 
+export function syncLines({ sync }: Pick<JobView, 'sync'>): string {
+  return sync === undefined ? '' : [sync.mode, ...sync.notes.map(plain)].join('\n')
+}
+
 /** The results, the receipts, and the command that shows more. */
 export function endLines(
   sink: Sink,
@@ -109,6 +114,7 @@ export function endLines(
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
+    sync: syncLines(view),
     receipts: receiptLines(receipts, view),
     deletion,
     later: isLost ? `if the provider comes back, download its files with: swarm job result ${view.job}` : '',

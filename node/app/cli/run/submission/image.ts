@@ -30,7 +30,7 @@ export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
     )
   if (python !== undefined)
     refused('python', 'an image has its own Python', 'use an image with this version, such as python:3.12')
-  if (Number(nodes ?? 1) > 1 && perNode !== true && (ray === undefined || ray === NO_RAY))
+  if (Number(nodes ?? 1) > 1 && perNode !== true && flags.sync === undefined && (ray === undefined || ray === NO_RAY))
     throw new UsageError(
       `${label('nodes')}: without Ray, a program in an image uses one provider`,
       "add --per-node to run it once on each node, as torchrun expects, or specify the image's Ray version, such as --ray 2.60.0"

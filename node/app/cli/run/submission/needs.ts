@@ -2,6 +2,8 @@
 import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../../jobs/fields/parts.ts'
 import type { NeedsInput } from '../../../http/schema/common.ts'
 import { gpus, readAs, whole } from './values.ts'
+import { withSync } from '../../../../jobs/fields/sync.ts'
+import { UsageError } from '../../command/errors.ts'
 
 /** Returns how messages call a flag: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
@@ -23,7 +25,12 @@ export function readPart<P extends Part>(part: P, flags: object, label: LabelOf)
 
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
-  const needs = readPart('needs', flags, label)
+  const needs = withSync(readPart('needs', flags, label))
+  if (needs.sync !== undefined && flags.perNode === false)
+    throw new UsageError(
+      `${label('sync')} runs the program on every provider`,
+      'remove --no-per-node or perNode: false'
+    )
   if (flags.minNodes !== undefined) whole(label('minNodes'), flags.minNodes, 1, needs.nodes)
   const minima = readPart('gpus', flags, label)
   if (flags.gpus === undefined && flags.memory !== undefined) return { ...needs, gpus: undefined, packed: true }

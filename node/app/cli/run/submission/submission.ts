@@ -20,6 +20,7 @@ import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, jobName, workingFolder } from './source.ts'
 import { readsScriptMetadata, typedCommand } from './typed-command.ts'
 import { readAs } from './values.ts'
+import { syncProblem } from '../../../../jobs/fields/sync.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags {
@@ -84,12 +85,15 @@ export function readSubmission(
     flags.name === undefined
       ? jobName(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
+  const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
+  const problem = syncProblem({ needs, command, env: programEnv, image })
+  if (problem !== undefined) throw new UsageError(...problem)
   return {
     name,
     needs,
     command,
     source: { dir, without: [...secretFiles, ...(flags.envFile ?? []).map((file) => resolve(file))] },
-    env: { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) },
+    env: programEnv,
     output: outputFolder(flags.output, name, new Date(), label('output')),
     dryRun: flags.dryRun === true,
     confirm: asks,

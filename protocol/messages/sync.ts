@@ -1,0 +1,45 @@
+/** What the training processes of a job with `needs.sync` report (README, section 9.6). */
+import type { OfLease, PeerId } from './common.ts'
+
+export const MAX_SYNC_NOTES = 24
+export const MAX_SYNC_NOTE_CHARS = 1000
+
+/** One event of this member's program. `replacement` is 0 for the member that started with the rank. */
+export type SyncEvent =
+  | { event: 'started' | 'saved' }
+  | { event: 'lost'; rank: number; replacement: number; left: number }
+  | { event: 'note'; text: string }
+
+/** All events so far, of one member or of a whole attempt. It only grows, so messages may be lost or reordered. */
+export interface SyncState {
+  started: boolean
+  /** Untrusted lines for the job's summary. */
+  notes: string[]
+  /** The members that the program has excluded, and how many were left on its side then. */
+  lost: PeerId[]
+  left: number
+  /** The member that saved the final weights in place of rank 0, or empty. */
+  savedBy: PeerId
+}
+
+/** From a member to the lead and the requester, on each change and every few seconds. */
+export interface SyncStatus extends OfLease {
+  type: 'syncStatus'
+  sync: SyncState
+  /** Acknowledges this revision of the Commit. */
+  revision: number
+}
+
+export const NO_SYNC: Readonly<SyncState> = Object.freeze({ started: false, notes: [], lost: [], left: 0, savedBy: '' })
+
+export function mergeSync(known: SyncState, news: SyncState): SyncState {
+  const notes = news.notes.map((note) => note.slice(0, MAX_SYNC_NOTE_CHARS).toWellFormed())
+  const { lost, left } = news.lost.length > known.lost.length ? news : known
+  return {
+    started: known.started || news.started,
+    notes: [...new Set([...known.notes, ...notes])].slice(0, MAX_SYNC_NOTES),
+    lost,
+    left,
+    savedBy: known.savedBy || news.savedBy
+  }
+}
