@@ -13,6 +13,34 @@ export const TRAIN_BENCHES: Entry[] = [
     ],
     load: async () => (await import('./ranks.ts')).bench
   },
+  {
+    names: [
+      'local_time_two_over_one',
+      'local_time_four_over_one',
+      'local_time_to_loss_two_over_one',
+      'local_time_to_loss_four_over_one',
+      'compressed_time_two_over_one',
+      'ddp_time_two_over_one',
+      'ddp_bytes_over_local',
+      'ddp_bytes_over_compressed'
+    ],
+    load: async () => (await import('./sync/time.ts')).bench
+  },
+  {
+    names: [
+      'local_gain_kept_tuning',
+      'local_gain_kept_lora',
+      'compressed_gain_kept_scratch',
+      'local_steps_to_loss_two_over_one',
+      'local_steps_to_loss_four_over_one'
+    ],
+    load: async () => (await import('./sync/quality.ts')).bench
+  },
+  { names: ['local_gain_kept_pretrained'], load: async () => (await import('./sync/quality.ts')).pretrainedBench },
+  {
+    names: ['local_step_after_kill_s', 'local_step_after_hang_s', 'local_step_with_join_s'],
+    load: async () => (await import('./sync/faults.ts')).bench
+  },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],

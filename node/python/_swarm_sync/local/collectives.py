@@ -63,21 +63,6 @@ def _fill(outputs: Tensors, values: Tensors) -> None:
         output.data.copy_(value.view(output.shape))
 
 
-class Alone(dist.ProcessGroup):  # type: ignore[misc]
-    """DDP's group on a provider with one process."""
-
-    def __init__(self) -> None:
-        super().__init__(0, 1)
-
-    def getBackendName(self) -> str:
-        return BACKEND
-
-    def allreduce(self, tensors: Tensors, *_: object) -> dist.Work:
-        return _done(tensors)
-
-    broadcast = allreduce
-
-
 class _Receipt(dist.Work):  # type: ignore[misc]
     def __init__(self, receive: Callable[[], None]) -> None:
         super().__init__()

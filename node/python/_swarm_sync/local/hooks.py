@@ -18,11 +18,11 @@ from torch.nn.parallel import DistributedDataParallel
 from torch.optim.optimizer import register_optimizer_step_post_hook, register_optimizer_step_pre_hook
 
 from ..alignment import Model
-from ..notices import say_once
+from ..notices import refuse, say_once
 from ..patching import around, before, by_name, call_site, callers, package_of
 from ..place import Place
 from .channel import Channel
-from .collectives import BACKEND, Alone, Group
+from .collectives import BACKEND, Group
 from .dialing import CONTROL
 from .session import Session
 from .training import Training
@@ -53,6 +53,7 @@ def install() -> Callable[[Callable[..., torch.nn.Module]], None]:
     for name in ("__reduce_ex__", "__deepcopy__"):
         before(torch.nn.Parameter, name, lambda parameter, *_: _read([parameter]))
     around(torch.optim.lr_scheduler.LRScheduler, "step", _step_schedule)
+    before(Join, "__enter__", _enter_join)
     around(Join, "__exit__", _leave_join)
     return _build
 
@@ -83,9 +84,7 @@ def _init_process_group(original: Callable[..., None], /, *args: Any, **named: A
     atexit.register(_at_exit)
     original(BACKEND, store=_provider_store(session), rank=rank, world_size=world)
     backend = "cpu:gloo,cuda:nccl" if torch.cuda.is_available() and given.get("backend") != "gloo" else "gloo"
-    session.training.provider_group = (
-        _new_torch_group(place.siblings(rank), given.get("timeout"), backend) if place.per_node > 1 else Alone()
-    )
+    session.training.provider_group = _new_torch_group(place.siblings(rank), given.get("timeout"), backend)
 
 
 def _setting(given: int, variable: str) -> int:
@@ -218,6 +217,11 @@ def _step_schedule(original: Callable[..., None], schedule: Any, /, *args: Any, 
     original(schedule, *args, **named)
     if schedule.last_epoch == getattr(schedule, "T_max", getattr(schedule, "total_steps", None)):
         flush()
+
+
+def _enter_join(_: object) -> None:
+    if (training := _training()) and training.mesh.place.per_node > 1:
+        refuse("join() and several processes per provider", "Use --sync compressed")
 
 
 def _leave_join(original: Callable[..., None], join: Any, error: object, /, *rest: object) -> None:

@@ -1,0 +1,48 @@
+/** The longest step of the survivors when one of three processes on loopback is killed, stopped or replaced. */
+import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
+import { Ranks, resultsOf } from '../../../../testnet/sync/ranks.ts'
+import type { Bench } from '../../bench.ts'
+
+/** The collective in every step, as the Transformers Trainer has one, makes each rank wait for all others. */
+const script = `
+import time, torch, torch.distributed as dist
+dist.init_process_group("gloo")
+model = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(1800, 1800))
+optimizer, ends = torch.optim.AdamW(model.parameters(), fused=True), []
+for step in range(60):
+    optimizer.zero_grad()
+    loss = model(torch.randn(4, 1800)).square().mean()
+    time.sleep(0.5)
+    loss.backward()
+    optimizer.step()
+    dist.all_reduce(loss.detach())
+    ends.append(time.monotonic())
+    print("step", step)
+print("RESULT", max(after - before for before, after in zip(ends, ends[1:])))
+`
+
+async function longestStep(lab: Ranks, signal: NodeJS.Signals, isReplaced = false): Promise<number[]> {
+  const { ranks, replace } = lab.start({ mode: 'local', nodes: 3, script, env: { SWARM_SYNC_MIN_NODES: '2' } })
+  const [first, ...others] = ranks
+  await first?.printed(/step 10/)
+  first?.signal(signal)
+  if (isReplaced) await replace(0)[0]?.printed(/step 5/)
+  return [Math.max(...(await resultsOf<number>(others)))]
+}
+
+export const bench: Bench = {
+  figures: [
+    { name: 'local_step_after_kill_s', unit: 's', goal: 2, better: 'less' },
+    { name: 'local_step_after_hang_s', unit: 's', goal: 12, better: 'less' },
+    { name: 'local_step_with_join_s', unit: 's', goal: 2, better: 'less' }
+  ],
+  missing: async () => (await whyNot()) || undefined,
+  run: async () => {
+    using lab = await Ranks.open()
+    return {
+      local_step_after_kill_s: await longestStep(lab, 'SIGKILL'),
+      local_step_after_hang_s: await longestStep(lab, 'SIGSTOP'),
+      local_step_with_join_s: await longestStep(lab, 'SIGKILL', true)
+    }
+  }
+}
