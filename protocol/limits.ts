@@ -112,6 +112,9 @@ export const WATCH_EVERY_MS = 2_000
 /** If such a check or a heartbeat is this late, the process itself stood still, and everybody gets the full time again. */
 export const STALLED_MS = 3_000
 
+/** How long the lead waits for the other side's report after a process fails, or after a minority excludes the rest. */
+export const VERDICT_MS = 15_000
+
 // Renewals of leases
 
 /** A renewal that is this late is asked for. */

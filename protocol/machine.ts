@@ -24,7 +24,8 @@ import type {
   UdpReach,
   UnitId,
   UnitOffer,
-  Versions
+  Versions,
+  Member
 } from './messages/messages.ts'
 import type { PastFailures } from './market/past-failures.ts'
 import type { Preference } from './market/ranker.ts'
@@ -347,6 +348,8 @@ export interface TunnelPeerSpec extends PathHints {
   isHead: boolean
 }
 
+export type MeshMember = Pick<Member, 'peer' | 'index' | 'name' | 'replaces'>
+
 export type Effect =
   /** The interpreter signs it with its wall clock and `ttlMs`. A message to this peer itself comes back as an input. */
   | { type: 'send'; to: PeerId; body: Message; ttlMs: number }
@@ -383,11 +386,13 @@ export type Effect =
       lease: LeaseKey
       epoch: number
       self: PeerId
-      members: Array<{ peer: PeerId; index: number; name: string }>
+      members: MeshMember[]
       head: PeerId
       /** The envelope of the Commit, by which relays know the members. */
       commit?: Uint8Array
     }
+  /** The running attempt has another lead or a new member. Relays know a new member by this `commit`. */
+  | { type: 'changeMembers'; lease: LeaseKey; epoch: number; members: MeshMember[]; head: PeerId; commit?: Uint8Array }
   | { type: 'openTunnel'; lease: LeaseKey; epoch: number; peer: TunnelPeerSpec }
   | { type: 'closeTunnel'; lease: LeaseKey; epoch: number; peer: PeerId }
   /** Starts Ray on this member, with the attempt's token. */
@@ -409,6 +414,8 @@ export type Effect =
       graceMs?: number
       afterLead?: boolean
       goesOn?: boolean
+      /** Kills the sandbox first, without SIGTERM: the other members train on. */
+      kill?: true
     }
   /** At the lead and the holder of the copy: fetches these outputs and the log from their members and keeps them. */
   | {

@@ -202,6 +202,10 @@ export interface JobMember {
   leavesAt?: number
   /** Why the provider could not keep what the program has written: its disk was full. */
   unkept?: string
+  /** Set if the provider joined a running job: the rank that it took. It returns no files. */
+  replaces?: number
+  /** Set if `swarm job replace` needs no restart for this provider. */
+  replaceableInPlace?: true
 }
 
 /** How many providers were left after each step of the search. */

@@ -2090,6 +2090,9 @@ export namespace swarm {
         /** Award trace. */
         trace: string;
 
+        /** Award round. */
+        round?: (number|null);
+
         /**
          * Encodes the specified Award message. Does not implicitly {@link swarm.Award.verify|verify} messages.
          * @param message Award message or plain object to encode
@@ -2148,6 +2151,9 @@ export namespace swarm {
 
             /** Award trace */
             trace?: (string|null);
+
+            /** Award round */
+            round?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2435,6 +2441,9 @@ export namespace swarm {
         /** Member grant. */
         grant: Uint8Array;
 
+        /** Member replaces. */
+        replaces?: (number|null);
+
         /**
          * Encodes the specified Member message. Does not implicitly {@link swarm.Member.verify|verify} messages.
          * @param message Member message or plain object to encode
@@ -2488,12 +2497,92 @@ export namespace swarm {
             /** Member grant */
             grant?: (Uint8Array|null);
 
+            /** Member replaces */
+            replaces?: (number|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Member. */
         type $Shape = swarm.Member.$Properties;
+    }
+
+    /**
+     * Properties of an Amendment.
+     * @deprecated Use swarm.Amendment.$Properties instead.
+     */
+    interface IAmendment extends swarm.Amendment.$Properties {
+    }
+
+    /** Represents an Amendment. */
+    class Amendment {
+
+        /**
+         * Constructs a new Amendment.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Amendment.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Amendment revision. */
+        revision: number;
+
+        /** Amendment lost. */
+        lost: swarm.Loss.$Properties[];
+
+        /**
+         * Encodes the specified Amendment message. Does not implicitly {@link swarm.Amendment.verify|verify} messages.
+         * @param message Amendment message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Amendment.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an Amendment message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Amendment & swarm.Amendment.$Shape} Amendment
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Amendment & swarm.Amendment.$Shape;
+
+        /**
+         * Creates a plain object from an Amendment message. Also converts values to other types if specified.
+         * @param message Amendment
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Amendment, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Amendment to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Amendment {
+
+        /** Properties of an Amendment. */
+        interface $Properties {
+
+            /** Amendment revision */
+            revision?: (number|null);
+
+            /** Amendment lost */
+            lost?: (swarm.Loss.$Properties[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an Amendment. */
+        type $Shape = swarm.Amendment.$Properties;
     }
 
     /**
@@ -2571,6 +2660,9 @@ export namespace swarm {
 
         /** Commit relayCommit. */
         relayCommit?: (Uint8Array|null);
+
+        /** Commit amendment. */
+        amendment?: (swarm.Amendment.$Properties|null);
 
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
@@ -2666,6 +2758,9 @@ export namespace swarm {
 
             /** Commit relayCommit */
             relayCommit?: (Uint8Array|null);
+
+            /** Commit amendment */
+            amendment?: (swarm.Amendment.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -4164,6 +4164,15 @@ Award.prototype.needs = null;
 Award.prototype.priceMicroPerGpuHour = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Award.prototype.archive = null;
 Award.prototype.trace = "";
+Award.prototype.round = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Award.prototype, "_round", {
+get: $util.oneOfGetter($oneOfFields = ["round"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Award.encode = function (message, writer, _depth) {
 if (!writer)
@@ -4186,6 +4195,8 @@ if (message.archive != null && $Object.hasOwnProperty.call(message, "archive"))
 $root.swarm.Blob.encode(message.archive, writer.uint32(50).fork(), _depth + 1).ldelim();
 if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && message.trace !== "")
 writer.uint32(58).string(message.trace);
+if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
+writer.uint32(480).uint32(message.round);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -4276,6 +4287,13 @@ else
 delete message.trace;
 continue;
 }
+case 60: {
+if (wireType !== 0)
+break;
+message.round = reader.uint32();
+message._round = "round";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -4333,6 +4351,8 @@ if (message.archive != null && $Object.hasOwnProperty.call(message, "archive"))
 object.archive = $root.swarm.Blob.toObject(message.archive, options, _depth + 1);
 if (message.trace != null && $Object.hasOwnProperty.call(message, "trace"))
 object.trace = message.trace;
+if (message.round != null && $Object.hasOwnProperty.call(message, "round"))
+object.round = message.round;
 return object;
 };
 
@@ -4932,6 +4952,15 @@ Member.prototype.index = 0;
 Member.prototype.name = "";
 Member.prototype.addrs = $util.emptyArray;
 Member.prototype.grant = $util.newBuffer([]);
+Member.prototype.replaces = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Member.prototype, "_replaces", {
+get: $util.oneOfGetter($oneOfFields = ["replaces"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Member.encode = function (message, writer, _depth) {
 if (!writer)
@@ -4951,6 +4980,8 @@ for (let i = 0; i < message.addrs.length; ++i)
 writer.uint32(34).string(message.addrs[i]);
 if (message.grant != null && $Object.hasOwnProperty.call(message, "grant") && message.grant.length)
 writer.uint32(42).bytes(message.grant);
+if (message.replaces != null && $Object.hasOwnProperty.call(message, "replaces"))
+writer.uint32(480).uint32(message.replaces);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5028,6 +5059,13 @@ else
 delete message.grant;
 continue;
 }
+case 60: {
+if (wireType !== 0)
+break;
+message.replaces = reader.uint32();
+message._replaces = "replaces";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5080,6 +5118,8 @@ object.addrs[j] = message.addrs[j];
 }
 if (message.grant != null && $Object.hasOwnProperty.call(message, "grant"))
 object.grant = options.bytes === $String ? $util.base64.encode(message.grant, 0, message.grant.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.grant) : message.grant;
+if (message.replaces != null && $Object.hasOwnProperty.call(message, "replaces"))
+object.replaces = message.replaces;
 return object;
 };
 
@@ -5088,6 +5128,127 @@ return Member.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Member;
+})();
+
+swarm.Amendment = (function() {
+
+const Amendment = function (properties) {
+this.lost = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Amendment.prototype.revision = 0;
+Amendment.prototype.lost = $util.emptyArray;
+
+Amendment.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.revision != null && $Object.hasOwnProperty.call(message, "revision") && message.revision !== 0)
+writer.uint32(8).uint32(message.revision);
+if (message.lost != null && message.lost.length)
+for (let i = 0; i < message.lost.length; ++i)
+$root.swarm.Loss.encode(message.lost[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Amendment.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Amendment();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.revision = value;
+else
+delete message.revision;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if (!(message.lost && message.lost.length))
+message.lost = [];
+message.lost.push($root.swarm.Loss.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Amendment.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.lost = [];
+if (options.defaults)
+object.revision = 0;
+if (message.revision != null && $Object.hasOwnProperty.call(message, "revision"))
+object.revision = message.revision;
+if (message.lost && message.lost.length) {
+object.lost = $Array(message.lost.length);
+for (let j = 0; j < message.lost.length; ++j)
+object.lost[j] = $root.swarm.Loss.toObject(message.lost[j], options, _depth + 1);
+}
+return object;
+};
+
+Amendment.prototype.toJSON = function() {
+return Amendment.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Amendment;
 })();
 
 swarm.Commit = (function() {
@@ -5123,12 +5284,19 @@ Commit.prototype.data = $util.emptyArray;
 Commit.prototype.storage = $util.emptyArray;
 Commit.prototype.image = null;
 Commit.prototype.relayCommit = null;
+Commit.prototype.amendment = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_relayCommit", {
 get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_amendment", {
+get: $util.oneOfGetter($oneOfFields = ["amendment"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5182,6 +5350,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.Dataset.encode(message.image, writer.uint32(146).fork(), _depth + 1).ldelim();
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 writer.uint32(154).bytes(message.relayCommit);
+if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
+$root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5367,6 +5537,13 @@ message.relayCommit = reader.bytes();
 message._relayCommit = "relayCommit";
 continue;
 }
+case 60: {
+if (wireType !== 2)
+break;
+message.amendment = $root.swarm.Amendment.decode(reader, reader.size(), $undefined, _depth + 1, message.amendment);
+message._amendment = "amendment";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5467,6 +5644,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.Dataset.toObject(message.image, options, _depth + 1);
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 object.relayCommit = options.bytes === $String ? $util.base64.encode(message.relayCommit, 0, message.relayCommit.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.relayCommit) : message.relayCommit;
+if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
+object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
 return object;
 };
 

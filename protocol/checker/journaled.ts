@@ -7,7 +7,7 @@ export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object
   leaseGrant: ['provider/holdGranted'],
   commit: ['requester/committed'],
   lease: ['provider/leaseGranted'],
-  started: ['provider/gangStarted'],
+  started: ['provider/gangStarted', 'provider/gangTakenOver'],
   finish: ['provider/gangOutcome'],
   exited: ['provider/rankExited'],
   leaseEnd: ['provider/leaseEnded'],

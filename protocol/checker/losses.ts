@@ -12,8 +12,8 @@ const OWN_ENDS: ReadonlySet<string> = new Set([
 ])
 
 const newAttempt = () => ({
-  /** The lead: the node that journalled Started. */
-  lead: '',
+  /** Whether this node has journalled Started as the lead, or has taken over. */
+  isLead: false,
   lost: new Map<string, number>(),
   decided: false
 })
@@ -45,8 +45,9 @@ export function createLossRule(report: Report): Rule {
           `${line.node} sent members of ${leaseOf(line)} without provider/gangMemberLost in its journal`,
           entry.at
         )
-      if (line.event === 'gang:decided') valueAt(attempts, leaseOf(line), newAttempt).decided = true
-      if (line.event === 'member:lost') checkLoss(valueAt(attempts, leaseOf(line), newAttempt), entry, report)
+      if (line.event === 'gang:decided') valueAt(attempts, `${line.node} ${leaseOf(line)}`, newAttempt).decided = true
+      if (line.event === 'member:lost')
+        checkLoss(valueAt(attempts, `${line.node} ${leaseOf(line)}`, newAttempt), entry, report)
       if (!restarted.has(line.node)) followJob(jobs, entry, report)
     }
   }
@@ -54,18 +55,19 @@ export function createLossRule(report: Report): Rule {
 
 function noteRecords(line: LogLine, attempts: Map<string, Attempt>, lists: Set<string>): void {
   for (const record of recordsOf(line)) {
-    if (record.type === 'provider/gangStarted') valueAt(attempts, leaseOf(record), newAttempt).lead = line.node
+    if (record.type === 'provider/gangStarted' || record.type === 'provider/gangTakenOver')
+      valueAt(attempts, `${line.node} ${leaseOf(record)}`, newAttempt).isLead = true
     if (record.type === 'provider/gangMemberLost') lists.add(`${line.node} ${leaseOf(record)}`)
   }
 }
 
-function checkLoss({ lead, lost, decided }: Attempt, { line, at }: Numbered, report: Report): void {
+function checkLoss({ isLead, lost, decided }: Attempt, { line, at }: Numbered, report: Report): void {
   const { node, peer = '' } = line
   const [left, fewest] = [Number(line['left'] ?? 0), Number(line['fewest'] ?? 0)]
   const before = lost.get(peer)
   lost.set(peer, at)
   const lease = leaseOf(line)
-  if (lead !== node) report('I7', `${node} lost ${peer} of ${lease}, whose start it had not journalled`, at)
+  if (!isLead) report('I7', `${node} lost ${peer} of ${lease}, whose start it had not journalled`, at)
   if (before !== undefined) report('I7', `${lease} lost ${peer} twice`, before, at)
   if (peer === node) report('I7', `${node} lost itself in ${lease}`, at)
   if (decided) report('I7', `${lease} lost ${peer} after its outcome`, at)

@@ -13,6 +13,7 @@ import type {
   UnitId
 } from './common.ts'
 import type { LeaseGrant } from './market.ts'
+import type { Loss } from './running.ts'
 
 export interface Terms {
   termMs: number
@@ -47,6 +48,8 @@ export interface Member {
   name: string
   addrs: string[]
   grant: Signed<LeaseGrant>
+  /** For a member that was added to a running attempt: the rank that it takes. */
+  replaces?: number
 }
 
 /** From the requester to all members, with the grants of all of them. A member answers with its Lease. */
@@ -74,6 +77,8 @@ export interface Commit extends OfAttempt {
   image?: Dataset | undefined
   /** A copy without the job's content, which members show to tunnel relays. Absent: they show this Commit. */
   relayCommit?: Signed<Commit> | undefined
+  /** Set if this Commit changes the members or the lead of a running attempt. Revisions count from 1. */
+  amendment?: { revision: number; lost: Loss[] }
 }
 
 export interface Lease extends OfLease {

@@ -132,6 +132,8 @@ export interface Free extends OfAttempt {
 /** Asks for a hold. Repeated with the same (job, attempt) until answered; a repeat always gets the recorded answer. */
 export interface Award extends OfAttempt {
   type: 'award'
+  /** Counts the Awards to replacements in a running attempt, from 1. */
+  round?: number
   name: string
   needs: Requirements
   priceMicroPerGpuHour: number

@@ -3,7 +3,7 @@
  * are refused when they arrive, so no other code has to consider that a job might be called `../x` or `constructor`.
  */
 import type { Malformed } from '../errors.ts'
-import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements } from './messages.ts'
+import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
 
 /** A job's id: `j-` and 16 lower-case hex digits. */
 export const JOB_PATTERN = /^j-[0-9a-f]{16}$/
@@ -53,6 +53,7 @@ export function shapeProblem(body: Message): Malformed | undefined {
         commandProblem(body) ??
         datasetsProblem(body) ??
         imageProblem(body) ??
+        lossesProblem(body, body.amendment?.lost ?? []) ??
         peersProblem(body, 'storage', body.storage) ??
         peersProblem(body, 'members', [...body.members.map(({ peer }) => peer), body.head, body.driver])
       )
@@ -86,13 +87,7 @@ export function shapeProblem(body: Message): Malformed | undefined {
     case 'unitTime':
       return DIGEST_PATTERN.test(body.commit) ? undefined : malformed(body, 'commit', 'is not 64 hex digits')
     case 'members':
-      return body.lost.every(({ cause }) => WORD_PATTERN.test(cause))
-        ? peersProblem(
-            body,
-            'lost.peer',
-            body.lost.map(({ peer }) => peer)
-          )
-        : malformed(body, 'lost.cause', 'is not a cause')
+      return lossesProblem(body, body.lost)
     case 'tunnelAnswer':
       return secretProblem(body, 'publicKey', body.publicKey) ?? secretProblem(body, 'token', body.token, true)
     default:
@@ -102,6 +97,12 @@ export function shapeProblem(body: Message): Malformed | undefined {
 
 function malformed({ type }: Message, field: string, reason: string): Malformed {
   return { field: `${type}.${field}`, reason }
+}
+
+function lossesProblem(body: Message, lost: Loss[]): Malformed | undefined {
+  if (!lost.every(({ cause }) => WORD_PATTERN.test(cause))) return malformed(body, 'lost.cause', 'is not a cause')
+  const peers = lost.map(({ peer }) => peer)
+  return peersProblem(body, 'lost.peer', peers)
 }
 
 function outcomeProblem(body: Message, field: string, outcome: Outcome | undefined): Malformed | undefined {

@@ -67,6 +67,10 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
       return move(row, 'start', record.mono, { startedMono: record.mono, startedAt: record.wall })
     case 'provider/rankExited':
       return { ...row, exited: record.outcome }
+    case 'provider/leaseResilient':
+      return { ...row, resilient: true }
+    case 'provider/leaseAmended':
+      return { ...row, commit: record.commit, resilient: true }
     case 'provider/leaseRenewed': {
       const numbers = { ...row.renewals.numbers, [record.by]: record.number }
       const unitMs = Math.max(row.renewals.unitMs, record.unitMs)
@@ -113,7 +117,10 @@ export function without<T>(map: Readonly<Record<string, T>>, key: string): Recor
 
 /** The table after a record about a gang or a copy. Other records leave it unchanged. */
 function applyGang(table: ProviderTable, record: DurableRecord): ProviderTable {
-  if (record.type === 'provider/leaseGranted') return formed(table, record)
+  if (record.type === 'provider/leaseGranted')
+    return record.driver && table.leases[record.lease]?.phase === LeasePhase.leased ? formed(table, record) : table
+  if (record.type === 'provider/gangTakenOver')
+    return formed(table, record, { phase: GangPhase.running, started: [record.own], startedMono: record.mono })
   if (record.type.startsWith('provider/copy')) return applyCopy(table, record)
   const gang = table.gangs[record.lease]
   if (gang === undefined || gang.epoch !== record.epoch) return table
@@ -123,10 +130,10 @@ function applyGang(table: ProviderTable, record: DurableRecord): ProviderTable {
   return { ...table, gangs: next === undefined ? rest : { ...rest, [record.lease]: next } }
 }
 
-function formed(table: ProviderTable, record: DurableRecord & { type: 'provider/leaseGranted' }): ProviderTable {
+function formed(table: ProviderTable, record: DurableRecord, more: Partial<Gang> = {}): ProviderTable {
   const row = table.leases[record.lease]
   const known = table.gangs[record.lease] !== undefined
-  if (!record.driver || known || row?.phase !== LeasePhase.leased || row.epoch !== record.epoch) return table
+  if (known || row?.commit === undefined || row.epoch !== record.epoch) return table
   const gang: Gang = {
     lease: record.lease,
     job: row.job,
@@ -135,11 +142,12 @@ function formed(table: ProviderTable, record: DurableRecord & { type: 'provider/
     requester: row.requester,
     trace: row.trace,
     phase: GangPhase.forming,
-    commit: record.commit,
-    digest: record.digest,
+    commit: row.commit,
+    digest: row.digest ?? '',
     readys: {},
     ends: {},
-    acked: []
+    acked: [],
+    ...more
   }
   return { ...table, gangs: { ...table.gangs, [record.lease]: gang } }
 }
@@ -176,6 +184,10 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
       const lost = gang.lost ?? []
       return lost.some((loss) => loss.peer === peer) ? gang : { ...gang, lost: [...lost, { peer, cause, detail }] }
     }
+    case 'provider/leaseAmended':
+      return { ...gang, commit: record.commit }
+    case 'provider/gangResigned':
+      return undefined
     case 'provider/gangKeeping':
       return moveGang(gang, 'collected', {})
     case 'provider/gangResult':

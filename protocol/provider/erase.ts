@@ -87,7 +87,7 @@ function redactOutcome<T extends { outcome: Outcome }>(one: T): T {
   return { ...one, outcome: { ...one.outcome, detail: '', lastLines: [] } }
 }
 
-function redactCommit({ image: _, ...commit }: Commit): Commit {
+function redactCommit({ image: _, amendment: _amendment, ...commit }: Commit): Commit {
   return { ...commit, name: '', command: [], data: [] }
 }
 

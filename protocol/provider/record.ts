@@ -43,6 +43,7 @@ export type DurableRecord = About &
         needs: Requirements
         archive: Blob
         introduced?: Introducer
+        round?: number
         mono: number
       }
     /** By this peer. `booked` is what changes in its ledger, and `issued` is absent once the use is known. */
@@ -60,6 +61,11 @@ export type DurableRecord = About &
     | { type: 'provider/leaseStarted'; mono: number; wall: number }
     /** With `perNode`: this member's own process has ended. */
     | { type: 'provider/rankExited'; outcome: Outcome }
+    | { type: 'provider/leaseResilient' }
+    | { type: 'provider/leaseAmended'; commit: Commit }
+    /** This member becomes the lead of a running attempt, or leaves it to the next lead. */
+    | { type: 'provider/gangTakenOver'; own: Signed<Lease>; mono: number }
+    | { type: 'provider/gangResigned' }
     | { type: 'provider/leaseRenewed'; by: PeerId; number: number; unitMs: number; mono: number }
     | { type: 'provider/leaseLapsed'; mono: number }
     | {

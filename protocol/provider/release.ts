@@ -9,6 +9,7 @@ import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
+import { dropsOut } from './gang/drop-out.ts'
 
 /** The answer is Withdrawn if nothing was started and nothing will be, else Finish or LeaseEnd. */
 export function onRelease(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'release'>): void {
@@ -18,7 +19,7 @@ export function onRelease(turn: Turn, row: LeaseRow | undefined, { from, body }:
   if (row.phase === LeasePhase.held) dropHold(turn, row, RefusalCode.holdExpired, 'hold:released')
   if (row.commit === undefined) return sendWithdrawn(turn, row)
   const gang = turn.gang(row.lease)
-  if (gang !== undefined) return releaseGang(turn, row, gang, body.cause)
+  if (gang !== undefined && !dropsOut(turn, row, body.cause)) return releaseGang(turn, row, gang, body.cause)
   if (isLive(row.phase)) return endLease(turn, row, body.cause, 'released by the requester')
   if (row.end !== undefined) turn.send(from, row.end)
 }

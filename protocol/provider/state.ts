@@ -73,6 +73,10 @@ export interface LeaseRow {
   startedAt?: number
   /** With `perNode`: how this member's own process ended. */
   exited?: Outcome
+  /** `Award.round`. */
+  round?: number
+  /** Training has started, and from now on outlives the loss of any member. */
+  resilient?: true
   /** The latest number of each signer, and the largest signed total. */
   renewals: { numbers: Record<PeerId, number>; unitMs: number }
   ending?: { cause: EndCause; detail: string; apart?: PeerId; usage?: Usage }
@@ -192,6 +196,8 @@ export interface MemberState extends InitialMember {
   slowMono?: Record<PeerId, number>
   /** What this member's training process has reported, and at the lead also those of the others. */
   syncs?: Record<PeerId, SyncState>
+  /** At the lead: since when processes exclude a member that is not counted as lost. */
+  disputeMono?: number | undefined
 }
 
 /** The volatile part of the state, which is empty after a restart. */

@@ -131,10 +131,20 @@ function applyJob(job: Job, record: RequesterDurable): Job {
       return lost(job, record)
     case 'requester/replacing':
       return withGang(job, record.attempt, () => ({ replacing: record.replacing }))
+    case 'requester/recruited':
+      return recruited(job, record)
+    case 'requester/amended':
+      return amended(job, record)
+    case 'requester/joined':
+      return withGang(job, record.attempt, ({ members }) => ({
+        members: members.map((each) => (each.peer === record.peer ? { ...each, hasJoined: true } : each))
+      }))
     case 'requester/synced':
       return withGang(job, record.attempt, () => ({ sync: record.sync }))
     case 'requester/membersLost':
-      return withGang(job, record.attempt, (gang) => withLosses(gang, record.lost, record.at))
+      return withGang(job, record.attempt, (gang) =>
+        withLosses(gang, record.lost, record.at, record.replaced && { replaced: true })
+      )
     case 'requester/resulted':
       return { ...job, commit: undefined, result: record.result, ...judgedOf(record) }
     case 'requester/leaseEnded': {
@@ -220,6 +230,22 @@ function newJob(record: Extract<RequesterRecord, { type: 'requester/submitted' }
 function commit(job: Job, record: Extract<RequesterRecord, { type: 'requester/committed' }>): Job {
   const last = Math.max(...record.gang.members.map((member) => member.index))
   return { ...job, commit: record.commit, gangs: { ...job.gangs, [record.attempt]: record.gang }, nextIndex: last + 1 }
+}
+
+function recruited(job: Job, { attempt, row }: Extract<RequesterRecord, { type: 'requester/recruited' }>): Job {
+  return {
+    ...withGang(job, attempt, ({ recruits = [] }) => ({ recruits: [...recruits, row.peer] })),
+    plan: [...job.plan.filter(({ peer }) => peer !== row.peer), row],
+    awards: [...new Set([...job.awards, row.peer])]
+  }
+}
+
+function amended(job: Job, { attempt, commit, added }: Extract<RequesterRecord, { type: 'requester/amended' }>): Job {
+  const { head, driver, delegates } = commit
+  return {
+    ...withGang(job, attempt, ({ members }) => ({ commit, head, driver, delegates, members: [...members, ...added] })),
+    nextIndex: job.nextIndex + added.length
+  }
 }
 
 /** The lead is lost, or it reports that the attempt is. The peer that went away is marked as lost. */

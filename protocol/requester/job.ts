@@ -64,6 +64,10 @@ export interface GangMember {
   introduced?: { by: PeerId; unitMs: number }
   /** How much an hour on its units counts (`reputation/worth.ts`). Absent in jobs of older versions. */
   speed?: number
+  /** For a replacement: its rank, the time from Started to its Commit, and whether it has joined the training. */
+  replaces?: number
+  addedMs?: number
+  hasJoined?: true
 }
 
 /** A committed attempt. All of them are kept, because receipts may arrive much later. */
@@ -96,6 +100,10 @@ export interface Gang {
   replacing?: Replacing | undefined
   /** With `needs.sync`: whether training has started, and the lines for the job's summary. */
   sync?: { started: boolean; notes: string[] }
+  /** The latest Commit, if the attempt outlives losses and so may be amended. */
+  commit?: Commit
+  /** The providers that got an Award as replacements, once for each. */
+  recruits?: PeerId[]
 }
 
 /** A replacement that waits for the program to store something. */

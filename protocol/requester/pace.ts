@@ -5,6 +5,7 @@ import type { PeerId, ProgramReport } from '../messages/messages.ts'
 import { type Gang, gangOf, type Job } from './job.ts'
 import { elapsedMs } from './phases.ts'
 import type { Turn } from './turn.ts'
+import { isOriginal } from '../messages/roster.ts'
 
 /** Metrics with a meaning: how long this rank computed for its last step, in seconds, and how many steps there will be. */
 const COMPUTE_METRIC = 'compute_s'
@@ -46,7 +47,8 @@ export function gangPace(turn: Turn, job: Job, gang: Gang): GangPace | undefined
   const { paces } = turn.live(job.job)
   const computeMs: Record<PeerId, number> = {}
   let slowest: MemberPace | undefined
-  for (const { peer } of gang.members) {
+  // Nobody waits for a replacement.
+  for (const { peer } of gang.members.filter(isOriginal)) {
     if (gang.lost?.[peer] !== undefined) continue
     const pace = paces[peer]
     if (pace?.computeMs === undefined) return undefined

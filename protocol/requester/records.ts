@@ -4,7 +4,7 @@ import type { JobSpec } from '../machine.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { Headway, Judged } from './headway.ts'
-import type { EndedLease, Exclusion, Gang, PlanRow, Replacing } from './job.ts'
+import type { EndedLease, Exclusion, Gang, PlanRow, Replacing, GangMember } from './job.ts'
 import type { JobEvent } from './job-states.ts'
 import type { JobLive, JobProgress, RequesterState } from './state.ts'
 
@@ -76,7 +76,11 @@ export type RequesterDurable =
   /** A member is to be replaced once the program has stored something, or no longer if there is none. */
   | { type: 'requester/replacing'; job: JobId; attempt: number; replacing?: Replacing }
   /** With `minNodes`: these members are lost, and the attempt continues. */
-  | { type: 'requester/membersLost'; job: JobId; attempt: number; lost: Loss[]; at: number }
+  | { type: 'requester/membersLost'; job: JobId; attempt: number; lost: Loss[]; at: number; replaced?: true }
+  /** This provider gets an Award as a replacement. */
+  | { type: 'requester/recruited'; job: JobId; attempt: number; row: PlanRow }
+  | { type: 'requester/amended'; job: JobId; attempt: number; commit: Commit; added: GangMember[] }
+  | { type: 'requester/joined'; job: JobId; attempt: number; peer: PeerId }
   | { type: 'requester/synced'; job: JobId; attempt: number; sync: NonNullable<Gang['sync']> }
   | ({ type: 'requester/resulted'; job: JobId; attempt: number; result: Result } & Judged)
   /** `worthMs`: what the use was worth, for the ledger of standing. Present if the receipt is countersigned. */

@@ -52,6 +52,8 @@ import { stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onSyncStatus } from './running/sync.ts'
+import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
+import { repeatAmendment } from './running/amendment.ts'
 
 /** Creates the machine. It has no state of its own. Keys of its timers begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
@@ -115,12 +117,16 @@ function onCommand(turn: Turn, command: Command): void {
 /** What is done with each message. Others are not for a requester. */
 const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageOf<T>) => void } = Object.freeze({
   bid(turn: Turn, message: MessageOf<'bid'>) {
+    onRecruitBid(turn, message)
     onQuickerBid(turn, message)
     onBid(turn, message)
   },
   free: onFree,
   introduction: onIntroduction,
-  leaseGrant: onGrant,
+  leaseGrant(turn: Turn, message: MessageOf<'leaseGrant'>) {
+    onRecruitGrant(turn, message)
+    onGrant(turn, message)
+  },
   lease: onLease,
   refusal: onRefusal,
   started: onStarted,
@@ -168,6 +174,7 @@ function onStatusRefused(turn: Turn, job: Job, message: { from: string; body: { 
 
 function onReport(turn: Turn, report: Report): void {
   if (report.type === 'candidates') {
+    onRecruitCandidates(turn, report)
     onOthers(turn, report)
     return onCandidates(turn, report)
   }
@@ -206,7 +213,11 @@ const ON_TIMER: Readonly<Record<TimerName, ForJob>> = Object.freeze({
   repeat: (turn, job) => ON_REPEAT[job.state]?.(turn, job),
   window: (turn, job) => (job.state === JobState.offered ? onWindow(turn, job) : undefined),
   grants: (turn, job) => (job.state === JobState.awarding ? onGrantsGrace(turn, job) : undefined),
-  watch: watchMembers,
+  watch(turn, job) {
+    repeatAmendment(turn, job)
+    watchMembers(turn, job)
+    recruit(turn, turn.job(job.job))
+  },
   renew: renewLeases
 })
 

@@ -33,6 +33,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   askedQuickerMonoMs?: number
   /** Changes of the run's storage, as the head last reported them. */
   stored?: number
+  /** The revision of the Commit that each member has acknowledged. */
+  revisions?: Readonly<Record<PeerId, number>>
+  /** The search for a replacement: when providers were last asked, their bids, and the one that has an Award. */
+  search?: { askedMonoMs: number; bids: ReceivedBid[]; awarded?: { bid: ReceivedBid; monoMs: number } } | undefined
 }
 
 /** How many providers are busy, how many of them call this peer, and until when the job waits (this peer's wall clock). */

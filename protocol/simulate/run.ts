@@ -10,6 +10,8 @@ import { Network } from './network.ts'
 import { SimNode } from './node.ts'
 import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type Scenario, TERM_MS } from './scenario.ts'
+import { SyncPrograms } from './sync-programs.ts'
+import { gangOf, type Job } from '../requester/job.ts'
 
 /**
  * How long jobs may take after all faults have ended: their term, the loss of a lead (60 s), the collection of outputs
@@ -69,6 +71,7 @@ class Run {
   #kernel = new Kernel()
   #network: Network
   #nodes: SimNode[]
+  #sync: SyncPrograms
   #problems: string[] = []
   #checker = createChecker({ complete: true })
   #log: LogLine[] = []
@@ -81,6 +84,7 @@ class Run {
     this.#options = options
     this.#network = new Network(this.#kernel, rng.fork('network'))
     this.#network.faults = scenario.network
+    this.#sync = new SyncPrograms(this.#kernel, this.#network)
     const programs = new Map<string, PeerId>()
     this.#nodes = scenario.nodes.map(
       (plan) =>
@@ -205,10 +209,36 @@ class Run {
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).input({ type: 'command', command }))
         return undefined
       }
+      case 'rank':
+        this.#kernel.after(fault.atMs, () => this.#hitRank(fault))
+        return undefined
       // This fault waits for the start of the program (`#see`).
       case 'loseMember':
         return undefined
     }
+  }
+
+  #hitRank({ rank, how, forMs }: Extract<Scenario['faults'][number], { type: 'rank' }>): void {
+    const peer = this.#sync.peerAt(rank)
+    const [plan] = this.#scenario.jobs
+    if (peer === undefined || plan === undefined) return
+    if (how === 'crash') return this.#node(peer).crash(forMs)
+    if (how === 'cut') return this.#isolate(peer, forMs)
+    if (how === 'takeBack')
+      return this.#node(peer).input({ type: 'command', command: { type: 'endLeases', cause: EndCause.withdrawn } })
+    if (how !== 'replace' && how !== 'replaceNow') return this.#sync.inject(peer, how)
+    const command = { type: 'replaceMember', job: plan.job, peer, now: how === 'replaceNow' } as const
+    this.#node(plan.requester).input({ type: 'command', command })
+  }
+
+  /** A missing output of a member that is not lost is reported by the node, as for any job. */
+  #judgeWeights(job: Job): void {
+    const { members = [], lost = {} } = gangOf(job) ?? {}
+    if (job.outcome?.cause !== EndCause.succeeded) return
+    const arrived = job.result?.outputs.filter(({ peer }) => !job.missing.some((each) => each.peer === peer)) ?? []
+    const holders = [...arrived, ...members.slice(0, 1).filter(({ peer }) => lost[peer] === undefined)]
+    if (!holders.some(({ peer }) => this.#sync.weights.has(`${job.job}/${job.attempt} ${peer}`)))
+      this.#fail(`I6 ${job.job} succeeded without its weights`)
   }
 
   #jobsEnded(): boolean {
@@ -226,6 +256,7 @@ class Run {
       const job = this.#jobOf(plan)
       if (job?.state !== 'ended')
         this.#fail(`I5 ${plan.job} of ${plan.requester} is ${job?.state ?? 'gone'} ${LIVENESS_MS} ms after the healing`)
+      else if (plan.spec.needs.sync !== undefined) this.#judgeWeights(job)
       else if (!this.#options.faulty) this.#judgeFaultless(plan, job.outcome?.cause)
     }
     if (!this.#jobsEnded()) return
@@ -272,6 +303,7 @@ class Run {
 
   /** Schedules the planned loss of a member once the program has started. No member is lost after `healAtMs`. */
   #noteStart({ node, job = '', attempt = 0 }: LogLine): void {
+    this.#sync.start(this.#node(node), `${job}/${attempt}`)
     const gang = this.#node(node).state.provider.table.gangs[`${job}/${attempt}`]
     if (gang === undefined) return
     const peers = gang.commit.members.map(({ peer }) => peer)

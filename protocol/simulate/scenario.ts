@@ -6,6 +6,7 @@ import type { JobId, PeerId, UnitOffer } from '../messages/messages.ts'
 import { PLAIN_PROGRAM } from '../messages/messages.ts'
 import type { Rng } from '../rng.ts'
 import type { Faults } from './network.ts'
+import type { ProgramFault } from './sync-programs.ts'
 
 /** A node: what it offers (nothing for a mere requester), and the error of its clocks. */
 export interface NodePlan {
@@ -51,6 +52,14 @@ export type FaultPlan =
   /** The owner changes her friends or bans. */
   | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
   | { type: 'endLeases'; atMs: number; peer: PeerId }
+  /** Hits the member that has this rank in the first job, which has `sync`. `forMs` is for a crash or a cut. */
+  | {
+      type: 'rank'
+      atMs: number
+      rank: number
+      forMs: number
+      how: ProgramFault | 'crash' | 'cut' | 'takeBack' | 'replace' | 'replaceNow'
+    }
   /** A member of a running job crashes or is cut off, `afterMs` after the `start`th start (from 1) of its program. */
   | {
       type: 'loseMember'

@@ -6,6 +6,7 @@ import type { Rng } from '../rng.ts'
 import type { Kernel } from './kernel.ts'
 import type { Network } from './network.ts'
 import { WorkTable } from './work-table.ts'
+import { SYNC_COMMAND } from './sync-programs.ts'
 
 export interface WorldOptions {
   kernel: Kernel
@@ -136,6 +137,7 @@ export class World {
    * long.
    */
   #program({ lease, epoch, command, rank }: Extract<Effect, { type: 'startProgram' }>): void {
+    if (command[0] === SYNC_COMMAND) return void this.#works.startProgram({ lease, epoch })
     const name = rank === undefined ? lease : `${lease}#${rank}`
     const before = this.#options.programs.get(name)
     if (before !== undefined)

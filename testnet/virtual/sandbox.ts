@@ -69,6 +69,7 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
           missing: []
         })
       case 'joinMesh':
+      case 'changeMembers':
       case 'closeTunnel':
       case 'dropOutputs':
       case 'followLogs':

@@ -470,6 +470,8 @@ export interface JobState {
       | undefined
     leavesAt?: number | undefined
     unkept?: string | undefined
+    replaces?: number | undefined
+    replaceableInPlace?: true | undefined
   }>
   logParts?:
     | Array<{

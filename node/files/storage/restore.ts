@@ -37,6 +37,8 @@ export interface RestoreOptions {
    * earlier one. It replaces the previous copy only when it is complete, since the provider may leave in the middle.
    */
   isCopy?: true
+  /** Whether this member takes the place of a lost head, so that versions of the same attempt count too. */
+  isTakeover?: boolean
   /** @default 30000 */
   patienceMs?: number | undefined
   signal: AbortSignal
@@ -91,12 +93,13 @@ async function askPatiently(options: RestoreOptions): ReturnType<typeof askAll> 
 async function askAll({
   attempt,
   isCopy,
+  isTakeover,
   holders,
   source,
   signal,
   emit
 }: RestoreOptions): Promise<Array<{ holder: PeerId; index: StorageIndex }>> {
-  const last = isCopy === true ? attempt : attempt - 1
+  const last = isCopy === true || isTakeover === true ? attempt : attempt - 1
   const asked = holders.map(async (holder) => {
     try {
       const index = await source.index(holder, AbortSignal.any([signal, AbortSignal.timeout(INDEX_MS)]))

@@ -6,7 +6,7 @@
 import { createReadStream } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { PassThrough } from 'node:stream'
-import { pipeline } from 'node:stream/promises'
+import { finished, pipeline } from 'node:stream/promises'
 import type { MeshAgent } from '../job-api/mesh-agent.ts'
 import { parseRange } from '../job-api/range.ts'
 import { JobApiRefusal, type JobApiRoute, lengthOf, pathOf, queryOf, reply, replyRows } from '../job-api/route.ts'
@@ -15,6 +15,7 @@ import type { PrimaryStorage } from './primary.ts'
 import { PROGRAM_ROOM } from './room.ts'
 import type { RequesterHas } from './service.ts'
 import type { Listed } from './listing.ts'
+import { unlessAborted } from '../../core/shared-work.ts'
 
 /** Most requests at one time. Each has a file open, and a connection to the head's member where it is forwarded. */
 const MAX_REQUESTS = 64
@@ -114,7 +115,8 @@ const FORWARDED_HEADERS = ['content-length', 'content-type', 'range', 'transfer-
 export function forwardRoute(
   agent: Pick<MeshAgent, 'ask'>,
   headAddress: () => string | undefined,
-  prefix = PROGRAM_ROOM.path
+  prefix = PROGRAM_ROOM.path,
+  moved = new AbortController().signal
 ): JobApiRoute {
   return {
     prefix,
@@ -125,22 +127,34 @@ export function forwardRoute(
       const hasBody = request.method === 'PUT'
       const gone = new AbortController()
       response.once('close', () => gone.abort())
-      const answer = await agent
-        .ask(address, {
-          method: request.method ?? 'GET',
-          path: request.url ?? '/',
-          headers: headersOf(request),
-          silenceMs: FORWARD_SILENCE_MS,
-          signal: gone.signal,
-          // The request is piped through a stream of its own. That one ends with the forwarded request, and the
-          // client's connection stays.
-          ...(hasBody ? { body: request.pipe(new PassThrough()) } : {})
-        })
-        .catch((error: unknown) => {
-          throw new JobApiRefusal(503, `the head node is not responding: ${(error as Error).message}`)
-        })
+      const asked = agent.ask(address, {
+        method: request.method ?? 'GET',
+        path: request.url ?? '/',
+        headers: headersOf(request),
+        silenceMs: FORWARD_SILENCE_MS,
+        signal: gone.signal,
+        // The request is piped through a stream of its own. That one ends with the forwarded request, and the
+        // client's connection stays.
+        ...(hasBody ? { body: request.pipe(new PassThrough()) } : {})
+      })
+      const answer = await unlessAborted(asked, moved).catch((error: unknown) => {
+        throw new JobApiRefusal(503, `the head node is not responding: ${(error as Error).message}`)
+      })
       response.writeHead(answer.statusCode ?? 502, answer.headers)
       await pipeline(answer, response).catch(() => {})
+    }
+  }
+}
+
+/** For a replacement, whose script is at another step than the job: it reads as usual, and its changes are dropped. */
+export function withoutWrites(route: JobApiRoute): JobApiRoute {
+  return {
+    ...route,
+    async handle(request, response) {
+      if (request.method === 'DELETE') return reply(response, 204)
+      if (request.method !== 'PUT') return await route.handle(request, response)
+      await finished(request.resume())
+      reply(response, 201, { copies: 0, changes: 0 })
     }
   }
 }

@@ -17,6 +17,7 @@ import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { missingLines } from './log-continuation.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -40,10 +41,13 @@ export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
   /** The providers of an attempt, as long as they are known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
+  /** Whether the lead of an attempt has changed since its start. */
+  hasNewLead?: (job: JobId, attempt: number) => boolean
 }
 
 interface Following {
   attempt: number
+  from: string
   stop: AbortController
   ended: Promise<void>
 }
@@ -65,16 +69,16 @@ export class Collector {
 
   /** Resolves when the log is no longer followed. */
   async follow(effect: FollowLogs): Promise<void> {
-    const { job, attempt } = effect
+    const { job, attempt, from } = effect
     const before = this.#following.get(job)
-    if (before?.attempt === attempt || this.#fetching.has(job)) return await before?.ended
+    if ((before?.attempt === attempt && before.from === from) || this.#fetching.has(job)) return await before?.ended
     before?.stop.abort()
     const stop = new AbortController()
     const signal = AbortSignal.any([stop.signal, this.#stopping.signal])
     const ended = (before?.ended ?? Promise.resolve())
       .then(async () => await this.#follow(effect, signal))
       .catch(() => {})
-    const following = { attempt, stop, ended }
+    const following = { attempt, from, stop, ended }
     this.#following.set(job, following)
     await ended
     if (this.#following.get(job) === following) this.#following.delete(job)
@@ -92,7 +96,9 @@ export class Collector {
     for (let tries = 0; !signal.aborted && !log.isComplete; tries++) {
       try {
         let { size } = await stat(file)
-        for await (const piece of client.followLog(from, job, attempt, size - base, signal)) {
+        const read = (offset = 0): AsyncIterable<Uint8Array> => client.followLog(from, job, attempt, offset, signal)
+        const isMergedAgain = this.#options.hasNewLead?.(job, attempt) === true
+        for await (const piece of isMergedAgain ? missingLines(file, base, read) : read(size - base)) {
           size += piece.length
           if (size > MAX_LOG_BYTES) return emit({ event: 'log:cut', job, attempt, peer: from, sizeBytes: size })
           await appendFile(file, piece)
@@ -164,8 +170,9 @@ export class Collector {
       let isWhole = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''
       const complete = async (tail: string): Promise<void> =>
         await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tail, signal)
+      const finish = this.#options.hasNewLead?.(job, attempt) === true ? continueLog : completeLog
       if (isWhole)
-        await completeLog(file, base, complete).catch((error: unknown) => {
+        await finish(file, base, complete).catch((error: unknown) => {
           isWhole = false
           this.#reportFailure({ job, attempt }, error, log.sha256)
         })
@@ -214,5 +221,16 @@ async function completeLog(file: string, base: number, complete: (tail: string) 
     await pipeline(createReadStream(tail), createWriteStream(file, { flags: 'r+', start: base }))
   } finally {
     await rm(tail, { force: true })
+  }
+}
+
+/** Adds what only the log of a new lead has. The lines of lost members stay. */
+async function continueLog(file: string, base: number, fetch: (into: string) => Promise<void>): Promise<void> {
+  const merged = `${file}.tail`
+  try {
+    await fetch(merged)
+    for await (const piece of missingLines(file, base, () => createReadStream(merged))) await appendFile(file, piece)
+  } finally {
+    await rm(merged, { force: true })
   }
 }

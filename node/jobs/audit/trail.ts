@@ -67,7 +67,14 @@ export class Trail {
         const writes = [previous, journal.append(records)]
         for (const record of records as readonly PeerRecord[]) {
           const { type } = record
-          if (type !== 'requester/awarded' && type !== 'requester/committed' && type !== 'requester/ended') continue
+          if (
+            type !== 'requester/awarded' &&
+            type !== 'requester/recruited' &&
+            type !== 'requester/committed' &&
+            type !== 'requester/amended' &&
+            type !== 'requester/ended'
+          )
+            continue
           const job = stateOf().requester.jobs[record.job]
           if (job !== undefined) writes.push(this.#observe(job, this.#clock.wallMs()))
         }

@@ -173,6 +173,7 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
               if (!work.stopped.signal.aborted) throw error
             })
           case 'joinMesh':
+          case 'changeMembers':
           case 'closeTunnel':
             return undefined
         }

@@ -1,12 +1,41 @@
 /** What a job's summary says about `--sync`. */
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../job.ts'
+import type { JobRecord } from '../../files/transfer/job-files.ts'
+import { hasGivenUp, MAX_FAILED_RECRUITS } from '../../../protocol/requester/running/recruit.ts'
 
-export function syncView(job: Job): Pick<JobView, 'sync'> {
+export function syncView(job: Job, record: JobRecord | undefined): Pick<JobView, 'sync'> {
   const { sync: mode } = job.spec.needs
   if (mode === undefined) return {}
   const { started = false, notes = [] } = gangOf(job)?.sync ?? {}
-  return { sync: { mode, started, notes: [...notes, ...(started ? [] : noEffect(job))] } }
+  return {
+    sync: {
+      mode,
+      started,
+      notes: [...notes, ...(started ? [...changes(job), ...weights(job, record)] : noEffect(job))]
+    }
+  }
+}
+
+function changes(job: Job): string[] {
+  const gang = gangOf(job)
+  if (gang?.commit === undefined) return []
+  const lines = gang.members.flatMap(({ peer, name, replaces, hasJoined }, place) => {
+    const loss = gang.lost?.[peer]
+    const joined = hasJoined ? [`${name} joined as the replacement for rank ${replaces}`] : []
+    const why = loss?.detail ? `: ${loss.detail}` : ''
+    return loss === undefined ? joined : [...joined, `continued without ${name} (rank ${replaces ?? place})${why}`]
+  })
+  return hasGivenUp(gang)
+    ? [...lines, `no more replacements are tried after ${MAX_FAILED_RECRUITS} that have not joined`]
+    : lines
+}
+
+function weights({ result }: Job, record: JobRecord | undefined): string[] {
+  const row = record?.unpacked.find(({ peer, missing }) => peer === result?.sync?.savedBy && !missing)
+  return row === undefined
+    ? []
+    : [`the final weights are in ${row.folder || `the result that is stored on ${row.name}`}`]
 }
 
 function noEffect(job: Job): string[] {

@@ -22,6 +22,7 @@ import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 import { syncView } from './sync-view.ts'
+import { canReplaceInPlace } from '../../../protocol/requester/running/amendment.ts'
 
 /** States that make no difference to a person share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -54,10 +55,10 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       restrictedBy: job.spec.only?.map(({ label }) => label)
     }),
     ...noLongerAllowed(state, job),
-    ...syncView(job),
+    ...syncView(job, record),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
-    ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),
+    ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
     funnel: funnelView(job, live),
     outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
     ...progressOf(state.requester.progress[job.job]),
@@ -65,6 +66,13 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)
   }
+}
+
+/** Replacements write to the last part too, and came after it began. */
+function logPartsOf(job: Job, record: JobRecord | undefined): LogPart[] | undefined {
+  const members = logWriters(job, record?.logAttempt ?? 0)
+  const last = record?.logParts?.at(-1)
+  return members && last ? record?.logParts?.with(-1, { ...last, members }) : record?.logParts
 }
 
 function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
@@ -123,7 +131,7 @@ function plannedMembers(job: Job): JobMember[] {
 }
 
 function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
-  return gang.members.map(({ peer, name, index, epoch, units, priceMicroPerGpuHour }) => {
+  return gang.members.map(({ peer, name, index, epoch, units, priceMicroPerGpuHour, replaces }) => {
     const row = job.plan.find((each) => each.peer === peer)
     const grant = job.commit?.members.find((each) => each.peer === peer)?.grant.body
     const { lost: unkept } = job.ends[endKey(gang.attempt, peer)]?.end ?? {}
@@ -139,6 +147,9 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       ...given({
         relation: row?.relation,
         lost: gang.lost?.[peer],
+        replaces,
+        replaceableInPlace:
+          (job.state === JobState.running && !gang.lost?.[peer] && canReplaceInPlace(job, peer)) || undefined,
         leavesAt: leaving[peer],
         unkept: unkept || undefined
       })

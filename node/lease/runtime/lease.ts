@@ -203,6 +203,12 @@ export class RayLease {
     await this.#tail?.close()
   }
 
+  /** Kills all processes of the sandbox at once. The network stays, so that their peers see the connections close. */
+  async kill(): Promise<void> {
+    this.#sandbox?.kill('SIGKILL')
+    await this.#sandbox?.exited
+  }
+
   async #createSandbox(): Promise<void> {
     const { privileged, environment, isRayInImage = false } = this.#options
     // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.

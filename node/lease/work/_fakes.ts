@@ -140,6 +140,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
     openDashboard: async () => {
       throw new Error('none')
     },
+    kill: async () => void done.push('ray kill'),
     stop: async () => void done.push('ray stop')
   }
   const client = {

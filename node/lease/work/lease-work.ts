@@ -24,7 +24,7 @@ type StartWork = Extract<Effect, { type: 'startWork' }>
 type StartProgram = Extract<Effect, { type: 'startProgram' }>
 /** The effects between the preparation and the stop of a lease. */
 export type LeaseEffect =
-  | Extract<Effect, { type: 'joinMesh' | 'openTunnel' | 'closeTunnel' }>
+  | Extract<Effect, { type: 'joinMesh' | 'changeMembers' | 'openTunnel' | 'closeTunnel' }>
   | StartWork
   | StartProgram
 
@@ -62,6 +62,7 @@ export class LeaseWork {
   /** Aborted when no program of the lease runs any more. */
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
+  #isKilled = false
   /** Variables for every process of the job, by which its output can be assigned to this run. */
   readonly #identity: { SWARM_JOB: string; SWARM_TRACE: string }
 
@@ -115,11 +116,16 @@ export class LeaseWork {
         this.#joined = this.parts.network.join(effect)
         void this.#folders.then(() => this.#fetchExtras()).catch(() => {})
         return this.parts.reports.watch(this.#joined, EndCause.preparing)
+      case 'changeMembers':
+        this.parts.network.change(effect)
+        this.parts.door.moveStorage(effect.head)
+        return this.parts.reports.watch(this.parts.program.followMembers(), EndCause.runtimeFailed)
       case 'openTunnel':
-        return this.parts.reports.watch(this.#open(effect), EndCause.preparing)
+        return void this.#open(effect).catch((error: Error) => this.parts.network.failed(effect.peer.peer, error))
       case 'closeTunnel':
         this.parts.door.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
+        this.parts.program.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
       case 'startWork':
         return this.parts.reports.watch(this.#startRay(effect), EndCause.runtimeFailed)
@@ -222,6 +228,11 @@ export class LeaseWork {
     return this.#stopped
   }
 
+  /** Makes `stop` kill the whole sandbox first. */
+  skipSigterm(): void {
+    this.#isKilled = true
+  }
+
   #endSaving(): void {
     this.#savingOver.abort()
     void this.parts.program.stop(0)
@@ -237,6 +248,7 @@ export class LeaseWork {
   async #stop(pack: boolean, saving: Saving | undefined): Promise<void> {
     const { ray, privileged, name } = this.#options
     this.#stopping.abort()
+    if (this.#isKilled) await ray.kill()
     this.parts.paths.end()
     await this.parts.usage.end()
     if (this.parts.ray.isStarting && !this.#start.isAheadOfRay)

@@ -37,6 +37,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
   const stop = (effect: Extract<WorkEffect, { type: 'stopWork' }>): void => {
     const work = works.get(effect.lease)
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
+    if (effect.kill === true) work.skipSigterm()
     const { graceMs, afterLead = false, goesOn = false } = effect
     const saving = graceMs && { graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity), afterLead, goesOn }
     void work.stop(effect.pack, saving || undefined).then(

@@ -266,6 +266,7 @@ export class Interpreter<S, R extends JournalRecord> {
       case 'prepareWork':
       case 'joinMesh':
       case 'openTunnel':
+      case 'changeMembers':
       case 'closeTunnel':
       case 'startWork':
       case 'startProgram':

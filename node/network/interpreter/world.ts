@@ -6,7 +6,17 @@ import type { Channel, LookupResult } from '../p2p/p2p.ts'
 /** Effects for the network, sandbox and program of a lease. */
 export type WorkEffect = Extract<
   Effect,
-  { type: 'prepareWork' | 'joinMesh' | 'openTunnel' | 'closeTunnel' | 'startWork' | 'startProgram' | 'stopWork' }
+  {
+    type:
+      | 'prepareWork'
+      | 'joinMesh'
+      | 'changeMembers'
+      | 'openTunnel'
+      | 'closeTunnel'
+      | 'startWork'
+      | 'startProgram'
+      | 'stopWork'
+  }
 >
 
 /** Effects for logs, outputs and results. */

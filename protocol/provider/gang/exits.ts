@@ -16,6 +16,8 @@ import { epochOf } from '../lease/mesh.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { noteSync, syncOf } from '../lease/sync.ts'
+import { settleTraining } from './verdict.ts'
+import { isOriginal } from '../../messages/roster.ts'
 
 /**
  * At any member but the lead: its own process has ended. This is journalled and then repeated to the lead until Finish.
@@ -65,6 +67,7 @@ export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcom
 export function settleExits(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
+  if (turn.row(lease)?.resilient === true) return settleTraining(turn, lease)
   const exits = exitsOf(gang)
   const first = firstFailure(gang)
   const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
@@ -102,7 +105,7 @@ export function findNeverStarted(turn: Turn, gang: Gang): PeerId | undefined {
   const { confirmed } = turn.member(gang.lease)
   const { self } = turn.options
   const isLate = (peer: PeerId): boolean => peer !== self && !confirmed.includes(peer) && !isLost(gang, peer)
-  return gang.commit.members.find(({ peer }) => isLate(peer))?.peer
+  return gang.commit.members.filter(isOriginal).find(({ peer }) => isLate(peer))?.peer
 }
 
 function exitsOf(gang: Gang): NonNullable<Gang['exits']> {

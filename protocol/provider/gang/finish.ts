@@ -25,6 +25,7 @@ import { isSomebodyPacking } from './preparing.ts'
 import { rankField } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { unbilledUsage } from '../units.ts'
+import { dropsOut } from './drop-out.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
@@ -95,7 +96,8 @@ export function onWorkFailed(turn: Turn, row: LeaseRow, report: Report & { type:
   const gang = turn.gang(row.lease)
   const { self } = turn.options
   if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(turn, gang, { cause, detail, lastLines }, self)
-  else if (gang !== undefined) decideOutcome(turn, gang, outcomeOf(cause, detail, self, lastLines))
+  else if (gang !== undefined && !dropsOut(turn, row, cause))
+    decideOutcome(turn, gang, outcomeOf(cause, detail, self, lastLines))
   const used = report.unbilled === true ? unbilledUsage(turn, row) : undefined
   endLease(turn, row, cause, detail, used === undefined ? {} : { used })
 }
@@ -136,7 +138,9 @@ export function keepOutputs(turn: Turn, lease: string): void {
 function outputsOf(gang: Gang): Output[] {
   return gang.commit.members.flatMap(({ peer, name }) => {
     const blob = gang.ends[peer]?.output
-    return blob === undefined ? [] : [{ peer, name, blob }]
+    // What a lost rank wrote is outdated, and could pass for the result.
+    const isStale = gang.sync !== undefined && gang.outcome?.cause === EndCause.succeeded && isLost(gang, peer)
+    return blob === undefined || isStale ? [] : [{ peer, name, blob }]
   })
 }
 

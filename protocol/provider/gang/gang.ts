@@ -12,10 +12,12 @@ import { startRunningTimers, isLeaseOf } from '../lease/start.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { graceMs } from '../lease/ending.ts'
 import { syncField } from '../lease/sync.ts'
+import { isReplacement } from '../../messages/roster.ts'
 
 /** Journals a member's Ready. A late one is answered with what was decided since. */
 export function onReady(turn: Turn, gang: Gang, { from, body }: MessageOf<'ready'>): void {
-  if (body.epoch !== epochOf(gang.commit, from) || !isLeaseOf(gang, from, body.lease))
+  const isLeased = isReplacement(gang.commit, from) || isLeaseOf(gang, from, body.lease)
+  if (body.epoch !== epochOf(gang.commit, from) || !isLeased)
     return turn.drop(from, body, 'not a member’s lease under this Commit')
   if (gang.phase !== GangPhase.forming) return sendCurrent(turn, gang, from)
   if (gang.readys[from] !== undefined) return

@@ -12,6 +12,8 @@ import { distinct, timerKey, type Turn } from '../turn.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { signedUsage } from '../units.ts'
+import { canSpare, isReplacement } from '../../messages/roster.ts'
+import { presentMembers } from './drop-out.ts'
 
 /**
  * Causes with which the whole attempt is over: its term, the requester's decision, or something that the job brought
@@ -51,12 +53,17 @@ export function isKnownLost(turn: Turn, { lease }: LeaseRow, peer: PeerId): bool
 
 /**
  * Whether the attempt can continue without this member. With `perNode` it cannot, because each process is a part of the
- * program. During the inspection of a failed program only the lead and the member where it failed are needed.
+ * program, unless that outlives losses. During the inspection of a failed program only the lead and the member where it failed are needed.
  */
 export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause): boolean {
   const { minNodes, perNode, head } = gang.commit
   if (gang.held !== undefined)
     return peer !== turn.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDS.has(cause)
+  const row = turn.row(gang.lease)
+  if (row?.resilient === true && gang.phase === GangPhase.running) {
+    const isOwnEnd = cause === EndCause.released || !ATTEMPT_ENDS.has(cause) || isReplacement(gang.commit, peer)
+    return isOwnEnd && canSpare(presentMembers(turn, row), peer, minNodes)
+  }
   if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDS.has(cause)) return false
   if (peer === head || peer === turn.options.self) return false
   return remainingMembers(gang).filter((left) => left !== peer).length >= minNodes
@@ -121,7 +128,12 @@ function applyMemberList(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'m
     return endLease(turn, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
   }
   turn.send(from, body)
-  const lost = distinct(body.lost.map(({ peer }) => peer))
+  noteLosses(turn, lease, body.lost)
+}
+
+/** Adds to the members that this one knows to be lost, and closes its tunnels to them. */
+export function noteLosses(turn: Turn, lease: string, losses: readonly Loss[]): void {
+  const lost = distinct([...turn.member(lease).lost, ...losses.map(({ peer }) => peer)])
   if (lost.length <= turn.member(lease).lost.length) return
   turn.updateMember(lease, { lost })
   for (const peer of lost) closeTunnelTo(turn, lease, peer)

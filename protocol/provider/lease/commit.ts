@@ -19,6 +19,8 @@ import { LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { changedSinceAward } from '../demands.ts'
+import { onAmendment } from '../gang/amendment.ts'
+import { isOriginal, isReplacement } from '../../messages/roster.ts'
 
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
 export function onCommit(turn: Turn, message: MessageOf<'commit'>): void {
@@ -30,6 +32,7 @@ export function onCommit(turn: Turn, message: MessageOf<'commit'>): void {
     return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
   if (row.phase === LeasePhase.over) return refuseOver(turn, row)
+  if (row.commit !== undefined && body.amendment !== undefined) return onAmendment(turn, row, message)
   if (row.commit !== undefined) return turn.send(from, leaseOf(row))
   const problem = commitProblem(turn, row, body)
   if (problem !== undefined) return turn.send(from, refusal('commit', body, problem))
@@ -55,6 +58,7 @@ function commit(turn: Turn, row: LeaseRow, message: Signed<Commit>): void {
   turn.updateMember(lease, {
     ...(bytes === undefined ? {} : { commitBytes: bytes }),
     beatMono: mono,
+    lost: message.body.amendment?.lost.map(({ peer }) => peer) ?? [],
     heard: Object.fromEntries(message.body.members.map(({ peer }) => [peer, mono]))
   })
   turn.setTimer(timerKey('phase', lease), terms.phaseTimeoutMs)
@@ -81,7 +85,7 @@ export function leaseOf(row: LeaseRow): Lease {
   }
 }
 
-function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalReason | undefined {
+export function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalReason | undefined {
   const { members, head, driver, delegates, terms } = body
   const peers = members.map(({ peer }) => peer)
   const own = members.find(({ peer }) => peer === turn.options.self)
@@ -94,6 +98,9 @@ function commitProblem(turn: Turn, row: LeaseRow, body: Commit): RefusalReason |
   if (distinct(indices).length !== indices.length || indices.some((index) => !isIndex(index))) {
     return mismatch(RefusalCode.badRequest, 'members.index', indices.join(','), '1 to 65279, each once')
   }
+  const ranks = members.filter(isOriginal).length
+  if (members.slice(ranks).some(({ replaces = ranks }) => replaces >= ranks) || isReplacement(body, driver))
+    return mismatch(RefusalCode.badRequest, 'members.replaces', 'another order', 'the lead and all ranks first')
   const forged = members.find((member) => !isGrant(member, row))
   if (forged !== undefined)
     return mismatch(RefusalCode.badRequest, 'members.grant', forged.peer, 'a grant of that peer for this attempt')

@@ -28,6 +28,7 @@ import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
+import { isKilled, resign } from '../gang/drop-out.ts'
 
 /** What else is known when a lease ends. */
 interface EndingMore {
@@ -55,7 +56,11 @@ export function endLease(
   turn.updateMember(lease, { endingMono: turn.at.monoMs })
   turn.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
   for (const peer of Object.keys(turn.member(lease).tunnels)) turn.clearTimer(timerKey('offer', lease, peer))
-  stopWork(turn, turn.row(lease) ?? row, usage !== undefined, afterLead)
+  if (!isKilled(turn, row, cause, afterLead))
+    return stopWork(turn, turn.row(lease) ?? row, usage !== undefined, afterLead)
+  resign(turn, row)
+  turn.effects.push({ type: 'stopWork', lease, epoch, pack: false, kill: true })
+  turn.setTimer(timerKey('phase', lease), RESTOP_MS)
 }
 
 /** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */

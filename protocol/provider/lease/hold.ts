@@ -11,7 +11,8 @@ import {
   EndCause,
   RefusalCode,
   type Message,
-  type Signed
+  type Signed,
+  type Award
 } from '../../messages/messages.ts'
 import { validBids } from '../bids.ts'
 import { endLease } from './ending.ts'
@@ -23,20 +24,33 @@ import { isLive, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
 import { endWait, unitsFor } from '../bidding/waiting-calls.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
+import { without } from '../apply.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
 export function onAward(turn: Turn, message: MessageOf<'award'>): void {
   const { from, body } = message
-  const asking = { requester: from, job: body.job, attempt: body.attempt }
-  const known = turn.row(leaseKey(body.job, body.attempt))
+  const asking = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
+  const row = turn.row(leaseKey(body.job, body.attempt))
+  const { round = 0 } = body
+  // A spare of this attempt can become a replacement in it.
+  const isAskedAgain = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
+  const known = isAskedAgain ? undefined : row
   if (known !== undefined && known.requester === from) return turn.send(from, known.refusal ?? known.grant)
-  const attempt = attemptKey(from, body.job, body.attempt)
+  const attempt = awardKey(asking)
   const before = turn.state.live.refused.find(({ key }) => key === attempt)
   if (before !== undefined) return turn.send(from, before.refusal)
   expireHolds(turn)
   const reason = known === undefined ? awardProblem(turn, message, asking) : FOREIGN_JOB
   if (reason !== undefined) return refuse(turn, asking, reason)
   grantOrRefuse(turn, message, asking)
+}
+
+function roundOf({ round }: Pick<Award, 'round'>): Pick<Award, 'round'> {
+  return round === undefined ? {} : { round }
+}
+
+function awardKey({ requester, job, attempt, round }: Attempt & Pick<Award, 'round'>): string {
+  return attemptKey(requester, job, attempt) + (round === undefined ? '' : `/${round}`)
 }
 
 const FOREIGN_JOB: RefusalReason = {
@@ -99,10 +113,11 @@ function priceProblem(turn: Turn, offered: number, { requester, job }: Attempt):
  * Refuses an Award and remembers the answer for repeats. Refusals of invalid requests and of requesters that are not
  * allowed are not remembered, because these could fill the memory.
  */
-function refuse(turn: Turn, { requester, job, attempt }: Attempt, reason: RefusalReason): void {
+function refuse(turn: Turn, asking: Attempt, reason: RefusalReason): void {
+  const { requester, job, attempt } = asking
   const answer = refusal('award', { job, attempt }, reason)
   if (reason.code !== RefusalCode.notAllowed && reason.code !== RefusalCode.badRequest) {
-    const key = attemptKey(requester, job, attempt)
+    const key = awardKey(asking)
     const before = turn.state.live.refused.slice(1 - MAX_REFUSED)
     turn.updateLive({ refused: [...before, { key, refusal: answer, mono: turn.at.monoMs }] })
   }
@@ -162,8 +177,10 @@ function grantHold(
     needs,
     archive,
     ...(introduced && { introduced }),
+    ...roundOf(body),
     mono: turn.at.monoMs
   })
+  if (body.round !== undefined) turn.updateLive({ members: without(turn.state.live.members, lease) })
   turn.send(from, grant)
   const [shared, [slot]] = [sharedUnit(settings, needs), units]
   const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }

@@ -2,8 +2,16 @@
  * The mesh of a lease: a tunnel for each pair of members. The member with the smaller SHA-256 of its peer id initiates
  * it.
  */
-import type { Report } from '../../machine.ts'
-import type { Commit, MessageOf, PathHints, PeerId, TunnelAnswer, TunnelOffer } from '../../messages/messages.ts'
+import type { Report, MeshMember } from '../../machine.ts'
+import type {
+  Commit,
+  MessageOf,
+  PathHints,
+  PeerId,
+  TunnelAnswer,
+  TunnelOffer,
+  Member
+} from '../../messages/messages.ts'
 import type { LeaseRow, MemberState, Tunnel } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
@@ -36,16 +44,26 @@ export function settleMesh(turn: Turn, lease: string): void {
   if (row?.commit === undefined || row.phase !== LeasePhase.leased || !prepared || joinedMono !== undefined) return
   const { members, head } = row.commit
   const { self } = turn.options
-  const named = members.map(({ peer, index, name }) => ({ peer, index, name }))
+  const named = members.map(meshMember)
   const proof = commitBytes === undefined ? {} : { commit: commitBytes }
   turn.effects.push({ type: 'joinMesh', lease, epoch: row.epoch, self, members: named, head, ...proof })
   const token = head === self ? { token: turn.at.rng.bytes(SECRET_BYTES) } : {}
-  const tunnels = Object.fromEntries(
-    members.filter(({ peer }) => peer !== self).map(({ peer }) => [peer, newTunnel(turn, peer)])
-  )
-  turn.updateMember(lease, { joinedMono: turn.at.monoMs, tunnels, earlyOffers: {}, ...token })
-  for (const tunnel of Object.values(tunnels)) if (tunnel.initiate) sendOffer(turn, lease, tunnel.peer)
+  turn.updateMember(lease, { joinedMono: turn.at.monoMs, earlyOffers: {}, ...token })
+  addTunnels(turn, lease, members)
   for (const offer of Object.values(early)) onTunnelOffer(turn, row, offer)
+}
+
+export function meshMember({ peer, index, name, replaces }: Member): MeshMember {
+  return { peer, index, name, ...(replaces === undefined ? {} : { replaces }) }
+}
+
+/** Begins a tunnel to each of these members that is not lost. */
+export function addTunnels(turn: Turn, lease: string, members: readonly Member[]): void {
+  const { lost, tunnels } = turn.member(lease)
+  const others = members.filter(({ peer }) => peer !== turn.options.self && !lost.includes(peer))
+  const added = Object.fromEntries(others.map(({ peer }) => [peer, newTunnel(turn, peer)]))
+  turn.updateMember(lease, { tunnels: { ...tunnels, ...added } })
+  for (const { peer, initiate } of Object.values(added)) if (initiate) sendOffer(turn, lease, peer)
 }
 
 function newTunnel(turn: Turn, peer: PeerId): Tunnel {

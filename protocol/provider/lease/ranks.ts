@@ -5,7 +5,8 @@ import type { Turn } from '../turn.ts'
 
 /** A member's place in the signed list, from 0. The head is the first, so it has rank 0. */
 export function rankOf(commit: Commit, peer: PeerId): number {
-  return commit.members.findIndex((member) => member.peer === peer)
+  const place = commit.members.findIndex((member) => member.peer === peer)
+  return commit.members[place]?.replaces ?? place
 }
 
 /** Starts this member's own process. The caller has just journalled Started, so this happens once (I7). */

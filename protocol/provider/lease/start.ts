@@ -11,6 +11,7 @@ import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Turn } from '../turn.ts'
 import { isMeshed, isOpen } from './mesh.ts'
 import { rankField, startRank } from './ranks.ts'
+import { isReplacement } from '../../messages/roster.ts'
 
 /**
  * Starts Ray on this member: the head as soon as it is in the mesh, the others as soon as their device has the head and
@@ -68,7 +69,12 @@ export function onStarted(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'
   if (commit === undefined || from !== commit.driver || from === turn.options.self) return
   if (isRunning(row.phase)) return confirmStarted(turn, row)
   if (!isLive(row.phase)) return
-  const missing = commit.members.find(({ peer }) => !body.leases.some((lease) => isLeaseOf(row, peer, lease)))
+  // The others started under an earlier Commit, and did not wait for a replacement.
+  const isJoining = isReplacement(commit, turn.options.self)
+  if (isJoining && !turn.member(row.lease).readySent) return
+  const missing = isJoining
+    ? undefined
+    : commit.members.find(({ peer }) => !body.leases.some((lease) => isLeaseOf(row, peer, lease)))
   if (missing !== undefined) return turn.emitDropped('started', 'lacks a lease', { peer: missing.peer, job: row.job })
   const { lease, epoch } = row
   turn.record({ type: 'provider/leaseStarted', lease, epoch, mono: turn.at.monoMs, wall: turn.at.wallMs })

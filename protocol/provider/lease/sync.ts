@@ -4,6 +4,8 @@ import { mergeSync, NO_SYNC, type SyncEvent, type SyncState } from '../../messag
 import type { Gang, LeaseRow } from '../state.ts'
 import { distinct, type Turn } from '../turn.ts'
 import { epochOf } from './mesh.ts'
+import { isOriginal, revisionOf, survivesLosses } from '../../messages/roster.ts'
+import { isRunning } from '../lease-phases.ts'
 
 export function syncOf(turn: Turn, lease: string, peer = turn.options.self): SyncState {
   return turn.member(lease).syncs?.[peer] ?? NO_SYNC
@@ -15,7 +17,9 @@ export function noteSync(turn: Turn, lease: string, peer: PeerId, news: SyncStat
 }
 
 export function onSyncReported(turn: Turn, row: LeaseRow, reported: SyncEvent): void {
-  if (row.needs.sync === undefined) return
+  if (row.needs.sync === undefined || !isRunning(row.phase)) return
+  if (reported.event === 'started' && survivesLosses(row.needs) && row.resilient !== true)
+    turn.record({ type: 'provider/leaseResilient', lease: row.lease, epoch: row.epoch })
   const before = syncOf(turn, row.lease)
   noteSync(turn, row.lease, turn.options.self, { ...NO_SYNC, ...newsOf(turn, row, reported) })
   // The state is bounded, and so is the number of messages that a program can cause.
@@ -31,7 +35,9 @@ function newsOf(turn: Turn, { lease, commit }: LeaseRow, reported: SyncEvent): P
     case 'note':
       return { notes: [reported.text] }
     case 'lost': {
-      const member = commit?.members[reported.rank]
+      const { members = [] } = commit ?? {}
+      const { rank, replacement } = reported
+      const member = members[replacement === 0 ? rank : members.filter(isOriginal).length + replacement - 1]
       return member ? { lost: distinct([...syncOf(turn, lease).lost, member.peer]), left: reported.left } : {}
     }
   }
@@ -39,7 +45,7 @@ function newsOf(turn: Turn, { lease, commit }: LeaseRow, reported: SyncEvent): P
 
 export function sendSyncStatus(turn: Turn, { lease, job, attempt, epoch, needs, commit, requester }: LeaseRow): void {
   if (needs.sync === undefined || commit === undefined) return
-  const status = { job, attempt, epoch, sync: syncOf(turn, lease), revision: 0 }
+  const status = { job, attempt, epoch, sync: syncOf(turn, lease), revision: revisionOf(commit) }
   const lead = commit.driver === turn.options.self ? [] : [commit.driver]
   for (const peer of distinct([requester, ...lead])) turn.send(peer, { type: 'syncStatus', ...status })
 }
@@ -50,7 +56,10 @@ export function onSyncStatus(turn: Turn, row: LeaseRow, { from, body }: MessageO
 }
 
 /** What the Result says about the whole attempt. */
-export function syncField(turn: Turn, { lease, commit }: Gang): { sync?: SyncState } {
+export function syncField(turn: Turn, { lease, commit, lost: losses = [] }: Gang): { sync?: SyncState } {
   if (turn.row(lease)?.needs.sync === undefined) return {}
-  return { sync: commit.members.map(({ peer }) => syncOf(turn, lease, peer)).reduce(mergeSync, NO_SYNC) }
+  const lost = losses.map(({ peer }) => peer)
+  const left = commit.members.filter((member) => isOriginal(member) && !lost.includes(member.peer))
+  const all = left.map(({ peer }) => syncOf(turn, lease, peer)).reduce(mergeSync, NO_SYNC)
+  return { sync: { ...all, lost, left: left.length } }
 }

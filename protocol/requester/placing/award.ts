@@ -180,14 +180,14 @@ function mayWait(turn: Turn, job: Job): boolean {
   return turn.at.wallMs - job.submittedAt < job.spec.waitMs
 }
 
-function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
+export function grantFault(job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {
   const row = job.plan.find((one) => one.peer === from)
   if (row === undefined) return RefusalCode.unknown
   if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
   return bidFault(job.spec.needs, grant)
 }
 
-function awardOf(job: Job, row: PlanRow): Award {
+export function awardOf(job: Job, row: PlanRow): Award {
   const { name, needs, archive } = job.spec
   const { job: id, attempt, trace } = job
   const python =

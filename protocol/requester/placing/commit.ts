@@ -20,6 +20,7 @@ import { termsFor } from '../options.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Turn } from '../turn.ts'
+import { survivesLosses } from '../../messages/roster.ts'
 
 /**
  * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
@@ -155,7 +156,10 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
 }
 
 /** Relays of all versions admit the members of any valid Commit. They need its grants and terms, and nothing else. */
-function forRelays({ context, at }: Turn, { job, attempt, members, head, driver, terms }: Commit): Signed<Commit> {
+export function forRelays(
+  { context, at }: Turn,
+  { job, attempt, members, head, driver, terms }: Commit
+): Signed<Commit> {
   const body: Commit = {
     ...{ type: 'commit', job, attempt, head, driver, terms },
     members: members.map((member) => ({ ...member, name: '', addrs: [] })),
@@ -175,7 +179,12 @@ function preparation(row: { startWaitMs: number; transferMs: number } | undefine
   return row === undefined ? 0 : row.startWaitMs + row.transferMs
 }
 
-function gangFrom(commit: Commit, needs: Requirements, wallMs: number, introducing: Introducing | undefined): Gang {
+export function gangFrom(
+  commit: Commit,
+  needs: Requirements,
+  wallMs: number,
+  introducing: Introducing | undefined
+): Gang {
   const members = commit.members.map(
     ({ peer, name, index, grant }): GangMember => ({
       peer,
@@ -203,6 +212,7 @@ function gangFrom(commit: Commit, needs: Requirements, wallMs: number, introduci
     leased,
     renewNumber: 0,
     elapsedMs: 0,
-    unitMs
+    unitMs,
+    ...(survivesLosses(needs) && { commit })
   }
 }

@@ -173,7 +173,7 @@ export function spares(nodes: number): number {
   return nodes <= 4 ? 1 : 2
 }
 
-function planRows(ranked: RankedBid[], nodes: number, { dataBytes, hub }: Requirements): PlanRow[] {
+export function planRows(ranked: RankedBid[], nodes: number, { dataBytes, hub }: Requirements): PlanRow[] {
   return ranked.map((row, at) => ({
     peer: row.peer,
     name: row.bid.name,

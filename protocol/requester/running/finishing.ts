@@ -14,7 +14,9 @@ import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
 import type { Turn } from '../turn.ts'
-import { takeSync } from './sync.ts'
+import { checkedOutcome, takeResultSync } from './sync.ts'
+import { isOriginal } from '../../messages/roster.ts'
+import { hasNewLead } from './amendment.ts'
 
 /** States in which an attempt may end without ending its job. */
 const FORMING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
@@ -57,6 +59,9 @@ export function onResult(turn: Turn, message: Signed<Result>): void {
   const { body: result, from } = message
   const job = turn.state.jobs[result.job]
   const gang = job?.gangs[result.attempt]
+  // A lead that was replaced no longer speaks for the attempt.
+  if (hasNewLead(gang) && from !== gang?.driver && gang?.lost?.[from] !== undefined)
+    return acknowledge(turn, result.job, result.attempt, [from])
   if (job === undefined || gang === undefined || !gang.delegates.includes(from)) return
   if (from === gang.driver && !neverStarted(result.outcome)) noteStart(turn, job, gang)
   if (isLateResult(job, gang, message)) {
@@ -120,7 +125,7 @@ export function onResultFetched(turn: Turn, report: Extract<Report, { type: 'res
  */
 export function acceptResult(turn: Turn, job: Job, missing: Output[], awaitsFiles = false): void {
   if (job.result === undefined || gangOf(job) === undefined) return
-  endJob(turn, job.job, job.result.outcome, { result: job.result, missing, awaitsFiles })
+  endJob(turn, job.job, checkedOutcome(job, job.result, missing), { result: job.result, missing, awaitsFiles })
   if (!awaitsFiles) acknowledgeResult(turn, job)
 }
 
@@ -238,7 +243,7 @@ function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): 
   if (nextJobState(job.state, 'result') === undefined) return
   const kept = { ...result, ...restrictToMembers(job, result) }
   takeLastReport(turn, job, result)
-  if (result.sync !== undefined) takeSync(turn, job, result.sync)
+  takeResultSync(turn, job, result)
   if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(result.outcome))
   turn.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
   fetchResult(turn, turn.job(job.job))
@@ -246,7 +251,10 @@ function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): 
 
 /** One output of each member, and only members as holders. Nothing else that a Result names is fetched to this disk. */
 function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result, 'outputs' | 'holders'> {
-  const members = gangOf(job)?.members.map((member) => member.peer) ?? []
+  const members =
+    gangOf(job)
+      ?.members.filter(isOriginal)
+      .map((member) => member.peer) ?? []
   return {
     outputs: members.flatMap((peer) => outputs.find((output) => output.peer === peer) ?? []),
     holders: [...new Set(holders)].filter((peer) => members.includes(peer))

@@ -7,7 +7,7 @@ import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isFinalFault, isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
-import { acknowledgeEnd, emitReceipt, journalEnd, sendAck } from './receipts.ts'
+import { acknowledgeEnd, emitReceipt, journalEnd, sendAck, noteStart } from './receipts.ts'
 import type { Turn } from '../turn.ts'
 
 /**
@@ -36,6 +36,8 @@ export function onLeaseEnd(turn: Turn, message: Signed<LeaseEnd>): void {
   })
   emitReceipt(turn, job, ended)
   acknowledgeEnd(turn, job, ended)
+  // A lead that has resigned sends neither Started nor Finish any more.
+  if (gang.commit !== undefined && from === gang.driver && ended.pending) noteStart(turn, job, gang)
   if (job.attempt === end.attempt) applyLeaseEnd(turn, turn.job(job.job), gang, message)
 }
 

@@ -5,6 +5,7 @@ import { JobState } from '../job-states.ts'
 import { notePace } from '../pace.ts'
 import { nameSlowMember } from './slow-member.ts'
 import type { Turn } from '../turn.ts'
+import { isOriginal } from '../../messages/roster.ts'
 
 /** States in which the program may run or may just have ended. */
 const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
@@ -28,6 +29,7 @@ export function onProgress(turn: Turn, message: Signed<Progress>): void {
     job === undefined ||
     job.attempt !== body.attempt ||
     member?.epoch !== body.epoch ||
+    !isOriginal(member) ||
     !PROGRESS_STATES.has(job.state)
   )
     return

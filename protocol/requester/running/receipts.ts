@@ -121,7 +121,7 @@ export function receiptFault(
   const { at } = gang.lost?.[member.peer] ?? {}
   // Renewals of a lost member end with its loss, so it may claim at most one more ttl of its lease.
   const untilLostMs = at === undefined ? Infinity : at - gang.committedAt + leaseTtlMs
-  const sinceMs = Math.min(sinceCommitMs(gang, wallMs), termMs + TERM_SLACK_MS, untilLostMs)
+  const sinceMs = Math.min(ownMs(member, Math.min(sinceCommitMs(gang, wallMs), untilLostMs)), termMs + TERM_SLACK_MS)
   const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
   if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} since the commit`
   const unsignedMs = member.units.length * leaseTtlMs
@@ -156,6 +156,11 @@ function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceip
  */
 export function sinceCommitMs(gang: Gang, wallMs: number): number {
   return Math.ceil(Math.max(gang.elapsedMs, wallMs - gang.committedAt) * MAX_DRIFT)
+}
+
+/** The part of a gang's time in which this member belonged to it. */
+export function ownMs({ addedMs = 0 }: GangMember, gangMs: number): number {
+  return Math.max(0, gangMs - addedMs)
 }
 
 /** The wall clock, or what it would say if it had not been set back since the attempt started. */

@@ -1,13 +1,14 @@
 /** Attempts that begin after a started one was lost (README, section 9.1). */
 import { LOST_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
-import { EndCause, type Members, type Outcome, type PeerId, type Signed } from '../../messages/messages.ts'
+import { EndCause, type Members, type Outcome, type PeerId, type Signed, type Loss } from '../../messages/messages.ts'
 import { outcomeFields, release, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import type { Judged } from '../headway.ts'
 import { JobState, nextJobState } from '../job-states.ts'
 import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Turn } from '../turn.ts'
+import { isOriginal } from '../../messages/roster.ts'
 
 /** The pause before such an attempt is at most 1 s at first (250 ms doubled twice), and doubles each time. */
 const FIRST_BACKOFF = 2
@@ -83,6 +84,19 @@ function isAwaited(turn: Turn, job: Job, gang: Gang): boolean {
   })
 }
 
+/** Whether a member has heard from the lead that the program is over. */
+export function hasSeenEnd(job: Job, gang: Gang): boolean {
+  return gang.members.some(({ peer }) => {
+    const cause = job.ends[endKey(gang.attempt, peer)]?.end.cause
+    return (
+      gang.lost?.[peer] === undefined &&
+      cause !== undefined &&
+      cause !== EndCause.outOfMemory &&
+      PROGRAM_ENDS.has(cause)
+    )
+  })
+}
+
 function mayHaveEnded(job: Job, gang: Gang): boolean {
   // The program succeeded just before a provider would have been replaced. Its Result is on the way.
   if (job.ends[endKey(gang.attempt, gang.driver)]?.end.cause === EndCause.succeeded) return true
@@ -103,12 +117,30 @@ export function onMembers(turn: Turn, message: Signed<Members>): void {
   if (job === undefined || gang?.driver !== from) return
   if (from !== turn.context.self) turn.send(from, body)
   if (job.attempt !== body.attempt || job.state === JobState.ended) return
-  const lost = body.lost.filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
+  recordLosses(turn, job, gang, body.lost)
+}
+
+/** Marks those members as lost that are not yet. The attempt continues. */
+export function recordLosses(
+  turn: Turn,
+  job: Job,
+  gang: Gang,
+  losses: Loss[],
+  replaced: { replaced?: true } = {}
+): void {
+  const lost = losses.filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
   if (lost.length === 0) return
-  turn.record({ type: 'requester/membersLost', job: job.job, attempt: gang.attempt, lost, at: turn.at.wallMs })
-  const nodes = gang.members.length
+  turn.record({
+    type: 'requester/membersLost',
+    job: job.job,
+    attempt: gang.attempt,
+    lost,
+    at: turn.at.wallMs,
+    ...replaced
+  })
+  const nodes = gang.members.filter(isOriginal).length
   const now = turn.job(job.job).gangs[gang.attempt] ?? gang
-  const left = nodes - lostPeers(now).length
+  const left = gang.members.length - lostPeers(now).length
   for (const { peer, cause, detail } of lost) {
     const name = memberOf(gang, peer)?.name
     turn.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })

@@ -8,6 +8,7 @@ import { REPLACED } from '../losses.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { loseAttempt } from './recovery.ts'
 import type { Turn } from '../turn.ts'
+import { amend, amendable, canReplaceInPlace } from './amendment.ts'
 
 /**
  * Starts the program again without this provider, if others fit. Unless it has to be `now`, that waits until the program
@@ -18,6 +19,12 @@ export function replaceMember(turn: Turn, id: JobId, peer: PeerId, now: boolean)
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || job.stopAsked || memberOf(gang, peer) === undefined)
     return
+  const training = amendable(turn, job)
+  if (now && training !== undefined && canReplaceInPlace(job, peer))
+    return amend(turn, job, training, {
+      loss: { peer, cause: EndCause.providerLost, detail: REPLACED },
+      replaced: true
+    })
   if (now) return replaceNow(turn, job, gang, peer)
   const { stored } = headwayOf(turn, job)
   turn.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
@@ -28,6 +35,8 @@ export function replaceIfStored(turn: Turn, job: Job, gang: Gang): void {
   const { replacing } = gang
   if (replacing === undefined || job.state !== JobState.running || headwayOf(turn, job).stored <= replacing.stored)
     return
+  // Then `recruit` does it, without a restart.
+  if (canReplaceInPlace(job, replacing.peer) || (gang.commit && gang.lost?.[replacing.peer])) return
   replaceNow(turn, job, gang, replacing.peer)
 }
 

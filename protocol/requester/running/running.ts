@@ -11,8 +11,9 @@ import { JobState } from '../job-states.ts'
 import { replaceIfStored } from './replace.ts'
 import { askForQuicker } from './slow-member.ts'
 import { elapsedMs } from '../phases.ts'
-import { noteStart, signPending, sinceCommitMs } from './receipts.ts'
+import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
 import type { Turn } from '../turn.ts'
+import { hasNewLead } from './amendment.ts'
 
 /** States in which leases of the current attempt may work, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
@@ -51,7 +52,7 @@ export function beginRunning(turn: Turn, id: JobId): void {
   if (gang === undefined) return
   const peers = gang.members.map((member) => member.peer)
   turn.hear(id, peers, { watchedMonoMs: turn.at.monoMs })
-  turn.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
+  if (!hasNewLead(gang)) turn.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
   turn.timer(WATCH_EVERY_MS, id, 'watch')
   turn.timer(gang.terms.renewEveryMs, id, 'renew')
   turn.exitTimer(id)
@@ -116,7 +117,7 @@ export function renewLeases(turn: Turn, job: Job): void {
   const isOpen = ({ peer }: { peer: PeerId }): boolean =>
     job.ends[endKey(gang.attempt, peer)] === undefined && gang.lost?.[peer] === undefined
   const open = gang.members.filter(isOpen)
-  const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * elapsed]))
+  const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
   sign(turn, job, gang, elapsed, unitMs)
   turn.timer(gang.terms.renewEveryMs, job.job, 'renew')
 }
@@ -136,7 +137,9 @@ export function onRenewAsk(turn: Turn, message: Signed<RenewAsk>): void {
   if (releaseIfLost(turn, job, gang, from)) return
   const elapsed = clockAfterSleep(turn, job, gang)
   const most =
-    gang.startedAt === undefined ? 0 : member.units.length * Math.max(elapsed, sinceCommitMs(gang, turn.at.wallMs))
+    gang.startedAt === undefined
+      ? 0
+      : member.units.length * ownMs(member, Math.max(elapsed, sinceCommitMs(gang, turn.at.wallMs)))
   const total = Math.min(asked.unitMs, most)
   const signed = gang.unitMs[from] ?? 0
   turn.hear(job.job, [from])

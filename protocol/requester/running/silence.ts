@@ -5,6 +5,7 @@ import { loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Turn } from '../turn.ts'
+import { failOver } from './amendment.ts'
 
 /**
  * Checks who is silent. The lead is lost after 10 s if others are heard and do not hear it either, else after 60 s. While this
@@ -34,7 +35,9 @@ export function watchMembers(turn: Turn, job: Job): void {
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
   const isLost =
     countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
-  if (isLost) return loseLead(turn, job.job, EndCause.driverLost, `silent for ${Math.round(silentMs / 1000)} s`)
+  const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
+  if (!failOver(turn, job, silence) && silence !== undefined)
+    return loseLead(turn, job.job, EndCause.driverLost, silence)
   if (!recently(heard[driver]) && !hearsOthers(turn, [driver, turn.context.self], recently))
     askWitnesses(turn, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
   turn.timer(WATCH_EVERY_MS, job.job, 'watch')

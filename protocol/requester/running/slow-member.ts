@@ -20,6 +20,7 @@ import { gangPace } from '../pace.ts'
 import { isRuledOut, viewFor } from '../placing/plan.ts'
 import { replaceNow } from './replace.ts'
 import type { Turn } from '../turn.ts'
+import { canReplaceInPlace } from './amendment.ts'
 
 /** So many members of a job are replaced in this way. If that does not help, its program is what makes it slow. */
 const MOST_REPLACED = 3
@@ -46,7 +47,7 @@ export function askForQuicker(turn: Turn, job: Job, gang: Gang): void {
   const { monoMs } = turn.at
   if (askedMonoMs !== undefined && monoMs - askedMonoMs < ASK_OTHERS_EVERY_MS) return
   const slow = slowMemberOf(turn, job, gang)
-  if (slow === undefined || !mayReplace(turn, job, slow.peer)) return
+  if (slow === undefined || !mayReplace(turn, job, slow.peer) || canReplaceInPlace(job, slow.peer)) return
   turn.updateLive(job.job, { askedQuickerMonoMs: monoMs })
   const audience = turn.audience(job)
   if (audience !== undefined) return askOthers(turn, job, gang, audience)
@@ -96,6 +97,12 @@ export function onQuickerBid(turn: Turn, { from: peer, body: bid }: Signed<Bid>)
   )
 }
 
+/** The member that this provider, or any that is as fast as the others, should replace. */
+export function stragglerToReplace(turn: Turn, job: Job, gang: Gang, newcomer?: ReceivedBid): PeerId | undefined {
+  const slow = slowMemberOf(turn, job, gang, newcomer && expectedComputeMs(turn, job, newcomer))
+  return slow !== undefined && mayReplace(turn, job, slow.peer) ? slow.peer : undefined
+}
+
 function hasJustAsked(turn: Turn, { job }: Job): boolean {
   const { askedQuickerMonoMs: askedMonoMs = -Infinity } = turn.live(job)
   return turn.at.monoMs - askedMonoMs <= ANSWER_MS
@@ -111,7 +118,8 @@ function slowMemberOf(turn: Turn, job: Job, gang: Gang, newcomerMs?: number): Sl
 /** A provider is replaced once at most. If it is back, nobody else was there. */
 function mayReplace(turn: Turn, job: Job, peer: PeerId): boolean {
   const { spec, gangs } = job
-  if (spec.replaceSlow !== true || !judgeLoss(turn, job, outcomeOf(EndCause.providerLost, '')).again) return false
+  if (spec.replaceSlow !== true) return false
+  if (!canReplaceInPlace(job, peer) && !judgeLoss(turn, job, outcomeOf(EndCause.providerLost, '')).again) return false
   const replaced = Object.values(gangs).flatMap((gang) =>
     Object.keys(gang.lost ?? {}).filter((lost) => isReplaced(gang, lost))
   )

@@ -1,18 +1,56 @@
 /** Keeps what the training processes of a job with `needs.sync` report (README, section 9.6). */
-import type { MessageOf } from '../../messages/messages.ts'
+import { type MessageOf, EndCause, type Outcome, type Output, type Result } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncState } from '../../messages/sync.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Turn } from '../turn.ts'
+import { outcomeOf } from '../../messages/make.ts'
+import { isOriginal, revisionOf } from '../../messages/roster.ts'
+import { hasNewLead } from './amendment.ts'
+import { recordLosses } from './recovery.ts'
 
 export function onSyncStatus(turn: Turn, { from, body }: MessageOf<'syncStatus'>): void {
   const job = turn.state.jobs[body.job]
-  const member = memberOf(gangOf(job), from)
+  const gang = gangOf(job)
+  const member = memberOf(gang, from)
   if (job?.attempt !== body.attempt || member?.epoch !== body.epoch || job.state === JobState.ended) return
-  takeSync(turn, job, body.sync)
+  if (gang === undefined || gang.lost?.[from] !== undefined) return
+  const about = { job: job.job, attempt: job.attempt }
+  turn.updateLive(job.job, { revisions: { ...turn.live(job.job).revisions, [from]: body.revision } })
+  // Until a new lead knows of its role, it serves only the log of its own rank.
+  const leads = from === gang.driver && hasNewLead(gang) && body.revision === revisionOf(gang.commit)
+  if (leads && job.state === JobState.running) turn.effects.push({ type: 'followLogs', ...about, from })
+  if (isOriginal(member)) return takeSync(turn, job, body.sync)
+  if (!body.sync.started || member.hasJoined) return
+  turn.record({ type: 'requester/joined', ...about, peer: from })
+  turn.emit(job, 'job:member-joined', { peer: from, name: member.name, rank: member.replaces })
 }
 
-export function takeSync(turn: Turn, job: Job, news: SyncState): void {
+/** The Result has all that this peer missed while it was away. */
+export function takeResultSync(turn: Turn, job: Job, { sync }: Result): void {
+  const gang = gangOf(job)
+  if (sync === undefined || gang === undefined) return
+  takeSync(turn, job, sync)
+  const losses = [...new Set(sync.lost)].map((peer) => ({ peer, cause: EndCause.providerLost, detail: '' }))
+  if (gang.commit !== undefined) recordLosses(turn, job, gang, losses)
+}
+
+/** Without rank 0, a job has succeeded only if the weights that another member saved are here. */
+export function checkedOutcome(job: Job, { outcome, outputs, sync }: Result, missing: readonly Output[]): Outcome {
+  const gang = gangOf(job)
+  const first = gang?.members[0]?.peer ?? ''
+  if (outcome.cause !== EndCause.succeeded || gang?.commit === undefined || gang.lost?.[first] === undefined)
+    return outcome
+  const hasWeights = ({ peer }: Output): boolean => peer === (sync?.savedBy || first)
+  if (outputs.some(hasWeights) && !missing.some(hasWeights)) return outcome
+  return outcomeOf(
+    EndCause.providerLost,
+    'it had rank 0, and the weights that another provider saved did not arrive',
+    first
+  )
+}
+
+function takeSync(turn: Turn, job: Job, news: SyncState): void {
   const known = { ...NO_SYNC, ...gangOf(job)?.sync }
   const { started, notes } = mergeSync(known, news)
   if (job.spec.needs.sync === undefined || (started === known.started && notes.length === known.notes.length)) return

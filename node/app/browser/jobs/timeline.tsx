@@ -4,7 +4,7 @@ import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { capitalised } from '../../cli/format/text.ts'
 import { count, duration, elapsed, listed } from '../../cli/format/units.ts'
-import { again, memberLost, nameOf, reason } from '../../cli/run/progress/text.ts'
+import { again, memberLost, nameOf, reason, memberChange } from '../../cli/run/progress/text.ts'
 import { Card, Numbers } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
 
@@ -85,6 +85,10 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
       return stop(`Attempt ${event.attempt} failed: ${reason(event)}${again(event)}`, 'bad')
     case 'job:member-lost':
       return stop(capitalised(memberLost(event)), 'bad')
+    case 'job:lead-changed':
+    case 'job:member-added':
+    case 'job:member-joined':
+      return stop(memberChange(event))
     case 'job:replacing':
       return stop(`Replacing ${nameOf(view, event.peer)} with another provider`)
     case 'job:held':

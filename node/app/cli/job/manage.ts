@@ -66,6 +66,19 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   const now = flags.now === true
   const view = await answer(client.jobs[':job'].replace.$post({ param: { job }, json: { provider, now } }))
   if (output.json) return printJson(output, view)
+  const member = view.members.find(({ name, peer }) => name === provider || peer === provider)
+  if (member?.replaceableInPlace === true)
+    return output.err.line(
+      `${provider} leaves as soon as a replacement is leased; training continues without a restart`
+    )
+  if (view.sync !== undefined && view.phase === 'running' && member?.lost !== undefined)
+    return output.err.line(`${provider} has left; training continues, and a replacement joins when one is free`)
+  if (view.sync?.mode === 'local' && view.sync.started)
+    output.err.line(
+      member === view.members[0]
+        ? "this needs a restart, because rank 0 writes the script's checkpoints and results"
+        : 'this needs a restart, because too few providers would be left to continue'
+    )
   output.err.line(
     now
       ? `the program saves a checkpoint and stops, then restarts without ${provider}`

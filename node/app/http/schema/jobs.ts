@@ -193,7 +193,9 @@ const MemberSchema: z.ZodType<JobMember> = z.object({
   units: z.array(Unit),
   lost: z.object({ at: Count, cause: EndCauseSchema, detail: z.string() }).optional(),
   leavesAt: Count.optional(),
-  unkept: z.string().optional()
+  unkept: z.string().optional(),
+  replaces: Count.optional(),
+  replaceableInPlace: z.literal(true).optional()
 })
 
 const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) })

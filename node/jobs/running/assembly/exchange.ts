@@ -22,6 +22,7 @@ import type { Connection } from './connection.ts'
 import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
+import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -78,7 +79,15 @@ export function openExchange(
     stateOf().requester.jobs[job]?.result?.outcome.cause === EndCause.succeeded
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
-  const collector = stoppedAtEnd(new Collector({ ...shared, maxBytes, hasSucceeded, membersOf }))
+  const collector = stoppedAtEnd(
+    new Collector({
+      ...shared,
+      maxBytes,
+      hasSucceeded,
+      membersOf,
+      hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
+    })
+  )
   const storages = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
   /** What is saved of the files that programs write elsewhere. */
   const saved = stoppedAtEnd(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))

@@ -9,6 +9,7 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { hasOwnSystem } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/options.ts'
+import { replacementNumber } from '../../../../protocol/messages/roster.ts'
 
 /**
  * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Those of release 0.2.0 do not, and call
@@ -57,7 +58,7 @@ export function createAccess(stateOf: () => PeerState): Access {
 }
 
 /** What the work of a lease needs to know beyond its effects. Undefined for a lease that this provider does not have. */
-export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefined {
+export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): LeaseInfo | undefined {
   const row = state.provider.table.leases[lease]
   if (row === undefined) return undefined
   const { requester, commit, needs } = row
@@ -67,6 +68,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     retentionMs: commit.terms.retentionMs,
     holders: commit.storage
   }
+  const replacement = replacementNumber(commit?.members ?? [], self)
   const isElastic = (commit?.minNodes ?? 0) > 0
   return {
     requester,
@@ -84,7 +86,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey): LeaseInfo | undefi
     forgets: needs.forget === true,
     versions: row.grant.versions,
     isPerNode: commit?.perNode === true,
-    sync: needs.sync && { mode: needs.sync, minNodes: needs.minNodes, replacement: 0 },
+    sync: needs.sync && { mode: needs.sync, minNodes: needs.minNodes, replacement },
+    isReplacement: replacement > 0,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
     buildsSources:

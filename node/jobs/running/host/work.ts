@@ -73,7 +73,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       },
       conda: condaAccess(context.config),
       nameServers: context.config.egressNameServers,
-      leaseInfo: (lease: LeaseKey) => leaseInfo(context.stateOf(), lease)
+      leaseInfo: (lease: LeaseKey) => leaseInfo(context.stateOf(), lease, context.self)
     }
     loaded = createWork(options)
     return loaded

@@ -15,6 +15,7 @@ import {
 } from '../../job.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
+import { byRank } from '../../../../protocol/messages/roster.ts'
 
 /** How long a connection waits for a job that is starting again, or for a provider that cannot be reached. */
 const WAIT_MS = 20_000
@@ -79,9 +80,10 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
     const next = phase === JobPhase.ended ? `: download its files with \`swarm job result ${job}\`` : ''
     throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running (it is ${phase})${next}`)
   }
-  const member = rank === undefined ? members.find(({ roles }) => roles.includes('driver')) : members[rank]
+  const member = rank === undefined ? members.find(({ roles }) => roles.includes('driver')) : byRank(members)[rank]
   if (member === undefined) {
-    const ranks = members.length === 1 ? 'one provider, whose rank is 0' : `the ranks 0 to ${members.length - 1}`
+    const ranks =
+      members.length === 1 ? 'one provider, whose rank is 0' : `the ranks 0 to ${byRank(members).length - 1}`
     throw new NodeError(NodeErrorCode.noPort, `job ${job} has no rank ${rank}: it runs with ${ranks}`)
   }
   if (member.lost !== undefined)

@@ -7,6 +7,8 @@ import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { JobState } from '../../../../protocol/requester/job-states.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { ProviderQueryResult } from '../../node.ts'
+import { canReplaceInPlace } from '../../../../protocol/requester/running/amendment.ts'
+import { hasGivenUp } from '../../../../protocol/requester/running/recruit.ts'
 
 const SEARCH_LIMIT = 1024
 
@@ -17,14 +19,21 @@ export async function memberToReplace(
   contacts: Contacts,
   search: (needs: Job['spec']['needs'], limit: number) => Promise<ProviderQueryResult>
 ): Promise<PeerId> {
-  const members = gangOf({ ...row, job, state, spec })?.members ?? []
+  const whole = { ...row, job, state, spec }
+  const gang = gangOf(whole)
+  const members = gang?.members ?? []
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
   const member = members.find(({ name, peer }) => name === provider || peer === provider)
   if (member === undefined)
     throw refused(
       `${provider} is not a provider of this job; its providers are ${members.map(({ name }) => name).join(', ')}`
     )
-  if (spec.needs.minNodes < 1 || spec.maxRestarts === 0)
+  if (gang?.commit !== undefined && gang.lost?.[member.peer] !== undefined)
+    throw refused(`${provider} has already left this job; \`swarm job show ${job}\` lists its providers`)
+  const isInPlace = canReplaceInPlace(whole, member.peer)
+  if (isInPlace && gang !== undefined && hasGivenUp(gang))
+    throw refused(`too many replacements failed to join this job; \`swarm job show ${job}\` says why`)
+  if (!isInPlace && (spec.needs.minNodes < 1 || spec.maxRestarts === 0))
     throw refused(
       `job ${job} cannot restart, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job resume from its checkpoints, unless --restarts or the restarts setting is 0`
     )

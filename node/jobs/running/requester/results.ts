@@ -18,6 +18,7 @@ import {
 import type { NodeParts } from '../parts.ts'
 import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'
+import { isOriginal } from '../../../../protocol/messages/roster.ts'
 
 type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock' | 'history'>
 
@@ -113,6 +114,7 @@ function lostOutputs({ members, startedAt }: JobView, present: JobResult['provid
   const ended = 'its node stopped before packing the files that the program wrote there'
   const isPresent = (peer: string): boolean => present.some((provider) => provider.peer === peer)
   return members
+    .filter(isOriginal)
     .filter(({ peer, lost }) => startedAt !== undefined && lost === undefined && !isPresent(peer))
     .map(({ peer, name, unkept }) => {
       const reason =

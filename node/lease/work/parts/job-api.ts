@@ -70,7 +70,8 @@ export class LeaseJobApi {
    */
   async open(token: string, members: readonly ReplicaMember[]): Promise<void> {
     const { privileged, name, lease, self, info } = this.#options
-    const { storage, isElastic } = info() ?? {}
+    const { storage: agreed, isElastic, isReplacement: discardsWrites = false } = info() ?? {}
+    const storage = agreed && { ...agreed, discardsWrites }
     if (storage !== undefined) this.#storage?.begin(this, members, storage)
     if (storage !== undefined && isElastic === true) this.#saved?.begin(this, members, storage)
     const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
@@ -90,6 +91,11 @@ export class LeaseJobApi {
   /** Sends the program's last report. Called when the program has ended, before its end is reported. */
   flush(): void {
     this.#reporter.flush()
+  }
+
+  moveStorage(head: PeerId): void {
+    this.#storage?.moveTo(head)
+    this.#saved?.moveTo(head)
   }
 
   /** Stops waiting for a member that is lost. */

@@ -27,6 +27,7 @@ import { ownEndpoints } from '../../../network/wireguard/own-endpoints.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { LeaseContext } from './parts.ts'
 import { memberAddresses, overlayPrefix } from '../names.ts'
+import { byRank } from '../../../../protocol/messages/roster.ts'
 
 /** How many ports are tried. Another process can take a port after it was found free. */
 const MAX_PORT_TRIES = 5
@@ -76,13 +77,15 @@ export class LeaseNetwork {
   /** The relays that this member has named to the others. */
   #relays: RelayPoint[] = []
   #joined: JoinMesh | undefined
+  /** The members that came after this one, each with the Commit that both show to a relay. */
+  #added = new Map<PeerId, Uint8Array | undefined>()
   #up = new Set<PeerId>()
   #connected = Promise.withResolvers<void>()
 
   constructor(options: LeaseNetworkOptions) {
     this.#options = options
     this.#made.promise.catch(() => {})
-    const { privileged, name, job, meshAddresses, onUp, onApart, onFailed } = options
+    const { privileged, name, job, meshAddresses, onUp, onApart } = options
     const { onLoopback, hasIpv6 } = meshAddresses()
     this.#mesh = new JobMesh({
       privileged,
@@ -96,7 +99,7 @@ export class LeaseNetwork {
       onApart,
       explain: async (facts) => await this.#whyApart(facts),
       onChange: () => options.onPairs?.(this.pairs()),
-      onFailed: (peer, error) => onFailed(new Error(`no tunnel to ${peer}: ${error.message}`))
+      onFailed: (peer, error) => this.failed(peer, new Error(`no tunnel to ${peer}: ${error.message}`))
     })
   }
 
@@ -105,10 +108,10 @@ export class LeaseNetwork {
     return this.#joined?.members.find(({ peer }) => peer === this.#options.self)
   }
 
-  /** The members in the order of the signed list, with their addresses in the mesh. Empty until the list is known. */
+  /** The latest member of each rank, with their addresses in the mesh. Empty until the list is known. */
   get members(): Array<{ peer: PeerId; name: string; rank: number; address: string }> {
     const { job } = this.#options
-    const members = this.#joined?.members ?? []
+    const members = byRank(this.#joined?.members ?? [])
     return members.map(({ peer, index, name }, rank) => {
       const address = memberAddresses(job, peer, index).ipv4
       return { peer, name, rank, address }
@@ -200,7 +203,7 @@ export class LeaseNetwork {
 
   async #joinRelay(...pair: Parameters<JoinRelay>): ReturnType<JoinRelay> {
     const { relayJoiner } = this.#options.meetingPoints ?? {}
-    const commit = this.#joined?.commit
+    const commit = this.#added.get(pair[1]) ?? this.#joined?.commit
     if (relayJoiner === undefined || commit === undefined) throw new Error('there is no Commit to show')
     return await relayJoiner(commit)(...pair)
   }
@@ -221,6 +224,18 @@ export class LeaseNetwork {
     const { self, job } = this.#options
     if (this.own === undefined) return
     await this.#mesh.join(memberAddresses(job, self, this.own.index), effect.head === self)
+  }
+
+  change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): void {
+    if (this.#joined === undefined) return
+    for (const { peer } of members.slice(this.#joined.members.length)) this.#added.set(peer, commit)
+    this.#joined = { ...this.#joined, members }
+  }
+
+  /** A tunnel to a replacement must not end this lease. The replacement gives up by itself. */
+  failed(peer: PeerId, error: Error): void {
+    if (this.#added.has(peer)) this.#options.onApart(peer, error.message)
+    else this.#options.onFailed(error)
   }
 
   /** Opens a tunnel. Resolves once the device knows the peer. */

@@ -51,6 +51,8 @@ export interface LeaseInfo {
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
   sync?: SyncPlace | undefined
+  /** Whether this member joined a running attempt. Nothing that it writes counts. */
+  isReplacement?: boolean
   /** Whether all members set the variables that make one training of their programs. Older versions do not. */
   joinsTrainings?: boolean
   /** Whether the lease is past Started, and so billed. */

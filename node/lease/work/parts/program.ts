@@ -69,6 +69,8 @@ export class LeaseProgram {
   #log: LiveLog | undefined
   #own: LiveLog | undefined
   #ranks: RankLogs | undefined
+  #lost = new Set<PeerId>()
+  #merging: Promise<void> | undefined
   /** With `--per-node`, this member's rank. */
   #rank: number | undefined
   /** Why this member killed its process, or ''. */
@@ -176,7 +178,7 @@ export class LeaseProgram {
     this.#own = new LiveLog(logFile, false, MAX_LOG_BYTES)
     // The requester asks again until there is a log. If the lead gave it the log of its own process first, the
     // requester would later go on in the middle of the merged one.
-    if (rank !== undefined && info()?.driver === self) await this.#mergeLogs(this.#own)
+    if (rank !== undefined && info()?.driver === self) await (this.#merging ??= this.#mergeLogs(this.#own))
     else this.#log = this.#own
   }
 
@@ -238,17 +240,42 @@ export class LeaseProgram {
     return { ...rankVariables({ rank, addresses, gpus, isShared, env }), ...(sync && syncVariables(sync)) }
   }
 
+  /** At the lead, also a new one: merges the logs of the members that the attempt has now. */
+  async followMembers(): Promise<void> {
+    const { self, info, network } = this.#options
+    if (this.#own === undefined || info()?.driver !== self) return
+    await (this.#merging ??= this.#mergeLogs(this.#own))
+    this.#ranks?.add(network.members)
+  }
+
+  /** Stops asking a lost member for its log. */
+  lost(peer: PeerId): void {
+    this.#lost.add(peer)
+  }
+
   /** Merges the logs of all ranks into that of the program. */
   async #mergeLogs(own: LiveLog): Promise<void> {
     const { self, effect, files, network, client, onLastLines } = this.#options
     const { job, attempt } = effect
+    this.#log = undefined
     await files.beginLog(files.programLog)
     const onFull = (message: string): void => {
       this.#killReason = message
       void this.#driver?.stop(0)
     }
     const file = files.programLog
-    this.#ranks = new RankLogs({ self, job, attempt, members: network.members, own, file, client, onLastLines, onFull })
+    this.#ranks = new RankLogs({
+      self,
+      job,
+      attempt,
+      members: network.members,
+      own,
+      file,
+      client,
+      onLastLines,
+      onFull,
+      lost: this.#lost
+    })
     this.#log = this.#ranks.merged
   }
 

@@ -43,6 +43,8 @@ export interface RankLogsOptions {
   job: JobId
   attempt: number
   members: readonly RankMember[]
+  /** Members that are not asked again. */
+  lost?: ReadonlySet<PeerId>
   /** The log of this member's own process. */
   own: LiveLog
   /** The host file for the merged log. It has to exist. */
@@ -64,7 +66,7 @@ export class RankLogs {
   #stop = new AbortController()
   /** Aborted when all processes were told to end. A log that cannot be reached is then tried only once more. */
   #draining = new AbortController()
-  #followers: Array<Promise<void>>
+  #followers = new Map<PeerId, Promise<void>>()
   #writing = new Queue()
   #bytes = 0
   #lastLines = new Map<PeerId, { lines: string[]; isReported: boolean }>()
@@ -74,14 +76,22 @@ export class RankLogs {
     this.#options = options
     this.merged = new LiveLog(options.file)
     this.#timer = setInterval(() => this.#reportLastLines(), REPORT_MS).unref()
-    this.#followers = options.members.map(async (member) => await this.#follow(member).catch(() => {}))
+    this.add(options.members)
+  }
+
+  /** Follows those of these members that are new. */
+  add(members: readonly RankMember[]): void {
+    for (const member of members.filter(({ peer }) => !this.#followers.has(peer))) {
+      const following = this.#follow(member).catch(() => {})
+      this.#followers.set(member.peer, following)
+    }
   }
 
   /** Waits for the last lines of processes that were told to end, and completes the merged log. */
   async drain(timeoutMs: number = DRAIN_MS): Promise<void> {
     using _ = setTimeout(() => this.#stop.abort(), timeoutMs)
     this.#draining.abort()
-    await Promise.all(this.#followers)
+    await Promise.all(this.#followers.values())
     clearInterval(this.#timer)
     this.#stop.abort()
     await this.#writing.idle()
@@ -109,7 +119,7 @@ export class RankLogs {
     const { client, job, attempt } = this.#options
     const { signal } = this.#stop
     let offset = 0
-    for (let tries = 0; !signal.aborted; tries++) {
+    for (let tries = 0; !signal.aborted && this.#options.lost?.has(peer) !== true; tries++) {
       const [isLastTry, before] = [this.#draining.signal.aborted, offset]
       try {
         for await (const piece of client.followLog(peer, job, attempt, offset, signal)) {

@@ -72,7 +72,7 @@ export class LeaseSaving {
 
   /** Saves files from now on. */
   begin(): void {
-    if (this.#hasBegun || !this.#isWanted) return
+    if (this.#hasBegun || !this.#isWanted || this.#options.info()?.isReplacement === true) return
     this.#hasBegun = true
     if (this.#saver !== undefined) return void this.#watch()
     this.#starting = setTimeout(() => void this.#watch(), START_AFTER_MS)

@@ -10,11 +10,12 @@ import { PrimaryStorage } from '../../../files/storage/primary.ts'
 import { replicaRoute } from '../../../files/storage/replica-route.ts'
 import { PROGRAM_ROOM, type StorageRoom } from '../../../files/storage/room.ts'
 import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts'
-import { forwardRoute, storageRoute } from '../../../files/storage/storage-route.ts'
+import { forwardRoute, storageRoute, withoutWrites } from '../../../files/storage/storage-route.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
 import type { LeaseJobApi } from './job-api.ts'
 import type { LeaseContext } from './parts.ts'
+import { JobApiRefusal, type JobApiRoute } from '../../../files/job-api/route.ts'
 
 /** If no other member can take the second copy, they are asked again after this time. */
 const COPY_RETRY_MS = 10_000
@@ -28,6 +29,8 @@ export interface StorageInfo {
   retentionMs: number
   /** The peers that may have the files of earlier attempts, best first. */
   holders: readonly PeerId[]
+  /** Set at a replacement. */
+  discardsWrites?: boolean
 }
 
 /** What `LeaseStorage` needs. */
@@ -52,6 +55,8 @@ export class LeaseStorage {
   #store: Promise<DiskStore> | undefined
   #replicas: Replicas | undefined
   readonly #lost = new Set<PeerId>()
+  #routeAt: ((head: PeerId, moved: AbortSignal) => JobApiRoute) | undefined
+  #current: { head: PeerId; route: JobApiRoute; moved: AbortController } | undefined
   #changes = 0
   #reporting: NodeJS.Timeout | undefined
 
@@ -67,9 +72,37 @@ export class LeaseStorage {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
     door.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
-    if (info.head === self) return this.#serve(door, members, info, store)
-    const address = members.find(({ peer }) => peer === info.head)?.address
-    door.own.add(forwardRoute(door.agent, () => address, this.#room.path))
+    this.#routeAt = (head, moved) => {
+      if (head !== self) {
+        const address = members.find(({ peer }) => peer === head)?.address
+        return forwardRoute(door.agent, () => address, this.#room.path, moved)
+      }
+      // A new head continues from the newest copy that any member has.
+      const present = members.map(({ peer }) => peer).filter((peer) => !this.#lost.has(peer))
+      return this.#serve(door, members, info.head === self ? info : { ...info, holders: present }, store)
+    }
+    const moved = new AbortController()
+    const current = { head: info.head, route: this.#routeAt(info.head, moved.signal), moved }
+    this.#current = current
+    const route: JobApiRoute = { ...current.route, handle: (...call) => current.route.handle(...call) }
+    door.own.add(info.discardsWrites === true ? withoutWrites(route) : route)
+    door.mesh.add({
+      ...route,
+      handle(...call) {
+        if (current.head !== self) throw new JobApiRefusal(503, 'this member is not the head node; try again')
+        return route.handle(...call)
+      }
+    })
+  }
+
+  /** The head was lost, and `head` takes its place. Requests that wait for the old one are answered with 503. */
+  moveTo(head: PeerId): void {
+    const current = this.#current
+    if (current === undefined || this.#routeAt === undefined || current.head === head) return
+    current.moved.abort()
+    current.moved = new AbortController()
+    current.head = head
+    current.route = this.#routeAt(head, current.moved.signal)
   }
 
   /** Stops waiting for a member that is lost. */
@@ -102,23 +135,21 @@ export class LeaseStorage {
     members: readonly ReplicaMember[],
     info: StorageInfo,
     openStore: () => Promise<DiskStore>
-  ): void {
+  ): JobApiRoute {
     let opened: Promise<PrimaryStorage> | undefined
     const storage = (): Promise<PrimaryStorage> => {
       opened ??= openStore().then((store) => this.#open(store, door, members, info))
       return opened
     }
-    if (this.#options.attempt > 1) void storage().catch(() => {})
-    const route = storageRoute(storage, this.#room.path, () => this.#options.storages.copied?.(this.#options.job))
-    door.own.add(route)
-    door.mesh.add(route)
+    if (this.#options.attempt > 1 || info.head !== this.#options.self) void storage().catch(() => {})
+    return storageRoute(storage, this.#room.path, () => this.#options.storages.copied?.(this.#options.job))
   }
 
   #open(
     store: DiskStore,
     { agent }: Pick<LeaseJobApi, 'agent'>,
     members: readonly ReplicaMember[],
-    { requester, holders }: StorageInfo
+    { requester, holders, head }: StorageInfo
   ): PrimaryStorage {
     const { self, job, attempt, clock, emit, storages, silenceMs, patienceMs } = this.#options
     const { signal } = this.#stopping
@@ -143,6 +174,7 @@ export class LeaseStorage {
       source: storages.source(requester, job, attempt),
       holders: holders.filter((peer) => peer !== self),
       maxBytes: storages.maxBytes,
+      isTakeover: head !== self,
       patienceMs,
       signal,
       emit

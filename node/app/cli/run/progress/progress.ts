@@ -14,7 +14,7 @@ import { heldLines } from './held.ts'
 import { outcomeText } from './outcome.ts'
 import { relaxedText } from '../submission/packages.ts'
 import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine, withRelation } from './plan.ts'
-import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles } from './text.ts'
+import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles, memberChange } from './text.ts'
 import { funnelLine } from './refusals.ts'
 import type { Steps } from '../../format/steps.ts'
 
@@ -154,6 +154,10 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       return warn(`attempt ${event.attempt} failed: ${reason(event)}${again(event)}`)
     case 'job:member-lost':
       return warn(memberLost(event))
+    case 'job:lead-changed':
+    case 'job:member-added':
+    case 'job:member-joined':
+      return steps.note(memberChange(event))
     case 'job:held-up':
       return warn(heldUpText(event))
     case 'job:replacing':

@@ -30,6 +30,14 @@ export function memberLost(event: LogEvent): string {
   return `lost ${plain(String(name))} (${lost} of ${Number(nodes)}${why}), continuing with ${Number(left)}`
 }
 
+/** For `job:lead-changed`, `job:member-added` and `job:member-joined`. */
+export function memberChange(event: LogEvent): string {
+  const name = plain(String(event['name']))
+  if (event.event === 'job:lead-changed') return `${name} is the lead now`
+  if (event.event === 'job:member-joined') return `${name} has joined the training`
+  return `${name} is starting as the replacement for rank ${Number(event['rank'])}`
+}
+
 export function names({ members }: JobView): string {
   return listed(members.map(({ name }) => plain(name)))
 }

@@ -84,9 +84,10 @@ export class LeaseConda {
   /** For phases that choose versions: the other members get the lead's result as input. */
   async #runAfterLead(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
     const { self, info, door } = this.#options
-    if (info()?.driver !== self) return await this.#run(phase, { ...input, lead: await this.#askLead(phase) }, channel)
-    const result = await this.#run(phase, input, channel)
-    door.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, result) })
+    const lead = info()?.driver === self ? undefined : await this.#askLead(phase)
+    const result = await this.#run(phase, lead === undefined ? input : { ...input, lead }, channel)
+    // Any member may become the lead, which a replacement asks.
+    door.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, lead ?? result) })
     return result
   }
 

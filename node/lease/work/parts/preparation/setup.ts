@@ -92,7 +92,8 @@ export class LeaseSetup {
     })
     const outcome = await Promise.race([failed.promise, Promise.all(all).then(() => undefined)])
     if (outcome !== undefined) return outcome
-    for (const member of members) if (!followed.includes(member)) await this.#succeeded(member)
+    const awaited = info()?.isReplacement === true ? [] : members
+    for (const member of awaited) if (!followed.includes(member)) await this.#succeeded(member)
     // Restored checkpoints have added a note.
     await files.beginLog(logFile)
     return undefined

@@ -1,0 +1,40 @@
+/** A member leaves a training run that goes on without it (README, section 9.6). */
+import { EndCause, type Member } from '../../messages/messages.ts'
+import { canSpare, isReplacement } from '../../messages/roster.ts'
+import type { LeaseRow } from '../state.ts'
+import type { Turn } from '../turn.ts'
+import { isKnownLost } from './losses.ts'
+
+/** Ends of a lease that concern only this provider. */
+const OWN_ENDS: ReadonlySet<EndCause> = new Set([
+  EndCause.withdrawn,
+  EndCause.restarted,
+  EndCause.runtimeFailed,
+  EndCause.outOfMemory
+])
+
+export function presentMembers(turn: Turn, row: LeaseRow): Member[] {
+  return row.commit?.members.filter(({ peer }) => !isKnownLost(turn, row, peer)) ?? []
+}
+
+/** Whether the others go on if this lease ends now. */
+export function dropsOut(turn: Turn, row: LeaseRow, cause: EndCause): boolean {
+  const { outcome, held } = turn.gang(row.lease) ?? {}
+  if (row.resilient !== true || outcome !== undefined || held !== undefined) return false
+  if (cause === EndCause.released) return true
+  return OWN_ENDS.has(cause) && canSpare(presentMembers(turn, row), turn.options.self, row.needs.minNodes)
+}
+
+/** On SIGTERM, Lightning and others would stop all ranks. The files of such a member never count. */
+export function isKilled(turn: Turn, row: LeaseRow, cause: EndCause, afterLead: boolean): boolean {
+  return isReplacement(row.commit, turn.options.self) || (!afterLead && dropsOut(turn, row, cause))
+}
+
+/** A lead gives up its gang without an outcome. Its LeaseEnd makes the requester name the next one. */
+export function resign(turn: Turn, row: LeaseRow): void {
+  const { lease, epoch } = row
+  if (turn.gang(lease) === undefined) return
+  turn.record({ type: 'provider/gangResigned', lease, epoch })
+  turn.clearTimers(lease, 'started', 'members')
+  turn.emit('gang:resigned', row)
+}

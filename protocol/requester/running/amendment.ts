@@ -1,0 +1,107 @@
+/** Changes the members and the lead of an attempt whose training outlives them (README, section 9.6). */
+import { HEARD_MS } from '../../limits.ts'
+import { type Commit, EndCause, type Loss, type Member, type PeerId } from '../../messages/messages.ts'
+import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
+import { nameOf, release } from '../attempt.ts'
+import { endKey, type Gang, type GangMember, gangOf, type Job } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import { elapsedMs } from '../phases.ts'
+import { forRelays, gangFrom } from '../placing/commit.ts'
+import type { Turn } from '../turn.ts'
+import { hasSeenEnd, recordLosses } from './recovery.ts'
+
+export type Amendable = Gang & { commit: Commit }
+
+/** The gang, while its training runs and can take changes. */
+export function amendable(turn: Turn, job: Job): Amendable | undefined {
+  const gang = gangOf(job)
+  const isRunning = job.state === JobState.running && !job.stopAsked && turn.live(job.job).inspection === undefined
+  if (!isRunning || gang?.commit === undefined || gang.sync?.started !== true || hasSeenEnd(job, gang)) return undefined
+  return { ...gang, commit: gang.commit }
+}
+
+export function presentMembers(job: Job, { members, lost, attempt }: Gang): GangMember[] {
+  return members.filter(({ peer }) => lost?.[peer] === undefined && job.ends[endKey(attempt, peer)] === undefined)
+}
+
+function heardMembers(turn: Turn, job: Job, gang: Gang): GangMember[] {
+  const { heard } = turn.live(job.job)
+  return presentMembers(job, gang).filter(({ peer }) => turn.at.monoMs - (heard[peer] ?? -Infinity) <= HEARD_MS)
+}
+
+/** Rank 0 writes the script's checkpoints and results, which no replacement does. So only a restart replaces it. */
+export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
+  const gang = gangOf(job)
+  if (gang?.commit === undefined || gang.sync?.started !== true || gang.members[0]?.peer === peer) return false
+  const training = presentMembers(job, gang).filter((member) => isOriginal(member) || member.hasJoined)
+  return canSpare(training, peer, job.spec.needs.minNodes)
+}
+
+/** Names another lead if this one has resigned or is silent, and enough members are heard. Returns whether it did. */
+export function failOver(turn: Turn, job: Job, silence: string | undefined): boolean {
+  const gang = amendable(turn, job)
+  if (gang === undefined) return false
+  const { driver: peer } = gang
+  const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
+  // A lead that has decided the outcome packs its output.
+  const detail = end !== undefined && end.output === undefined ? end.detail : silence
+  if (detail === undefined || !canSpare(heardMembers(turn, job, gang), peer, job.spec.needs.minNodes)) return false
+  amend(turn, job, gang, { loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_DETAIL_CHARS) } })
+  return true
+}
+
+const MAX_DETAIL_CHARS = 200
+
+interface Change {
+  loss?: Loss | undefined
+  /** Set if the member did not fail. */
+  replaced?: true
+  added?: Member
+}
+
+export function amend(turn: Turn, before: Job, gang: Amendable, { loss, replaced, added }: Change): void {
+  if (loss !== undefined) {
+    recordLosses(turn, before, gang, [loss], replaced && { replaced })
+    release(turn, before, [loss.peer], EndCause.released)
+  }
+  const job = turn.job(before.job)
+  const commit = nextCommit(turn, job, { ...gang, ...gangOf(job) }, added === undefined ? [] : [added])
+  const addedMs = elapsedMs(turn.state, job.job, turn.at.monoMs)
+  const members = gangFrom(commit, job.spec.needs, turn.at.wallMs, undefined)
+    .members.slice(gang.members.length)
+    .map((member) => ({ ...member, replaces: added?.replaces ?? 0, addedMs }))
+  turn.record({ type: 'requester/amended', job: job.job, attempt: job.attempt, commit, added: members })
+  const { driver } = commit
+  if (driver !== gang.driver) turn.emit(job, 'job:lead-changed', { peer: driver, name: nameOf(job, driver) })
+  repeatAmendment(turn, turn.job(job.job))
+}
+
+function nextCommit(turn: Turn, job: Job, gang: Amendable, added: Member[]): Commit {
+  const originals = presentMembers(job, gang).filter(isOriginal)
+  const next = heardMembers(turn, job, gang).find(isOriginal) ?? originals[0]
+  const driver = gang.lost?.[gang.driver] === undefined || next === undefined ? gang.driver : next.peer
+  const lost = Object.entries(gang.lost ?? {}).map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
+  const commit: Commit = {
+    ...gang.commit,
+    members: [...gang.commit.members, ...added],
+    head: driver,
+    driver,
+    delegates: [...new Set([driver, ...originals.map(({ peer }) => peer)])],
+    amendment: { revision: revisionOf(gang.commit) + 1, lost }
+  }
+  return turn.audience(job) === undefined ? commit : { ...commit, relayCommit: forRelays(turn, commit) }
+}
+
+/** Sends the latest Commit to the members that have not acknowledged it. */
+export function repeatAmendment(turn: Turn, job: Job): void {
+  const gang = gangOf(job)
+  if (gang?.commit === undefined) return
+  const { revisions = {} } = turn.live(job.job)
+  for (const { peer } of presentMembers(job, gang))
+    if ((revisions[peer] ?? 0) < revisionOf(gang.commit)) turn.send(peer, gang.commit)
+}
+
+/** Whether another member leads the attempt than at its start. */
+export function hasNewLead(gang: Gang | undefined): boolean {
+  return gang?.commit !== undefined && gang.driver !== gang.members[0]?.peer
+}
