@@ -38,7 +38,8 @@ export function nameSlowMember(turn: Turn, job: Job): void {
   turn.updateLive(job.job, { slow: slow.peer })
   const restarts = job.spec.needs.minNodes >= 1 && mostRestarts(turn, job) > 0
   const replaces = mayReplace(turn, job, slow.peer)
-  turn.emit(job, 'job:held-up', { ...slow, name: memberOf(gang, slow.peer)?.name ?? '', replaces, restarts })
+  const only = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
+  turn.emit(job, 'job:held-up', { ...slow, name: memberOf(gang, slow.peer)?.name ?? '', replaces, restarts, ...only })
 }
 
 /** To be called when the program has just stored something: it loses least if it starts again now. */
