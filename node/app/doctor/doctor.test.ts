@@ -10,7 +10,7 @@ import { type CheckContext, fail, fine, warn } from './check.ts'
 import { CHECKS, isReady, runCheck } from './doctor.ts'
 import { environments } from './environments.ts'
 import { images } from './images.ts'
-import { bootstrap, listenPort, meshPorts } from './network.ts'
+import { bootstrap, congestionFindings, listenPort, meshPorts } from './network.ts'
 import { describeReach, type ReachFacts, type ReachView } from '../../network/reach.ts'
 import { reachFindings } from './reach.ts'
 
@@ -93,6 +93,13 @@ test('a bootstrap address that does not answer is a warning with its reason', as
   t.is(finding?.severity, 'warning')
   t.regex(finding?.text ?? '', /ECONNREFUSED/)
   t.is((await bootstrap.run(context()))[0]?.severity, 'ok')
+})
+
+test('a kernel without BBR is a warning that names the module', (t) => {
+  const [finding] = congestionFindings(false)
+  t.is(finding?.severity, 'warning')
+  t.regex(finding?.fix ?? '', /modprobe tcp_bbr/)
+  t.like(congestionFindings(true), [{ severity: 'ok' }])
 })
 
 test('free mesh ports give one finding', async (t) => {

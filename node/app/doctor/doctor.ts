@@ -6,7 +6,7 @@ import { environments } from './environments.ts'
 import { images } from './images.ts'
 import { installed } from './installed.ts'
 import { lastRun, logs, offer, powerLimits } from './life.ts'
-import { bootstrap, listenPort, meshPorts } from './network.ts'
+import { bootstrap, congestionControl, listenPort, meshPorts } from './network.ts'
 import { reach } from './reach.ts'
 import { gpus, internet, python, system } from './provider.ts'
 import { service } from './service.ts'
@@ -34,6 +34,7 @@ export const CHECKS: readonly Check[] = [
   gpus,
   powerLimits,
   internet,
+  congestionControl,
   meshPorts
 ]
 

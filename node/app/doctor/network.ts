@@ -1,8 +1,9 @@
-/** Checks the node's addresses and ports. */
+/** Checks the node's addresses, ports and congestion control. */
 import { createSocket } from 'node:dgram'
 import { connect, createServer, isIPv6, type Server } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PortRange } from '../../core/config/index.ts'
+import { hasBbr } from '../../machine/privileged/network/congestion.ts'
 import { resolveList } from '../../network/p2p/names.ts'
 import { checkOf, fail, fine, type Finding, warn } from './check.ts'
 
@@ -67,6 +68,18 @@ async function takenPort(port: number): Promise<number | undefined> {
   socket.on('error', () => resolve(port))
   socket.bind({ port, exclusive: true }, () => resolve(undefined))
   return await promise.finally(() => socket.close())
+}
+
+export const congestionControl = checkOf('congestion-control', 'TCP of jobs', 'provider', async () =>
+  congestionFindings(await hasBbr())
+)
+
+export function congestionFindings(isBbrAvailable: boolean): Finding[] {
+  if (isBbrAvailable) return fine('BBR congestion control')
+  return warn(
+    'this kernel has no BBR congestion control, so multi-node jobs are much slower on links with packet loss',
+    'sudo modprobe tcp_bbr   (on the host, if this is a container), or use a Linux kernel with CONFIG_TCP_CONG_BBR'
+  )
 }
 
 export const bootstrap = checkOf('bootstrap', 'bootstrap', 'requester', async ({ config }) => {

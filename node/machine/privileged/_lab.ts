@@ -121,11 +121,11 @@ export function sandboxSpec(name: string, folder: string, overrides: Partial<San
 /** Hosts that a bridge connects. Each is a network namespace; the one with index i has the address 10.66.0.(i+1)/24. */
 export class Underlay {
   readonly hosts: string[]
-  readonly #bridge: string
+  readonly bridge: string
 
   private constructor(hosts: string[], bridge: string) {
     this.hosts = hosts
-    this.#bridge = bridge
+    this.bridge = bridge
   }
 
   static async create(count: number): Promise<Underlay> {
@@ -155,7 +155,7 @@ export class Underlay {
   }
 
   async remove(): Promise<void> {
-    for (const name of [...this.hosts, this.#bridge]) await runAny(['ip', 'netns', 'del', name])
+    for (const name of [...this.hosts, this.bridge]) await runAny(['ip', 'netns', 'del', name])
   }
 }
 

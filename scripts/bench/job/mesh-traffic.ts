@@ -7,12 +7,13 @@
 import { createServer, connect, type Socket } from 'node:net'
 
 /** Time for a stream to reach its full speed before it is measured. TCP's handshake through a tunnel takes 1 ms. */
-const WARM_MS = 100
-const MEASURE_MS = 250
+const TIMING = { warmMs: 100, measureMs: 250 }
 const CHUNK = Buffer.alloc(256 * 1024)
 
+export type Timing = typeof TIMING
+
 /** A request to one end. */
-export type TrafficRequest = { listen: string } | { send: string; port: number }
+export type TrafficRequest = { listen: string; timing?: Timing } | { send: string; port: number }
 
 /** A reply of one end. */
 export interface TrafficReply {
@@ -27,8 +28,8 @@ function reply(said: TrafficReply): void {
   process.send?.(said)
 }
 
-function listen(address: string): void {
-  const server = createServer(measure).listen(0, address, () => {
+function listen(address: string, timing = TIMING): void {
+  const server = createServer((socket) => measure(socket, timing)).listen(0, address, () => {
     const at = server.address()
     reply({ port: typeof at === 'object' ? at?.port : undefined })
   })
@@ -36,20 +37,20 @@ function listen(address: string): void {
 }
 
 /** Measures the rate from the first chunk after the warm-up to the last one before the end. */
-function measure(socket: Socket): void {
+function measure(socket: Socket, { warmMs, measureMs }: Timing): void {
   const connectedAt = performance.now()
   let fromAt: number | undefined
   let bytes = 0
   socket.on('error', () => {})
   socket.on('data', (chunk) => {
     const now = performance.now()
-    if (now - connectedAt < WARM_MS) return
+    if (now - connectedAt < warmMs) return
     if (fromAt === undefined) {
       fromAt = now
       return
     }
     bytes += chunk.length
-    if (now - fromAt < MEASURE_MS) return
+    if (now - fromAt < measureMs) return
     socket.removeAllListeners('data').destroy()
     reply({ mbits: (bytes * 8) / 1000 / (now - fromAt) })
   })
@@ -68,7 +69,7 @@ function send(address: string, port: number): void {
 if (import.meta.main) {
   process.on('disconnect', () => process.exit(0))
   process.on('message', (order: TrafficRequest) => {
-    if ('listen' in order) listen(order.listen)
+    if ('listen' in order) listen(order.listen, order.timing)
     else send(order.send, order.port)
   })
 }

@@ -14,7 +14,7 @@ import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
 import { allowedIps, JobMesh, type MeshPeer } from '../../../node/network/wireguard/mesh.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { makeBaselinePair, removeBaselinePair } from '../baseline-wireguard.ts'
-import type { TrafficRequest, TrafficReply } from './mesh-traffic.ts'
+import type { Timing, TrafficRequest, TrafficReply } from './mesh-traffic.ts'
 
 const RUNS = 24
 const MTU = 1420
@@ -28,6 +28,7 @@ const ANSWER_MS = 20_000
 export interface Way {
   receiver: ChildProcess
   sender: ChildProcess
+  namespacePaths: [receiver: string, sender: string]
   address: string
   port: number
 }
@@ -90,6 +91,7 @@ export interface JobWayOptions {
   listenPort: number
   /** Whether nftables translates the datagrams, as it does for members that ping each other. */
   hasPathRules?: boolean
+  timing?: Timing
 }
 
 /**
@@ -107,7 +109,7 @@ export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: C
     await usePathRules(a, b.peer, presharedKey)
     await usePathRules(b, a.peer, presharedKey)
   }
-  return await openWay(a.path, b.path, a.peer.ipv4, cleanup)
+  return await openWay(a.path, b.path, a.peer.ipv4, cleanup, options.timing)
 }
 
 interface JobMember {
@@ -176,11 +178,17 @@ function verbsOf(member: Member): Privileged {
 }
 
 /** Starts a process at each end of a way. */
-export async function openWay(to: string, from: string, address: string, cleanup: Cleanup): Promise<Way> {
+export async function openWay(
+  to: string,
+  from: string,
+  address: string,
+  cleanup: Cleanup,
+  timing?: Timing
+): Promise<Way> {
   const [receiver, sender] = [to, from].map((path) => startEnd(path, cleanup)) as [ChildProcess, ChildProcess]
-  sendRequest(receiver, { listen: address })
+  sendRequest(receiver, { listen: address, timing })
   const { port = 0 } = await nextReply(receiver)
-  return { receiver, sender, address, port }
+  return { receiver, sender, namespacePaths: [to, from], address, port }
 }
 
 function startEnd(namespacePath: string, cleanup: Cleanup): ChildProcess {
@@ -197,7 +205,7 @@ function startEnd(namespacePath: string, cleanup: Cleanup): ChildProcess {
 }
 
 /** The rate of one stream in Mbit/s. */
-async function throughput({ receiver, sender, address, port }: Way): Promise<number> {
+export async function throughput({ receiver, sender, address, port }: Way): Promise<number> {
   const measured = nextReply(receiver)
   const closed = nextReply(sender)
   sendRequest(sender, { send: address, port })

@@ -17,7 +17,7 @@ import { machineText } from './machine-text.ts'
 
 /** Checks whose findings describe hardware and installed software. Those of the others are about a person's node. */
 const OF_THE_MACHINE = new Set([
-  ...['node-version', 'system', 'python-environment', 'compiler', 'gpus'],
+  ...['node-version', 'system', 'python-environment', 'compiler', 'congestion-control', 'gpus'],
   ...['gpu-driver', 'gpu-libraries', 'gpu-nodes', 'gpu-sandbox', 'gpu-list', 'gpu-cuda']
 ])
 

@@ -3,6 +3,7 @@
  * from a peer's own addresses, and the only other link that a namespace can have, the one to the internet, brings its
  * own rules.
  */
+import { useBbr } from './congestion.ts'
 import { configure, type DeviceKind, statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
 import { NetShell } from './net-shell.ts'
@@ -41,6 +42,8 @@ export class JobTunnel {
     const gone = this.#cidrs.filter((cidr) => !cidrs.includes(cidr))
     this.#cidrs = [...cidrs]
     await this.#liveShell().run([setAddresses(cidrs, gone)])
+    // Without BBR the job keeps the host's congestion control, and `swarm doctor` warns.
+    await this.#shell.run([useBbr(cidrs)]).catch(() => {})
   }
 
   /** Makes these the peers of the device, and removes all others. */

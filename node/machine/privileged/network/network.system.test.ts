@@ -1,8 +1,10 @@
+import { once } from 'node:events'
 import test from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
 import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../_lab.ts'
 import { run } from '../host/command.ts'
+import { hasBbr } from './congestion.ts'
 import { statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
 import { kernelSet, kernelStats } from './kernel-wireguard.ts'
@@ -161,4 +163,20 @@ test('arguments that could mean something else to ip or nft are refused', async 
   await t.throwsAsync(async () => privileged.setPeers(jobName(), twice), bad)
   const short = { name: jobName(), privateKey: new Uint8Array(31), listenPort: 51820 }
   await t.throwsAsync(async () => privileged.createNetwork(short), bad)
+})
+
+const withBbr = (await hasBbr()) ? real : test.serial.skip
+
+withBbr(`${NEEDS} [needs BBR] both ends of a connection in the mesh use BBR where Reno is the default`, async (t) => {
+  const { a, b } = await pair()
+  const inside = [a, b].map(({ names }) => ['nsenter', `--net=${names.namespacePath}`] as const)
+  for (const enter of inside) await run([...enter, 'tee', '/proc/sys/net/ipv4/tcp_congestion_control'], 'reno')
+  await privileged.setPeers(b.name, [a.peer(false)])
+  await privileged.setPeers(a.name, [{ ...b.peer(true), allowedIps: [...b.peer(true).allowedIps, '100.64.255.1/32'] }])
+  for (const address of ['100.64.0.2', 'fd00:5::2', '100.64.255.1']) {
+    const server = await privileged.listen(b.name, address, 7000)
+    await Promise.all([once(server, 'connection'), privileged.connect(a.name, 7000, address)])
+  }
+  for (const enter of inside)
+    t.deepEqual((await run([...enter, 'ss', '-Hti'])).match(/\b(bbr|reno)(?= )/g), ['bbr', 'bbr', 'bbr'])
 })
