@@ -27,6 +27,7 @@ import type {
   Versions,
   Member
 } from './messages/messages.ts'
+import type { PastLinks } from './market/links.ts'
 import type { PastFailures } from './market/past-failures.ts'
 import type { Preference } from './market/ranker.ts'
 import type { SeenRun } from './market/speeds.ts'
@@ -242,6 +243,8 @@ export type Report =
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */
   | { type: 'pastRuns'; runs: readonly SeenRun[] }
+  /** How well providers were connected in earlier jobs of this peer. */
+  | { type: 'pastLinks'; links: PastLinks }
   /** What passed with each peer by the receipts of earlier releases. It makes an unread ledger complete. */
   | { type: 'pastStanding'; accounts: Ledger['accounts'] }
   /** All peers that are known to have leased a unit twice, and until when that counts. */

@@ -84,6 +84,7 @@ const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'jobRules',
   'pastFailures',
   'pastRuns',
+  'pastLinks',
   'candidates',
   'resultFetched'
 ])

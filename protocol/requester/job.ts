@@ -1,5 +1,6 @@
 /** A job as its requester stores it. */
 import type { Funnel } from '../market/funnel.ts'
+import type { Link } from '../market/links.ts'
 import type { RunTime } from '../market/run-time.ts'
 import type { JobSpec, Relation } from '../machine.ts'
 import type {
@@ -50,6 +51,8 @@ export interface PlanRow {
   failedAgoMs?: number
   /** It was chosen to learn how fast it is. */
   isTrial?: true
+  /** The worst values that earlier jobs measured between it and the chosen providers, and to how many of those. */
+  link?: Link & { peers: number }
 }
 
 /** A committed member. Its receipts are checked against these values. */

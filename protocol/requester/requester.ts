@@ -197,6 +197,7 @@ function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefin
   if (report.type === 'woke') return { wokeMonoMs: at.monoMs }
   if (report.type === 'networkSize') return { networkNodes: report.nodes }
   if (report.type === 'pastFailures') return { pastFailures: report.failures }
+  if (report.type === 'pastLinks') return { pastLinks: report.links }
   return report.type === 'pastRuns' ? { pastRuns: report.runs } : undefined
 }
 

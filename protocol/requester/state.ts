@@ -1,5 +1,6 @@
 /** The requester's state. `jobs` is the fold of the journal; everything else is volatile. */
 import { emptyFunnel, type Funnel, NO_PROVIDER_FIELD } from '../market/funnel.ts'
+import type { PastLinks } from '../market/links.ts'
 import type { PastFailures } from '../market/past-failures.ts'
 import type { SeenRun } from '../market/speeds.ts'
 import type { MismatchCount } from '../fit/advert.ts'
@@ -132,6 +133,8 @@ export function initialRequester() {
     networkNodes: 0,
     /** Providers that failed earlier jobs. */
     pastFailures: {} as PastFailures,
+    /** How well providers were connected in earlier jobs. */
+    pastLinks: {} as PastLinks,
     /** How fast providers were in earlier jobs. */
     pastRuns: [] as readonly SeenRun[]
   }

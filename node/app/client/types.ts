@@ -1726,6 +1726,7 @@ export interface Operations {
                 peer: string
                 state: 'searching' | 'up' | 'failed'
                 foundMs?: number | undefined
+                receiveMbps?: number | undefined
                 used?: number | undefined
                 why: string
                 mtu: number
@@ -1929,6 +1930,7 @@ export interface Operations {
                 peer: string
                 state: 'searching' | 'up' | 'failed'
                 foundMs?: number | undefined
+                receiveMbps?: number | undefined
                 used?: number | undefined
                 why: string
                 mtu: number

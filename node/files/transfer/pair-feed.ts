@@ -70,6 +70,7 @@ const PAIR = z.object({
   peer: PEER,
   state: z.enum(['searching', 'up', 'failed']),
   foundMs: NUMBER.optional().catch(undefined),
+  receiveMbps: NUMBER.optional().catch(undefined),
   used: z.number().catch(-1),
   why: TEXT.catch(''),
   mtu: NUMBER.catch(0),

@@ -103,7 +103,7 @@ export class PathFollower {
     for (const { pair, isWritten } of told.pairs.values()) if (!isWritten) this.#write(followed, member, pair)
   }
 
-  /** Keeps what is new. Only another way, or none, is written at once: round trips change all the time. */
+  /** Keeps what is new. Only another way or bandwidth is written at once: round trips change all the time. */
   #take(followed: Attempt, member: PeerId, told: Told, pair: PairView): void {
     if (!followed.members.includes(pair.peer) || pair.peer === member) return
     const before = told.pairs.get(pair.peer)?.pair
@@ -128,5 +128,5 @@ export class PathFollower {
 function wayOf(pair: PairView | undefined): string {
   if (pair === undefined) return ''
   const { kind, address, port, relay } = (pair.used === undefined ? undefined : pair.candidates[pair.used]) ?? {}
-  return JSON.stringify([pair.state, kind, address, port, relay])
+  return JSON.stringify([pair.state, kind, address, port, relay, pair.receiveMbps])
 }

@@ -156,6 +156,7 @@ export class LeaseStart {
     const { lease, parts } = this.#options
     const { members } = parts.network
     await parts.door.open(token, members)
+    void parts.bandwidth.run()
     const others = members.filter(({ peer }) => peer !== lease.self)
     parts.data?.addMembers(others, () => parts.door.headers)
   }

@@ -5,6 +5,8 @@ import { isGpu } from '../../../protocol/fit/units.ts'
 import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { PairFeed } from '../../files/transfer/pair-feed.ts'
+import { LeaseBandwidth } from '../bandwidth/bandwidth.ts'
+import { PROBE_ROUTE } from '../bandwidth/probe.ts'
 import { PackageIndex } from '../environment/package-index/route.ts'
 import { LeaseAttachments } from './parts/attachments.ts'
 import { LeaseConda } from './parts/preparation/conda.ts'
@@ -50,11 +52,12 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   }
   const files = new LeaseFiles(context)
   const paths = new PairFeed()
+  const tellPaths = (): void => paths.tell(bandwidth.pairs())
   const network = new LeaseNetwork({
     ...context,
     onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
     onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
-    onPairs: (pairs) => paths.tell(pairs),
+    onPairs: tellPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
   const saving = new LeaseSaving({
@@ -112,6 +115,14 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     door.own.add(data.route)
     door.mesh.add(data.meshRoute)
   }
+  door.mesh.add(PROBE_ROUTE)
+  const bandwidth = new LeaseBandwidth({
+    ...context,
+    network,
+    agent: door.agent,
+    isRunning: () => options.info()?.isRunning === true,
+    onMeasured: tellPaths
+  })
   const sources = new LeaseSourceBuilds(preparation, signals.signal)
   addHub(context, { door, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
@@ -124,6 +135,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
     attachments,
+    bandwidth,
     mpi,
     ports: new LeasePorts({
       ...context,

@@ -7,9 +7,13 @@ import type { LeaseKey } from '../../../protocol/machine.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { WorkEffect, WorkHandler } from '../../network/interpreter/world.ts'
 import type { LocalLease } from '../../files/transfer/local.ts'
+import { RecentMap } from '../../core/recent-map.ts'
+import type { RecentBandwidths } from '../bandwidth/bandwidth.ts'
 import { LeaseWork } from './lease-work.ts'
 import { jobName } from './names.ts'
 import type { LeaseInfo, WorkOptions } from './parts/options.ts'
+
+const MAX_RECENT_BANDWIDTHS = 256
 
 /** The work on this host. */
 export interface WorkRuntime extends WorkHandler {
@@ -24,13 +28,14 @@ export interface WorkRuntime extends WorkHandler {
 /** Makes the work runtime of a host. */
 export function createWork(options: WorkOptions): WorkRuntime {
   const works = new Map<LeaseKey, LeaseWork>()
+  const recentBandwidths: RecentBandwidths = new RecentMap(MAX_RECENT_BANDWIDTHS)
 
   const prepare = (effect: Extract<WorkEffect, { type: 'prepareWork' }>): void => {
     if (works.has(effect.lease)) return
     const name = jobName(options.self, effect.job, effect.attempt)
     const ray = options.ray(effect.lease, (event) => work.onRay(event), effect.python)
     const info = (): LeaseInfo | undefined => options.leaseInfo(effect.lease)
-    const work: LeaseWork = new LeaseWork({ ...options, ray, effect, name, info })
+    const work: LeaseWork = new LeaseWork({ ...options, ray, effect, name, info, recentBandwidths })
     works.set(effect.lease, work)
     work.prepare()
   }

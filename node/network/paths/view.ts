@@ -14,6 +14,12 @@ export interface PairView {
   /** MTU of the tunnel. */
   mtu: number
   candidates: CandidateView[]
+  /** Bandwidth from the other member over the candidate in use, in Mbit/s. Absent if it was not measured. */
+  receiveMbps?: number
+}
+
+export function usedCandidate({ used, candidates }: PairView): CandidateView | undefined {
+  return used === undefined ? undefined : candidates[used]
 }
 
 /** An address by which another member may be reached. */
@@ -59,7 +65,7 @@ export function relayWord(
 
 /** How a pair reaches each other: `direct, punched in 21 ms`, `relayed by kelp-puffin`, or why it does not. */
 export function pairWords(pair: PairView, nameOf: (peer: PeerId) => string): string {
-  const used = pair.used === undefined ? undefined : pair.candidates[pair.used]
+  const used = usedCandidate(pair)
   if (pair.state === 'failed') return `no path: ${pair.why}`
   if (pair.state === 'searching' || used === undefined) return 'searching'
   if (used.kind === 'relay') return `relayed by ${relayWord(used, nameOf)}`

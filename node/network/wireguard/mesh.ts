@@ -176,6 +176,15 @@ export class JobMesh {
     })
   }
 
+  /** How much has arrived from a peer. Rejects if there is no tunnel to it. */
+  async receivedBytes(peer: string): Promise<number> {
+    const key = Buffer.from(this.#tunnels.get(peer)?.spec.publicKey ?? [])
+    const all = await this.#options.privileged.peerStats(this.#options.name)
+    const stats = all.find(({ publicKey }) => key.equals(publicKey))
+    if (stats === undefined) throw new MeshError(`there is no tunnel to ${peer}`)
+    return stats.rxBytes
+  }
+
   /** Stops waiting for peers. The network itself is removed by the job's `destroy`. */
   stop(): void {
     for (const { stop } of this.#tunnels.values()) stop.abort()

@@ -103,7 +103,7 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   const open = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
     : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
-  const graceMs = restartsOf(job) > 0 ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
+  const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
   if (open && !graceOver) return turn.timer(graceMs, job.job, 'grants')
   const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(turn, job)
   if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0)) return commitGang(turn, job.job, group)
@@ -113,13 +113,15 @@ function commitWhenReady(turn: Turn, job: Job, graceOver: boolean): void {
   retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
-/**
- * Whether it is worth waiting for the first provider, which is ranked above the other. After a loss it is, because
- * providers that may hold the run's storage come first.
- */
+/** Whether more than their bids speaks for the chosen providers: they may hold the run's storage, or be better connected. */
+function hasPreferredMembers(job: Job): boolean {
+  return restartsOf(job) > 0 || job.plan.some(({ link }) => link !== undefined)
+}
+
+/** Whether it is worth waiting for the first provider, which is ranked above the other. */
 function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
   const [a, b] = [first, then].map((peer) => job.plan.find((row) => row.peer === peer))
-  if (restartsOf(job) > 0 || a === undefined || b === undefined) return true
+  if (hasPreferredMembers(job) || a === undefined || b === undefined) return true
   return a.isTrial === true || a.failedAgoMs !== b.failedAgoMs || !isTie(a, b)
 }
 

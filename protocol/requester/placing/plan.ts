@@ -6,6 +6,7 @@ import type { Funnel } from '../../market/funnel.ts'
 import { hasOwnSystem } from '../../fit/image.ts'
 import { failedAgoMs, failedLast } from '../../market/past-failures.ts'
 import { chooseGroup, countExcluded } from '../../market/gang.ts'
+import { betterConnected, linkBetween, type PastLinks, worstOf } from '../../market/links.ts'
 import { type MarketView, type RankedBid, transferMs } from '../../market/ranker.ts'
 import { learnSpeeds } from '../../market/speeds.ts'
 import { EndCause, type JobId, type PeerId, type Requirements } from '../../messages/messages.ts'
@@ -41,7 +42,7 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
   const usable = bids.filter((row) => !isRuledOut(job, row.peer))
   const fresh = usable.filter((row) => !hasFailed(job, row.peer))
   const { needs } = job.spec
-  const { pastFailures } = turn.state
+  const { pastFailures, pastLinks } = turn.state
   const { wallMs } = turn.at
   const view = viewFor(turn, job, usable)
   const pools = [fresh, usable].map((pool) =>
@@ -56,9 +57,11 @@ export function chooseGang(turn: Turn, job: Job, bids: ReceivedBid[]): PlanChoic
       const risky = all?.ranked.slice(0, nodes).some(({ peer }) => pastFailures[peer] !== undefined) === true
       const choice = risky ? (chooseGroup(trusted, nodes, needs, areApart) ?? all) : all
       if (choice === undefined) continue
+      const others = choice.ranked.slice(nodes).filter((row) => trusted.includes(row))
+      const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
       return {
         ...choice,
-        ranked: holdersFirst(job, choice.ranked),
+        ranked: holdersFirst(job, [...new Set([...connected, ...choice.ranked])]),
         nodes,
         excludedByFailure: bids.length - pool.length
       }
@@ -119,11 +122,12 @@ export function choosePlan(
   { ranked, nodes }: { ranked: RankedBid[]; nodes: number },
   funnel: Funnel
 ): void {
-  const { contacts, pastFailures } = turn.state
+  const { contacts, pastFailures, pastLinks } = turn.state
   const plan = planRows(ranked, nodes, turn.job(id).spec.needs).map((row) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
     return {
       ...row,
+      ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
       // Simulated peers without contacts keep their traces.
       ...(contacts === NO_CONTACTS ? {} : { relation: relationOf(contacts, row.peer) })
@@ -191,6 +195,14 @@ export function planRows(ranked: RankedBid[], nodes: number, { dataBytes, hub }:
     ...(row.isTrial === true && at < nodes ? { isTrial: true } : {}),
     versions: row.bid.versions
   }))
+}
+
+function linkTo(members: readonly RankedBid[], peer: PeerId, links: PastLinks): Pick<PlanRow, 'link'> {
+  const known = members.flatMap((member) => linkBetween(links, peer, member.peer) ?? [])
+  const worst = worstOf(known)
+  if (worst === undefined) return {}
+  const complete = known.filter(({ mbps }) => mbps !== undefined || worst.mbps === undefined)
+  return { link: { ...worst, peers: complete.length } }
 }
 
 function roleAt(at: number, nodes: number): PlanRow['role'] {

@@ -82,3 +82,9 @@ function metricValue(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return 'NaN'
   return String(Number.isInteger(value) ? value : Number(value.toPrecision(METRIC_DIGITS)))
 }
+
+/** `38 Mbit/s` or `2.4 Gbit/s`. Measurements are not good for more than two digits. */
+export function bandwidth(mbps: number): string {
+  const rounded = Number(mbps.toPrecision(2))
+  return rounded < 1000 ? `${rounded} Mbit/s` : `${rounded / 1000} Gbit/s`
+}

@@ -3,7 +3,7 @@ import type { JobNetwork, JobView } from '../../../jobs/job.ts'
 import { type CandidateView, pairWords, relayWord } from '../../../network/paths/view.ts'
 import { table } from '../format/table.ts'
 import { placed, plain } from '../format/text.ts'
-import { shortPeer } from '../format/units.ts'
+import { bandwidth, shortPeer } from '../format/units.ts'
 import type { Output, Sink } from '../terminal/output.ts'
 
 type Path = JobNetwork['paths'][number]
@@ -39,13 +39,20 @@ export function networkText(
     { head: 'WAY', least: 8 },
     { head: 'ADDRESS', least: 12 },
     { head: 'ROUND TRIP', right: true },
+    { head: 'BANDWIDTH', right: true },
     { head: 'LOSS', leaveOut: 2, right: true },
     { head: 'MTU', leaveOut: 1, right: true }
   ]
-  const rows = shown.flatMap(({ pair }) =>
-    pair.candidates.map((candidate, at) => {
-      const isUsed = at === pair.used
-      return [isUsed ? '  ●' : '   ', ...figures(candidate, isUsed, nameOf)]
+  // The receiver measures it, so it is in the report of the opposite direction.
+  const sendRate = ({ peer, pair }: Path): string => {
+    const back = latest.get(`${pair.peer} ${peer}`)
+    const mbps = back?.attempt === current ? back.pair.receiveMbps : undefined
+    return mbps === undefined ? 'unknown' : bandwidth(mbps)
+  }
+  const rows = shown.flatMap((path) =>
+    path.pair.candidates.map((candidate, at) => {
+      const isUsed = at === path.pair.used
+      return [isUsed ? '  ●' : '   ', ...figures(candidate, isUsed, sendRate(path), nameOf)]
     })
   )
   // One table for all pairs, so that their columns are in line. Each pair's heading goes above its rows.
@@ -88,7 +95,7 @@ const WAYS: Readonly<Record<Exclude<CandidateView['kind'], 'relay'>, string>> = 
   mapped: 'through NAT'
 }
 
-function figures(candidate: CandidateView, isUsed: boolean, nameOf: (peer: string) => string): string[] {
+function figures(candidate: CandidateView, isUsed: boolean, rate: string, nameOf: (peer: string) => string): string[] {
   const { kind, address, port, rttMs, loss, mtu } = candidate
   // Members of version 0.1.0 answer no pings, but their tunnels work.
   const unknown = isUsed ? 'not measured' : 'no answer'
@@ -97,6 +104,7 @@ function figures(candidate: CandidateView, isUsed: boolean, nameOf: (peer: strin
     kind === 'relay' ? `relay ${plain(relayWord(candidate, nameOf))}` : WAYS[kind],
     plain(`${host}:${port}`),
     rttMs === undefined ? unknown : `${rttMs.toFixed(1)} ms`,
+    isUsed ? rate : '',
     loss === undefined ? '' : `${Math.round(loss * 100)} %`,
     mtu === undefined || mtu === 0 ? '' : String(mtu)
   ]

@@ -271,6 +271,7 @@ const PairSchema: z.ZodType<PairView> = z.object({
   peer: z.string(),
   state: z.enum(['searching', 'up', 'failed']),
   foundMs: z.number().optional(),
+  receiveMbps: z.number().optional(),
   used: Count.optional(),
   why: z.string(),
   mtu: z.number(),

@@ -11,6 +11,7 @@ import { Claims } from '../../hosted/claims.ts'
 import { PassedBy } from '../../hosted/passed-by.ts'
 import { HostedJobs } from '../../hosted/hosted-jobs.ts'
 import { History } from '../../history/history.ts'
+import { KnownLinks } from '../../history/known-links.ts'
 import { Models } from '../../../files/models/models.ts'
 import { StoredTokens } from '../../../files/web/stored-tokens.ts'
 import { Receipts } from '../../receipts/receipts.ts'
@@ -97,7 +98,10 @@ export async function openRecords(
   const trail = new Trail(store.audit, files, clock)
   cleanup.defer(async () => await trail.settled())
   await trail.open(state)
-  const jobs = { trail, files, history, endedJobs, hosted, passedBy, claims }
+  const links = new KnownLinks(join(config.dataDir, 'links.json'))
+  cleanup.defer(() => links.flush())
+  cleanup.defer(events.subscribe((event) => links.onEvent(event)))
+  const jobs = { trail, links, files, history, endedJobs, hosted, passedBy, claims }
   return {
     records: { ...jobs, blobs, receipts, library, models, ownSets, images, packages, ownImages, machine },
     state

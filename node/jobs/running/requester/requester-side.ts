@@ -89,6 +89,7 @@ export class RequesterSide {
     // The search for providers to measure shows the job's requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await reportPastFailures(this.parts, this)
+    if (spec.needs.nodes > 1) interpreter.report({ type: 'pastLinks', links: this.parts.links.all(clock.wallMs()) })
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: this.parts.people.contacts })
     this.parts.stopping.signal.throwIfAborted()

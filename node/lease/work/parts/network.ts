@@ -61,7 +61,7 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   /** No path leads to a peer. */
   onApart: (peer: PeerId, reason: string) => void
   /** What is known of the ways to the others has changed. */
-  onPairs?: (pairs: PairView[]) => void
+  onPairs?: () => void
   onFailed: (error: Error) => void
 }
 
@@ -98,7 +98,7 @@ export class LeaseNetwork {
       },
       onApart,
       explain: async (facts) => await this.#whyApart(facts),
-      onChange: () => options.onPairs?.(this.pairs()),
+      onChange: () => options.onPairs?.(),
       onFailed: (peer, error) => this.failed(peer, new Error(`no tunnel to ${peer}: ${error.message}`))
     })
   }
@@ -127,6 +127,10 @@ export class LeaseNetwork {
   /** How this member reaches the others. */
   pairs(): PairView[] {
     return this.#mesh.pairs()
+  }
+
+  async receivedBytes(peer: PeerId): Promise<number> {
+    return await this.#mesh.receivedBytes(peer)
   }
 
   /** Makes namespace and device. Returns what the other members need for their tunnels. */

@@ -1,6 +1,7 @@
 /** The parts that do the work of one lease, and what they share. `LeaseWork` says when each does what. */
 import type { Effect } from '../../../../protocol/machine.ts'
 import type { JobName } from '../../../machine/privileged/names.ts'
+import type { LeaseBandwidth, RecentBandwidths } from '../../bandwidth/bandwidth.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LocalLease } from '../../../files/transfer/local.ts'
 import type { LeaseAttachments } from './attachments.ts'
@@ -27,6 +28,7 @@ import type { LeaseInfo, WorkOptions } from './options.ts'
 /** What the work of one lease is given. */
 export interface LeaseWorkOptions extends Omit<WorkOptions, 'ray' | 'leaseInfo'> {
   ray: RayNode
+  recentBandwidths: RecentBandwidths
   info: () => LeaseInfo | undefined
   effect: Extract<Effect, { type: 'prepareWork' }>
   name: JobName
@@ -37,6 +39,7 @@ export interface LeaseParts extends LocalLease {
   reports: LeaseReports
   files: LeaseFiles
   network: LeaseNetwork
+  bandwidth: LeaseBandwidth
   ray: LeaseRay
   egress: LeaseEgress
   program: LeaseProgram

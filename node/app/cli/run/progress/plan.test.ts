@@ -1,6 +1,6 @@
 import test from 'ava'
 import pc from 'picocolors'
-import { dataLines, type PlanRow, planTable, readinessLine, savedLine, timeLine } from './plan.ts'
+import { dataLines, planNotes, type PlanRow, planTable, readinessLine, savedLine, timeLine } from './plan.ts'
 
 const row = (name: string, startWaitMs: number, role: PlanRow['role'] = 'member'): PlanRow => ({
   peer: name,
@@ -91,4 +91,12 @@ test('a plan says when the program begins and how long the slowest provider will
   t.is(timeLine(known), 'expected time: 60 min (40 min to 3 h), starts immediately')
   const [slow] = known as [PlanRow]
   t.regex(timeLine([{ ...slow, dataMs: 600_000 }]), /, data transfer takes 10 min unless cached$/)
+})
+
+test('the plan shows the links that are known, and says if others are not', (t) => {
+  const linked = ['a', 'b'].map((name) => ({ ...row(name, 0), link: { mbps: 38.2, rttMs: 40.6, peers: 1 } }))
+  t.deepEqual(planNotes({}, linked, false), ['link between the providers in earlier jobs: 38 Mbit/s, 41 ms round trip'])
+  t.regex(planNotes({}, [...linked, row('c', 0)], false).join(), /^slowest link .* not measured yet$/)
+  t.regex(planTable(sink, linked, []), /LINK.*\n.*38 Mbit\/s, 41 ms/)
+  t.deepEqual(planNotes({}, rows, false), [])
 })

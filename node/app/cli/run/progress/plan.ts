@@ -1,4 +1,5 @@
 /** Prints a job's plan as a table: who offered what at which price, and who was chosen. */
+import { type Link, worstOf } from '../../../../../protocol/market/links.ts'
 import { DataFiles } from '../../../../../protocol/messages/messages.ts'
 import type { PlanRow } from '../../../../../protocol/requester/job.ts'
 import { CONFIG_TABLE } from '../../../../core/config/table.ts'
@@ -7,7 +8,7 @@ import type { JobMember } from '../../../../jobs/job.ts'
 import { tableOf } from '../../format/table.ts'
 import { expectedTime, runTimeText } from '../../format/running-time.ts'
 import { plain } from '../../format/text.ts'
-import { bytes, credits, duration, listed, roughly, shortPeer } from '../../format/units.ts'
+import { bandwidth, bytes, credits, duration, listed, roughly, shortPeer } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { roleNames } from './text.ts'
 
@@ -65,11 +66,26 @@ function syncLine(mode: string, rows: readonly PlanRow[]): string {
   return `--sync ${mode}: the providers ${how}, so the result differs from that of plain DDP`
 }
 
+/** The slowest link between the chosen providers, if earlier jobs have measured any. */
+function linkLines(rows: readonly PlanRow[]): string[] {
+  const chosen = rows.filter(({ role }) => role === 'member')
+  const worst = worstOf(chosen.flatMap(({ link }) => link ?? []))
+  if (worst === undefined) return []
+  const rest = chosen.every(({ link }) => link?.peers === chosen.length - 1) ? '' : '; some links are not measured yet'
+  const what = chosen.length === 2 ? 'link' : 'slowest link'
+  return [`${what} between the providers in earlier jobs: ${linkText(worst)} round trip${rest}`]
+}
+
+function linkText({ mbps, rttMs }: Link): string {
+  return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
+}
+
 /** What a person should know of a plan, line by line. @param isElastic whether the job may start again after a loss */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
+    ...linkLines(rows),
     ...(data === true ? dataLines(rows) : []),
     ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
     ...(typeof sync === 'string' ? [syncLine(sync, rows)] : []),
@@ -99,6 +115,9 @@ export function planTable(
     { head: 'PRICE/h', right: true, cell: ({ priceMicroPerGpuHour }) => credits(priceMicroPerGpuHour) },
     ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
     ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),
+    ...(rows.some(({ link }) => link !== undefined)
+      ? [{ head: 'LINK', leaveOut: 2, cell: ({ link }: PlanRow) => (link === undefined ? '' : linkText(link)) }]
+      : []),
     { head: 'READY IN', leaveOut: 3, right: true, cell: readyIn },
     { head: 'CHOSEN', cell: (row) => mark(sink, row, members) }
   ])

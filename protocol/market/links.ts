@@ -1,0 +1,88 @@
+/** Prefers gangs whose members are well connected, by what earlier jobs measured. */
+import type { PeerId } from '../messages/messages.ts'
+import { type MarketView, Preference, type RankedBid } from './ranker.ts'
+
+export interface Link {
+  rttMs: number
+  /** Bandwidth in Mbit/s. Absent if it was not measured. */
+  mbps?: number
+}
+
+/** One entry for each direction, by `linkKey`. */
+export type PastLinks = Readonly<Record<string, Link>>
+
+/** Stands in for what was not measured, so that fast links are preferred to unknown ones, and slow ones avoided. */
+const HOME_LINK = { rttMs: 50, mbps: 50 }
+/** Links are compared by the time to fetch 1 MB. */
+const MESSAGE_KBITS = 8_000
+/** Smaller differences between links are noise. */
+const MIN_GAIN = 1.5
+/** How much later a better connected gang may be expected to finish. Nobody knows yet how much the job communicates. */
+const MAX_SLOWDOWN = 1.1
+/** Bounds the search. */
+const MAX_ALTERNATIVES = 32
+
+export function linkKey(from: PeerId, to: PeerId): string {
+  return `${from} ${to}`
+}
+
+/** The bandwidth of the slower direction. Both ends time the same round trip, and a busy one measures it too long. */
+export function linkBetween(links: PastLinks, a: PeerId, b: PeerId): Link | undefined {
+  const both = [links[linkKey(a, b)], links[linkKey(b, a)]].filter((link) => link !== undefined)
+  return both.length === 0 ? undefined : { ...worstOf(both), rttMs: Math.min(...both.map(({ rttMs }) => rttMs)) }
+}
+
+/** The longest round trip and the lowest bandwidth. */
+export function worstOf(links: readonly Link[]): Link | undefined {
+  if (links.length === 0) return undefined
+  const rates = links.flatMap(({ mbps }) => mbps ?? [])
+  return { rttMs: Math.max(...links.map(({ rttMs }) => rttMs)), ...(rates.length > 0 && { mbps: Math.min(...rates) }) }
+}
+
+/** A gang whose slowest link is clearly faster than that of `chosen`, and that costs no more. Empty if there is none. */
+export function betterConnected(
+  chosen: readonly RankedBid[],
+  others: readonly RankedBid[],
+  links: PastLinks,
+  { prefer, withinMs }: MarketView
+): RankedBid[] {
+  if (chosen.length < 2 || Object.keys(links).length === 0) return []
+  const slack = prefer === Preference.cheap || withinMs !== undefined ? 1 : MAX_SLOWDOWN
+  const alternatives = others
+    .filter((row) => chosen.some(({ order }) => row.order.first <= slack * order.first))
+    .filter((row) => chosen.some(({ completionMs }) => row.completionMs <= slack * completionMs))
+    .filter((row) => chosen.some(({ priceMicroPerHour }) => row.priceMicroPerHour <= priceMicroPerHour))
+  if (alternatives.length === 0) return []
+  const pool = [...chosen, ...alternatives.slice(0, MAX_ALTERNATIVES)]
+  const times = pool.map((a) => pool.map((b) => (a === b ? 0 : messageMs(linkBetween(links, a.peer, b.peer)))))
+  const nodes = chosen.length
+  const chosenMs = Math.max(...times.slice(0, nodes).map((row) => Math.max(...row.slice(0, nodes))))
+  const [best] = pool
+    .map((_, seed) => grow(seed, nodes, times))
+    .map(({ members, slowestMs }) => ({ gang: pool.filter((_, at) => members.has(at)), slowestMs }))
+    .filter(({ gang, slowestMs }) => slowestMs * MIN_GAIN < chosenMs && priceOf(gang) <= priceOf(chosen))
+    .sort((a, b) => a.slowestMs - b.slowestMs)
+  return best?.gang ?? []
+}
+
+/** Starts with one bid, and keeps adding the one whose slowest link to the members is the fastest. */
+function grow(seed: number, nodes: number, times: number[][]): { members: Set<number>; slowestMs: number } {
+  const members = new Set([seed])
+  let toMembers = times.map(() => 0)
+  let slowestMs = 0
+  for (let last = seed; members.size < nodes && slowestMs < Infinity; members.add(last)) {
+    const toLast = times[last] ?? []
+    toMembers = toMembers.map((ms, at) => (members.has(at) ? Infinity : Math.max(ms, toLast[at] ?? 0)))
+    slowestMs = Math.min(...toMembers)
+    last = toMembers.indexOf(slowestMs)
+  }
+  return { members, slowestMs }
+}
+
+function messageMs({ rttMs, mbps = HOME_LINK.mbps }: Link = HOME_LINK): number {
+  return rttMs + MESSAGE_KBITS / mbps
+}
+
+function priceOf(gang: readonly RankedBid[]): number {
+  return gang.reduce((sum, row) => sum + row.priceMicroPerHour, 0)
+}
