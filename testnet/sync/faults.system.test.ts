@@ -113,6 +113,7 @@ const FAILURES: Array<[what: string, script: string, error: RegExp, env?: object
   ['too few members are left', 'die()', /fewer providers are left than --min-nodes 3/, { SWARM_SYNC_MIN_NODES: '3' }],
   ['a member is lost without --min-nodes', 'die()', /lost rank \d/, { SWARM_SYNC_MIN_NODES: '0' }],
   ['a rank raises an exception', '1 / 0', /rank \d failed/],
+  ['a rank exits with an error code', 'sys.exit(1)', /rank \d failed/],
   ['a rank leaves before a collective', 'sys.exit()\ndist.barrier()', /rank 2 has ended/],
   ['all weights become NaN', 'pass\ntrain(1, float("nan"))', /training diverged/, { SWARM_SYNC_STEPS: '5' }]
 ]

@@ -259,3 +259,82 @@ result(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024)`
   t.true(added <= 8, `${added} bytes`)
   t.log(`${added.toFixed(1)} bytes`)
 })
+
+test('local: Adam does not overshoot where each provider converges within a round', async (t, lab) => {
+  const script = `${START}
+torch.manual_seed(0)
+truth, model = 0.1 * torch.randn(8, 32), DDP(nn.Linear(32, 8, bias=False))
+optimizer = torch.optim.Adam(model.parameters(), 0.01)
+torch.manual_seed(rank + 1)
+for _ in range(200):
+    optimizer.zero_grad()
+    x = torch.randn(64, 32)
+    (model(x) - x @ truth.T - 0.1 * torch.randn(64, 8)).square().mean().backward()
+    optimizer.step()
+result((model.eval().module.weight - truth).square().sum().item() / 8)`
+  const [alone] = await lab.results<number>({ mode: 'ddp', script, nodes: 1 })
+  for (const [nodes, SWARM_SYNC_STEPS] of [
+    [2, '20'],
+    [4, '5'],
+    [4, '20'],
+    [8, '20']
+  ] as const) {
+    const [error] = await lab.results<number>({ mode: 'local', script, nodes, env: { SWARM_SYNC_STEPS } })
+    t.log(`${nodes} providers, ${SWARM_SYNC_STEPS} steps: ${error}; one worker: ${alone}`)
+    t.true(error! < 3 * alone!)
+  }
+})
+
+/** Each script reports a number that must be the one of plain DDP. */
+const HABITS: Record<string, string> = {
+  'weight decay': `
+net.weight.data.fill_(1)
+optimizer = torch.optim.AdamW(net.parameters(), 0.01, weight_decay=1)
+train(100, 0)
+result(level())`,
+  'a rollback shortly before saving': `
+train(1)
+saved = torch.arange(8.0).sqrt()
+net.load_state_dict({"weight": saved})
+train(3, 0.1)
+result((net.state_dict()["weight"] - saved).abs().max().item())`,
+  'loading the best of a few trained values': `
+net.weight = nn.Parameter(torch.zeros(99_999))
+model, optimizer = DDP(net), torch.optim.SGD(net.parameters(), 0.01)
+train(8, torch.arange(99_999) == 7)
+best = copy.deepcopy(model).module.state_dict()
+train(8, torch.arange(99_999) == 7)
+net.load_state_dict(best)
+dist.destroy_process_group()
+result(net.weight[7].item())`,
+  'ending in an except block': `
+train(6)
+try: next(iter([]))
+except StopIteration: dist.destroy_process_group()
+result(level())`,
+  'an export in 16 bits on rank 0': `
+net.register_buffer("mask", torch.ones(2))
+train(6)
+net.eval()
+if rank == 0: net.half()
+result(level())`,
+  'a static graph with several buckets': `
+net = Slope()
+net.unused = nn.Parameter(torch.zeros(2, dtype=torch.float64))
+model, optimizer = DDP(net, static_graph=True), torch.optim.SGD(net.parameters(), 0.01)
+train(6)
+result(level())`,
+  'torch.compile': 'model = torch.compile(model, backend="eager")\ntrain(12)\nresult(level())'
+}
+for (const [habit, body] of Object.entries(HABITS))
+  test(`both modes give DDP's result with ${habit}`, async (t, lab) => {
+    const training = { script: SLOPE + body, env: { SIZE: '8' } }
+    const [plain] = await lab.results<number>({ ...training, mode: 'ddp' })
+    for (const mode of ['compressed', 'local'] as const)
+      for (const value of await lab.results<number>({ ...training, mode })) near(t, value, plain!)
+  })
+
+test('local: a training forward pass on one rank alone is refused at once', async (t, lab) => {
+  const [, waiting] = lab.start({ mode: 'local', script: `${SLOPE}if rank == 0: model(1)\ndist.barrier()` }).ranks
+  t.regex((await waiting!.ended()).log, /a forward pass with gradients on rank 0 alone/)
+})

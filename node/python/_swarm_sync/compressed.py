@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import math
 import time
+import weakref
 from collections.abc import Callable
 from typing import Any
 
@@ -40,7 +41,7 @@ def _build(initialize: Callable[..., torch.nn.Module]) -> None:
     ddp = initialize()
     model = Model(ddp)
     model.align(_World(ddp.device))
-    dist._register_comm_hook(ddp.reducer, _Hook(place), _Hook.reduce)
+    dist._register_comm_hook(ddp.reducer, _Hook(place, weakref.proxy(ddp)), _Hook.reduce)
     if place.rank == 0:
         count = sum(each.numel() for each in model.trainable.values())
         say(f"--sync compressed: every step exchanges the gradients of {count:,} parameters in 4 bits")
@@ -122,8 +123,8 @@ class _Bucket:
 
 
 class _Hook:
-    def __init__(self, place: Place) -> None:
-        self._place = place
+    def __init__(self, place: Place, ddp: torch.nn.Module) -> None:
+        self._place, self._ddp = place, ddp
         self._provider = dist.new_subgroups_by_enumeration([place.siblings(each) for each in place.leaders])[0]
         self._leaders = dist.new_group(place.leaders) if place.per_node > 1 else dist.group.WORLD
         self._buckets: dict[int, _Bucket] = {}
@@ -139,7 +140,8 @@ class _Hook:
             if place.per_node > 1:
                 dist.all_reduce(buffer.div_(place.per_node), group=self._provider)
             self._pending.append((self._send(bucket) if place.is_leader else lambda: None, buffer, future))
-        while bucket.is_last() and self._pending:
+        # In the first step of a static graph, no bucket is marked as the last.
+        while (bucket.is_last() or self._ddp.static_graph) and self._pending:
             finish, buffer, result = self._pending.pop(0)
             finish()
             if place.per_node > 1:

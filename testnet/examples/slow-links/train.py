@@ -31,7 +31,9 @@ def held_out_loss() -> float:
 
 
 dist.init_process_group("gloo")
-net = nn.Sequential(nn.Linear(FEATURES, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, CLASSES))
+net = nn.Sequential(
+    nn.Linear(FEATURES, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, HIDDEN), nn.ReLU(), nn.Linear(HIDDEN, CLASSES)
+)
 held_out, data = draw(512), TensorDataset(*draw(BATCH * batches))
 loader = DataLoader(data, BATCH, sampler=DistributedSampler(data))
 optimizer = torch.optim.AdamW(net.parameters(), lr=3e-4, fused=True)

@@ -99,7 +99,9 @@ class Group(dist.ProcessGroup):  # type: ignore[misc]
     def _require(self, kind: str, parts: dict[int, torch.Tensor], needed: Sequence[int]) -> list[torch.Tensor]:
         for each in needed:
             if each not in parts:
-                raise SyncError(f"the {kind} at {call_site()} needs the data of rank {self._ranks[each]}, which is gone")
+                raise SyncError(
+                    f"the {kind} at {call_site()} needs the data of rank {self._ranks[each]}, which is gone"
+                )
         return [parts[each] for each in needed]
 
     def _reduce(self, kind: str, tensor: torch.Tensor, options: Any) -> torch.Tensor:

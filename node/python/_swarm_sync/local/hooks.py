@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import math
 import os
 import sys
 import threading
@@ -28,6 +29,7 @@ from .session import Session
 from .training import Training
 
 _DEFAULT_TIMEOUT_S = 1800
+_STOP_TOGETHER_S = 60
 # A line that reads the weights after so many steps in a row keeps a moving average or the like.
 _READS_IN_A_ROW = 10
 
@@ -55,6 +57,9 @@ def install() -> Callable[[Callable[..., torch.nn.Module]], None]:
     around(torch.optim.lr_scheduler.LRScheduler, "step", _step_schedule)
     before(Join, "__enter__", _enter_join)
     around(Join, "__exit__", _leave_join)
+    before(sys, "exit", _note_exit)
+    # DDP would refuse to be copied or saved, because its group is the provider's.
+    around(DistributedDataParallel, "_check_default_group", lambda *_: None)
     return _build
 
 
@@ -138,24 +143,31 @@ _DISTRIBUTED: dict[str, Callable[..., Any]] = {
 }
 
 
-def _end() -> None:
+def _end(has_failed: bool = False) -> None:
     global _session
     if _session is None or _training() is None:
         return
     session, _session = _session, None
-    error = sys.exc_info()[1] or getattr(sys, "last_value", None)
-    has_failed = error is not None and not (isinstance(error, SystemExit) and not error.code)
     if session.training.is_dirty and not has_failed:
         session.summary.say(
             "the last steps are synchronized only now. If the script has used the final weights, they were this "
             "provider's own: call model.eval() or state_dict() first"
         )
-    session.end(has_failed)
+    # In `except` or `finally`, either all ranks stop early together, or this one has crashed.
+    error = sys.exc_info()[1]
+    is_normal = error is None or (isinstance(error, SystemExit) and not error.code)
+    session.end(has_failed, math.inf if is_normal else _STOP_TOGETHER_S)
+
+
+def _note_exit(code: object = None) -> None:
+    """Exit handlers cannot see the exit code, and `mp.spawn` and Hydra turn exceptions into one."""
+    if _session is not None and threading.current_thread() is threading.main_thread():
+        _session.is_exiting_with_error = bool(code)
 
 
 def _at_exit() -> None:
     try:
-        _end()
+        _end(hasattr(sys, "last_value") or (_session is not None and _session.is_exiting_with_error))
     except Exception:
         traceback.print_exc()
         sys.stdout.flush()
@@ -224,7 +236,7 @@ def _enter_join(_: object) -> None:
         refuse("join() and several processes per provider", "Use --sync compressed")
 
 
-def _leave_join(original: Callable[..., None], join: Any, error: object, /, *rest: object) -> None:
-    original(join, error, *rest)
+def _leave_join(_: object, join: Any, error: object, /, *rest: object) -> None:
+    """Replaces torch's own exit, which would only synchronize this process with itself."""
     if error is None and (training := _training()):
         training.align_positions()

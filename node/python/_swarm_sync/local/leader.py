@@ -12,16 +12,19 @@ import torch
 
 from ..notices import SyncError, refuse, say_once
 from .channel import Wait
+from .edits import Edits
 from .mesh import Mesh
 from .rounds import Header, Outcome, Rounds
 from .summary import Summary
-from .weights import Edits, Weights
+from .weights import Weights
 
 # These divide by the gradient's noise, which DDP's larger batch lowers by √N. Updates of others are averaged.
 _ADAPTIVE = re.compile("adam|rmsprop|adafactor|adagrad", re.IGNORECASE)
 # These keep their own copy of the weights, and would undo the other providers' updates.
 _UNSUPPORTED = re.compile("schedulefree|lookahead|madgrad|lbfgs|ranger", re.IGNORECASE)
 _MAX_EDITS_WITHOUT_STEP = 3
+# An edit, such as a loaded checkpoint, can be far larger than any update. Each repeat leaves 1/14 of its rounding error.
+_REPEATS_AFTER_EDIT = 5
 
 
 def round_steps() -> tuple[int, int]:
@@ -46,7 +49,7 @@ class Leader:
         self._averaged: set[int] = set()
         self._steps: Counter[int] = Counter()
         self._edits_without_step = 0
-        self._is_dirty = False
+        self._is_dirty = self._has_stepped = self._has_optimizer = False
         self.learning_rates: list[float] = []
         # What the provider's other processes have not been told yet.
         self.has_changed = self.was_rejected = False
@@ -61,7 +64,7 @@ class Leader:
 
     def after_step(self, optimizer: torch.optim.Optimizer) -> None:
         self._steps[id(optimizer)] += 1
-        self._is_dirty, self._edits_without_step = True, -1
+        self._is_dirty = self._has_stepped = self._has_optimizer = True
         self._edits.accept(set())
 
     def before_forward(self) -> None:
@@ -69,9 +72,15 @@ class Leader:
         if edited := self._edits.find():
             self._averaged |= edited
             self._edits.accept(set())
-            self._edits_without_step += self._edits_without_step >= 0
+            self._edits_without_step += not self._has_optimizer and len(edited) > len(self._names) / 2
             if self._edits_without_step >= _MAX_EDITS_WITHOUT_STEP:
                 refuse("weights that are updated without a torch.optim optimizer", "Use --sync compressed")
+        # Within a step, the script may still restore weights that it has saved, as SAM does.
+        if self._has_stepped:
+            self._has_stepped = False
+            self._between_steps()
+
+    def _between_steps(self) -> None:
         steps, rounds = max(self._steps.values(), default=0), self.rounds
         if steps >= self._most:
             if rounds.is_running and self._fewest < self._most:
@@ -91,28 +100,29 @@ class Leader:
         leaders = mesh.present(mesh.place.siblings(each)[0] for each in processes)
         return not self.rounds.is_running and any(mesh.status[each].round > self.rounds.number for each in leaders)
 
-    def start(self, paused: bool = False, asked_at: float = math.inf) -> None:
+    def start(self, paused: bool = False, repeats: bool = False, asked_at: float = math.inf) -> None:
         self._finish()
-        boosted = self._adaptive - self._averaged
-        self._weights.measure([0.5 if each in boosted else 1 for each in range(len(self._names))], self._edits.find())
+        self._weights.measure(self._adaptive - self._averaged, self._edits.find())
         self._steps.clear()
-        self.rounds.start(Header(paused, self._is_dirty, asked_at, self.learning_rates))
+        self.rounds.start(Header(paused, repeats, self._is_dirty, asked_at, self.learning_rates))
 
-    def flush(self, asked_at: float) -> float:
-        """Runs rounds until all providers are paused in the same one. Returns the lowest position that asked."""
+    def flush(self, asked_at: float) -> Outcome:
+        """Runs rounds until all providers are paused in the same one."""
         self._wait(self.rounds.awaited)
-        outcome = None
+        outcome, repeats = None, _REPEATS_AFTER_EDIT if self._averaged - self._edits.find() else 0
         while outcome is None or not outcome.is_flush:
-            self.start(True, asked_at)
+            self.start(True, repeats > 0, asked_at)
+            repeats -= 1
             self._wait(self.rounds.awaited)
             outcome = self._finish()
         if self._weights.deferred and self._is_dirty:
             names = [self._names[index] for index in sorted(self._weights.deferred)]
             listed = names[0] + (f" and {len(names) - 1} more" if names[1:] else "")
             say_once(f"the script changed {listed} after the optimizer's step, so each provider keeps its own values")
-        self._is_dirty = False
-        self._averaged &= self._weights.deferred
-        return outcome.asked_at
+        if outcome.senders:
+            self._is_dirty = False
+            self._averaged &= self._weights.deferred
+        return outcome
 
     def join(self) -> None:
         """For a replacement: follows the others' rounds until it has all shared weights."""
@@ -128,13 +138,15 @@ class Leader:
         outcome, self.rounds.outcome = self.rounds.outcome, None
         place = self._mesh.place
         if outcome is not None:
+            if not outcome.senders:
+                return outcome
             self._summary.count_updates(outcome.senders, outcome.rejected)
             self.was_rejected |= place.id in outcome.rejected
             reset |= place.id in outcome.rejected or (outcome.is_flush and not place.replacement)
             if place.replacement:
                 self.learning_rates = outcome.learning_rates
-        if outcome is not None or self._weights.deferred:
-            edited = self._edits.find()
+        edited = self._edits.find() if outcome or self._weights.deferred else set()
+        if outcome or self._weights.deferred - edited:
             self._weights.apply(edited, reset)
             self._edits.accept(edited)
             self.has_changed = True

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -22,18 +22,20 @@ _PROJECT = os.getcwd()
 directories: set[str] = set()
 
 
-def save(models: Sequence[Model]) -> None:
+def save(models: Sequence[Model], changed: Iterable[torch.Tensor]) -> None:
     names = []
     for number, model in enumerate(models, 1):
         names.append("swarm-weights.pt" if len(models) == 1 else f"swarm-weights-{number}.pt")
-        frozen = set(model.frozen.values())
+        frozen = set(model.frozen.values()) - set(changed)
         state = {
             name.replace("_orig_mod.", ""): value.detach().cpu()
             for name, value in model.module.state_dict(keep_vars=True).items()
             if torch.is_tensor(value) and value not in frozen
         }
         torch.save(state, os.path.join(os.environ.get("SWARM_OUTPUT", _PROJECT), names[-1]))
-    note(f"rank 0 was lost, so Swarm saved the final weights as {', '.join(names)}: a state_dict without frozen weights")
+    note(
+        f"rank 0 was lost, so Swarm saved the final weights as {', '.join(names)}: a state_dict without frozen weights"
+    )
     missing = [*(f"checkpoints in {each}" for each in sorted(directories)), *_saving_calls()]
     note("what only rank 0 writes is missing or outdated" + (f", such as: {'; '.join(missing[:8])}" if missing else ""))
     tell_node("saved")
@@ -42,7 +44,9 @@ def save(models: Sequence[Model]) -> None:
 def _saving_calls() -> Iterator[str]:
     """The lines of the project that save something. Only rank 0 would have computed their file names."""
     loaded = {str(vars(each).get("__file__")) for each in list(sys.modules.values()) if hasattr(each, "__dict__")}
-    own = sorted(each for each in loaded - {_SCRIPT} if each.startswith(_PROJECT + os.sep) and "site-packages" not in each)
+    own = sorted(
+        each for each in loaded - {_SCRIPT} if each.startswith(_PROJECT + os.sep) and "site-packages" not in each
+    )
     for file in [_SCRIPT, *own]:
         with suppress(OSError, SyntaxError, ValueError):
             for call in ast.walk(ast.parse(Path(file).read_bytes())):

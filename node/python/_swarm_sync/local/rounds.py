@@ -30,6 +30,8 @@ _TRANSFER_ROUNDS = 10
 class Header:
     # The script is paused for a flush, and so its weights will not change.
     paused: bool
+    # It needs a further round before the flush.
+    repeats: bool
     # It has trained since the last flush.
     dirty: bool
     # The lowest position at which a script on this provider asked for the flush.
@@ -117,10 +119,14 @@ class Rounds:
         originals = [header for sender, header in headers.items() if sender < place.world]
         if not originals:
             raise SyncError("none of the providers that started the training is left")
-        is_flush = all(each.paused for each in originals)
+        is_paused = all(each.paused for each in originals)
+        is_flush = is_paused and not any(each.repeats for each in originals)
+        asked_at, learning_rates = min(each.asked_at for each in originals), originals[0].learning_rates
+        if not any(each.dirty for each in originals):
+            self._weights.cancel()
+            return Outcome(is_flush, asked_at, learning_rates, [], {})
         senders = [sender for sender, header in headers.items() if header.pieces >= total]
-        is_needed = any(each.dirty for each in originals)
-        rejected = dict(self._exchange_updates(senders if is_needed else [], codec.DENSE if is_flush else codec.SPARSE))
+        rejected = dict(self._exchange_updates(senders, codec.DENSE if is_paused else codec.SPARSE))
         if rejected.keys() >= set(senders):
             raise SyncError("training diverged: the weights of all providers are NaN. Lower the learning rate")
         if is_flush:
@@ -132,8 +138,7 @@ class Rounds:
         candidates = set.intersection(*(set(each.candidates) for each in headers.values()))
         if candidates:
             self._admit(min(candidates))
-        asked_at = min(each.asked_at for each in originals)
-        return Outcome(is_flush, asked_at, originals[0].learning_rates, senders, rejected)
+        return Outcome(is_flush, asked_at, learning_rates, senders, rejected)
 
     def _exchange_headers(self, own: Header) -> dict[int, Header]:
         mesh, channel = self._mesh, self._channel
@@ -152,9 +157,11 @@ class Rounds:
         weights, channel, own = self._weights, self._channel, self._mesh.place.id
         keys: list[str] = []
         for index in range(len(weights.pieces)):
-            while senders and len(keys) < min(index + _WINDOW, len(weights.pieces)):
-                keys.append(channel.post(weights.encode(len(keys), keep, len(senders)) if own in senders else bytearray()))
-            parts = channel.collect(keys[index]) if senders else {}
+            while len(keys) < min(index + _WINDOW, len(weights.pieces)):
+                keys.append(
+                    channel.post(weights.encode(len(keys), keep, len(senders)) if own in senders else bytearray())
+                )
+            parts = channel.collect(keys[index])
             if index < self._pieces:
                 updates = {sender: part for sender, part in parts.items() if sender in senders}
                 yield from weights.merge(index, keep, len(senders), updates, own).items()

@@ -25,6 +25,7 @@ _LEAVE_TIMEOUT_S = 30
 class Session:
     def __init__(self, place: Place, timeout_s: float) -> None:
         self.pid = os.getpid()
+        self.is_exiting_with_error = False
         self.mesh = mesh = Mesh(place, timeout_s)
         self.summary = Summary(mesh)
         self.training = Training(mesh, self.summary)
@@ -57,16 +58,16 @@ class Session:
                 self._recorded += [(key, rank, part) for rank, part in parts.items()]
         return parts
 
-    def end(self, has_failed: bool) -> None:
+    def end(self, has_failed: bool, timeout_s: float) -> None:
         mesh, training = self.mesh, self.training
         try:
             if not has_failed:
                 has_failed = True
-                training.finish()
+                training.finish(timeout_s)
                 if training.is_started and self.summary.is_speaker:
                     self.summary.conclude()
                     if mesh.place.id != 0:
-                        rescue.save(training.models)
+                        rescue.save(training.models, training.changed_frozen())
                 has_failed = False
         finally:
             # An error of the mesh is no failure of the script: the others decide whether they can go on.
@@ -102,7 +103,9 @@ class Session:
 
     def _is_over(self) -> bool:
         place = self.mesh.place
-        return place.replacement > 0 and any(each.leaving for at, each in list(self.mesh.status.items()) if at < place.world)
+        return place.replacement > 0 and any(
+            each.leaving for at, each in list(self.mesh.status.items()) if at < place.world
+        )
 
     def _newcomers(self) -> set[int]:
         place = self.mesh.place
@@ -122,7 +125,9 @@ class Session:
     def _report(self, losses: set[int]) -> None:
         mesh, place = self.mesh, self.mesh.place
         self._reported |= losses
-        left = sum(each < place.world or mesh.status[each].ready for each in mesh.present(mesh.status)) // place.per_node
+        left = (
+            sum(each < place.world or mesh.status[each].ready for each in mesh.present(mesh.status)) // place.per_node
+        )
         for each in sorted(losses):
             self.summary.say(f"lost {place.name(each)}: {mesh.lost[each]}. Providers left: {left}")
             if place.is_leader and mesh.min_nodes:

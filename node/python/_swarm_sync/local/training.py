@@ -11,18 +11,20 @@ import gc
 import hashlib
 import json
 import math
-import os
 import threading
+import time
 import weakref
 from collections.abc import Callable, Collection, Iterable
 
 import torch
 import torch.distributed as dist
+from torch.nn import Parameter
 
 from ..alignment import Model, align, digest, layout
-from ..notices import SyncError, tell_node
+from ..notices import SyncError, refuse, say_once, tell_node
 from .channel import Channel
 from .dialing import CONTROL
+from .edits import Edits
 from .leader import Leader
 from .mesh import Mesh
 from .summary import Summary
@@ -40,6 +42,8 @@ class Training:
         self.steps: weakref.WeakKeyDictionary[torch.optim.Optimizer, int] = weakref.WeakKeyDictionary()
         self.is_dirty = self.is_started = False
         self._named: dict[torch.Tensor, str] = {}
+        self._frozen: list[tuple[torch.Tensor, str]] = []
+        self._frozen_edits = Edits([])
         self._identity = hashlib.sha256()
         self._leader: Leader | None = None
         self._learning_rates: list[float] = []
@@ -59,6 +63,10 @@ class Training:
     def owns(self, tensors: Iterable[torch.Tensor]) -> bool:
         return any(each in self._named for each in tensors)
 
+    def changed_frozen(self) -> dict[torch.Tensor, str]:
+        """Such as a moving average that is part of the model."""
+        return dict(self._frozen[index] for index in sorted(self._frozen_edits.find()))
+
     def wait(self, awaited: Callable[[], Collection[int]]) -> None:
         """Waits for the scripts of other ranks, and meanwhile joins the rounds and flushes that hold them up."""
 
@@ -66,6 +74,11 @@ class Training:
             for each in self.mesh.present(processes):
                 if self.mesh.status[each].done:
                     raise SyncError(f"{self.mesh.place.name(each)} has ended, but this rank still waits for it")
+                if self.mesh.status[each].ready > self.mesh.status[self.mesh.place.id].ready:
+                    refuse(
+                        f"a forward pass with gradients on {self.mesh.place.name(each)} alone",
+                        "Put it under torch.no_grad()",
+                    )
             return self._duty(processes)
 
         wait(self.mesh, awaited, duty)
@@ -116,12 +129,18 @@ class Training:
     def _start(self) -> None:
         mesh, place = self.mesh, self.mesh.place
         self._named = {each: name for model in self.models for name, each in model.trainable.items() if each.numel()}
+        frozen = [(each, name) for model in self.models for name, each in model.frozen.items()]
+        # Quantized weights cannot be sampled.
+        self._frozen = [
+            (each, name) for each, name in frozen if type(each) is Parameter and each.itemsize > 1 and each.numel()
+        ]
+        self._frozen_edits = Edits([each for each, _ in self._frozen])
+        mesh.update(ready=True)
         if not place.replacement:
             # The script may have loaded a checkpoint since it wrapped the model.
             align(self._setup, list(self._named))
             if mesh.lost and self.position == 0:
                 raise SyncError(f"{place.name(min(mesh.lost))} ended before the first step")
-        mesh.update(ready=True)
         if place.is_leader:
             self._leader = Leader(mesh, self._summary, self._block, self._named, self._identity.hexdigest()[:16])
             if place.replacement:
@@ -180,7 +199,7 @@ class Training:
             self._leader.before_step(optimizer)
 
     def after_step(self, optimizer: torch.optim.Optimizer) -> None:
-        self.steps[optimizer] += 1
+        self.steps[optimizer] = self.steps.get(optimizer, 0) + 1
         self.is_dirty = True
         if self._leader is not None:
             self._leader.after_step(optimizer)
@@ -195,19 +214,30 @@ class Training:
         self.mesh.update(flush=self._flushes + 1)
         asked_at = min(map(float, self._pauses.gather(str(asked_at).encode()).values()))
         if self._leader is not None:
-            asked_at = self._leader.flush(asked_at)
-            align(self._buffers, self._all_buffers())
+            outcome = self._leader.flush(asked_at)
+            asked_at = outcome.asked_at
+            if outcome.senders:
+                align(self._buffers, self._all_buffers())
+                for name in list(self.changed_frozen().values())[:1]:
+                    say_once(f"the script changes frozen weights, such as {name}. Each provider keeps its own values")
         # A slower rank asked, and has steps to make before it gets here.
         self.is_dirty = self._follow_leader(asked_at) < self.position
         self._flushes += 1
 
-    def finish(self) -> None:
+    def finish(self, timeout_s: float) -> None:
         """The script has ended. Serves the others until theirs have too, and flushes."""
+        deadline = time.monotonic() + timeout_s
+
+        def duty(processes: list[int]) -> Callable[[], object] | None:
+            if time.monotonic() > deadline:
+                raise SyncError("this rank ended with an exception while others were still training")
+            return self._duty(processes)
+
         mesh = self.mesh
         mesh.update(done=True)
         if self.is_started:
             running = lambda: [each for each, status in mesh.originals().items() if not status.done]
-            wait(mesh, running, self._duty, patient=True)
+            wait(mesh, running, duty, patient=True)
             if not mesh.place.replacement:
                 self._flush()
 

@@ -12,7 +12,9 @@ from .mesh import Mesh
 Duty = Callable[[list[int]], "Callable[[], object] | None"]
 
 
-def wait(mesh: Mesh, awaited: Callable[[], Collection[int]], duty: Duty = lambda _: None, patient: bool = False) -> None:
+def wait(
+    mesh: Mesh, awaited: Callable[[], Collection[int]], duty: Duty = lambda _: None, patient: bool = False
+) -> None:
     """Gives up on processes once nobody has made progress for the process group's timeout.
 
     With `patient`, those that have finished training may take until the job's own time limit, as for an evaluation.

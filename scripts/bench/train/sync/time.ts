@@ -36,6 +36,25 @@ export const bench: Bench = {
     await buildEnvironment(join(EXAMPLE, 'requirements.txt'), report, undefined, true)
     const world = await startBenchTestnet({ providers: 4, cpus: 1, memoryMib: 2048, homes: HOME_LINKS })
     try {
+      // Members measure their links in their first job together, which is not the training's traffic.
+      await swarm(
+        world,
+        [
+          'run',
+          '--nodes',
+          '4',
+          '--ray',
+          'none',
+          '--requirements',
+          'requirements.txt',
+          '-o',
+          join(world.folder, 'idle'),
+          '--',
+          'sleep',
+          '40'
+        ],
+        () => {}
+      )
       const one = await train(world, 1, 'ddp', report)
       const two = await train(world, 2, 'local', report)
       const four = await train(world, 4, 'local', report)
@@ -61,15 +80,31 @@ export const bench: Bench = {
   }
 }
 
+async function swarm(
+  { requester: node }: BenchTestnet,
+  args: readonly string[],
+  onLine: (line: string) => void
+): Promise<void> {
+  const { signal } = new AbortController()
+  const { code, stdout, stderr } = await runSwarm({
+    node,
+    args,
+    onLine,
+    signal,
+    cwd: EXAMPLE,
+    env: {},
+    timeoutMs: 900_000
+  })
+  if (code !== 0)
+    throw new Error(`swarm ${args.join(' ')} exited with code ${code}:\n${(stdout + stderr).slice(-2000)}`)
+}
+
 async function train(world: BenchTestnet, nodes: number, mode: string, report: (line: string) => void): Promise<Run> {
   const name = nodes === 1 ? 'one provider' : `${mode === 'ddp' ? 'DDP' : mode} on ${nodes}`
   const output = join(world.folder, `${mode}-${nodes}`)
-  const { code, stdout, stderr } = await runSwarm({
-    ...{ node: world.requester, cwd: EXAMPLE, env: {}, timeoutMs: 900_000, signal: new AbortController().signal },
-    args: withOutput(trainingArgs(nodes, mode, 200), output),
-    onLine: (line) => (/step \d*0\/|finished after|swarm: /.test(line) ? report(`${name}: ${line}`) : undefined)
+  await swarm(world, withOutput(trainingArgs(nodes, mode, 200), output), (line) => {
+    if (/step \d*0\/|finished after|swarm: /.test(line)) report(`${name}: ${line}`)
   })
-  if (code !== 0) throw new Error(`${name} exited with code ${code}:\n${(stdout + stderr).slice(-2000)}`)
   const read = (rank: number): RankReport =>
     JSON.parse(readFileSync(globSync(`${output}/**/rank${rank}.json`)[0] ?? '', 'utf8')) as RankReport
   const first = read(0)
