@@ -25,7 +25,6 @@ def draw(count: int) -> tuple[torch.Tensor, torch.Tensor]:
     return centers[labels] + torch.randn(count, FEATURES), labels
 
 
-@torch.no_grad()
 def held_out_loss() -> float:
     return nn.functional.cross_entropy(net(held_out[0]), held_out[1]).item()
 

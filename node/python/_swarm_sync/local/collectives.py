@@ -203,7 +203,9 @@ class Group(dist.ProcessGroup):  # type: ignore[misc]
     def recv(self, tensors: Tensors, source: int, tag: int) -> dist.Work:
         channel = self._pair(source, self.rank(), tag)
         key = channel.next_key()
-        parts = lambda: {source: from_bytes(each, tensors[0].dtype) for each in channel.collect(key).values()}
+        parts = lambda: {
+            self._ranks.index(rank): from_bytes(part, tensors[0].dtype) for rank, part in channel.collect(key).items()
+        }
         return _Receipt(lambda: _fill(tensors, self._require("recv", parts(), [source])))
 
     def recv_anysource(self, *_: object) -> dist.Work:

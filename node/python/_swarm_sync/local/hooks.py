@@ -123,7 +123,7 @@ def _broadcast_object_list(original: Callable[..., None], /, *args: Any, **named
     given, caller = by_name(original, args, named), next(callers())
     frames = [caller, caller.f_back or caller]
     if all("lightning" in package_of(each) for each in frames) and given.get("group") is dist.group.WORLD:
-        given["src"] = dist.group.WORLD.substitute(given["src"])
+        given["src"] = given["group"].substitute(given["src"])
     original(**given)
 
 
