@@ -267,6 +267,8 @@ export type Report =
       unfit?: MismatchCount[]
       failed: string[]
     }
+  /** What a member's node has measured: the number of finished steps, and the compute time of a typical one. */
+  | { type: 'stepsMeasured'; job: JobId; attempt: number; peer: PeerId; step: number; computeMs: number }
   | { type: 'unreachable'; peer: PeerId; messageType: string; job: JobId; attempt: number; reason: string }
   /** Device, keys and namespace exist. The sandbox may still be starting; `startWork` waits for it. */
   | ({ type: 'prepared'; lease: LeaseKey; epoch: number; publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints)

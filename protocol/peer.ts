@@ -86,6 +86,7 @@ const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
   'pastRuns',
   'pastLinks',
   'candidates',
+  'stepsMeasured',
   'resultFetched'
 ])
 

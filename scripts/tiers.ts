@@ -38,7 +38,8 @@ export const RELEASE: readonly string[] = [
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
   'testnet/local/setup.system.test.ts',
-  'testnet/soak/soak.system.test.ts'
+  'testnet/soak/soak.system.test.ts',
+  'testnet/sync/step-times.system.test.ts'
 ]
 
 export function tierOf(file: string): Tier {

@@ -109,7 +109,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const { config, clock, self, sign, verify, events, host, warnings, p2p, reach, client, interpreter, bulk } = parts
 
   const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (one) => one.stop())
-  const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf }), (one) => one.stop())
+  const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf, report }), (one) => one.stop())
   // Until a recovery is confirmed, anybody's ban may be missing.
   const isBanned = (peer: string): boolean => people.banned.includes(peer) || isOwnerOnly(config.dataDir)
   const invited = new Invited({ network: config.network, p2p, client, isBanned, sign, verify })

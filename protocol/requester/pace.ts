@@ -1,4 +1,4 @@
-/** How fast the members of a running gang are, as far as its program says so (README, section 9.1). */
+/** How fast the members of a running gang are, as its program reports or their nodes measure (README, section 9.1). */
 import { GRACE_MS } from '../limits.ts'
 import type { GangPace } from '../market/slow-member.ts'
 import type { PeerId, ProgramReport } from '../messages/messages.ts'
@@ -13,6 +13,14 @@ const STEPS_METRIC = 'steps'
 
 /** The middle of so many reports counts, because some steps take longer: the first ones, and those with an evaluation. */
 const REPORTS = 15
+/** Measured times include what only one rank does, such as logging, so only a clear difference counts. */
+const MEASURED_SLOWDOWN = 1.25
+
+interface Sample {
+  step: number
+  computeMs: number
+  steps?: number
+}
 
 /** What one member has reported in this attempt. Times count from Started. */
 export interface MemberPace {
@@ -28,10 +36,21 @@ export interface MemberPace {
 /** Remembers what a report says about the speed of its member. */
 export function notePace(turn: Turn, job: Job, peer: PeerId, { step, metrics }: ProgramReport): void {
   const { [COMPUTE_METRIC]: seconds = 0, [STEPS_METRIC]: steps = 0 } = metrics
-  if (!(seconds > 0 && seconds < Infinity) || (gangOf(job)?.members.length ?? 0) < 2) return
-  const before = turn.live(job.job).paces[peer]
+  addSample(turn, job, 'paces', peer, { step, computeMs: seconds * 1_000, steps })
+}
+
+/** Nodes repeat their measurement until another step has finished. */
+export function noteMeasuredPace(turn: Turn, job: Job, peer: PeerId, sample: Sample): void {
+  if (sample.step !== turn.live(job.job).measuredPaces[peer]?.last.step)
+    addSample(turn, job, 'measuredPaces', peer, sample)
+}
+
+function addSample(turn: Turn, job: Job, source: 'paces' | 'measuredPaces', peer: PeerId, sample: Sample): void {
+  const { step, computeMs, steps = 0 } = sample
+  if (!(computeMs > 0 && computeMs < Infinity) || (gangOf(job)?.members.length ?? 0) < 2) return
+  const before = turn.live(job.job)[source][peer]
   const now = { step, elapsedMs: elapsedMs(turn.state, job.job, turn.at.monoMs) }
-  const recentMs = [...(before?.recentMs ?? []), seconds * 1_000].slice(-REPORTS)
+  const recentMs = [...(before?.recentMs ?? []), computeMs].slice(-REPORTS)
   const pace: MemberPace = {
     recentMs,
     computeMs: recentMs.length < REPORTS ? undefined : recentMs.toSorted((a, b) => a - b)[REPORTS >> 1],
@@ -39,12 +58,20 @@ export function notePace(turn: Turn, job: Job, peer: PeerId, { step, metrics }: 
     last: now,
     steps: steps > step && steps < Infinity ? steps : 0
   }
-  turn.note(job.job, 'paces', peer, pace)
+  turn.note(job.job, source, peer, pace)
 }
 
-/** Undefined until all members that are left have said enough. */
+/** Undefined until all members that are left have said enough. If the program reports on all of them, that counts. */
 export function gangPace(turn: Turn, job: Job, gang: Gang): GangPace | undefined {
-  const { paces } = turn.live(job.job)
+  const { paces, measuredPaces } = turn.live(job.job)
+  if (gang.members.filter(isOriginal).every(({ peer }) => peer in paces || gang.lost?.[peer] !== undefined))
+    return paceFrom(turn, job, gang, paces)
+  const pace = paceFrom(turn, job, gang, measuredPaces)
+  const [slowestMs = 0, nextMs = 0] = Object.values(pace?.computeMs ?? {}).sort((a, b) => b - a)
+  return slowestMs >= MEASURED_SLOWDOWN * nextMs ? pace : undefined
+}
+
+function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerId, MemberPace>>): GangPace | undefined {
   const computeMs: Record<PeerId, number> = {}
   let slowest: MemberPace | undefined
   // Nobody waits for a replacement.

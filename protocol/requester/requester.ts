@@ -47,7 +47,7 @@ import { onHeartbeat, onRenewAsk, onStarted, renewLeases, repeatStop } from './r
 import { noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
-import { onOthers, onQuickerBid } from './running/slow-member.ts'
+import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
 import { stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
@@ -179,6 +179,7 @@ function onReport(turn: Turn, report: Report): void {
     return onCandidates(turn, report)
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(turn, report)
+  if (report.type === 'stepsMeasured') return onStepsMeasured(turn, report)
   if (report.type === 'contacts') return onContacts(turn, report.contacts)
   if (report.type === 'jobRules') return onJobRules(turn, report.job, report.rules)
   if (report.type === 'peerSlow') return noteSlowLead(turn, report.peer)

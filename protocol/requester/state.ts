@@ -104,6 +104,8 @@ export function emptyLive() {
     leaving: {} as Readonly<Record<PeerId, number>>,
     /** How fast members are, by what they reported in this attempt. */
     paces: {} as Readonly<Record<PeerId, MemberPace>>,
+    /** The same as the members' nodes measure it. A program may mean something else by a step, so they never mix. */
+    measuredPaces: {} as Readonly<Record<PeerId, MemberPace>>,
     /** The monotonic time at which it was last checked who is silent. */
     watchedMonoMs: 0,
     /** The monotonic time of the last such check that found nobody: this peer itself seemed to be cut off. */

@@ -76,7 +76,7 @@ export class Turn {
   }
 
   /** Notes something about one provider. */
-  note<K extends 'asks' | 'bids' | 'grants' | 'paces' | 'refused'>(
+  note<K extends 'asks' | 'bids' | 'grants' | 'measuredPaces' | 'paces' | 'refused'>(
     job: JobId,
     field: K,
     peer: PeerId,

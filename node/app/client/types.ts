@@ -1785,6 +1785,34 @@ export interface Operations {
                   }
                 | undefined
             }>
+            stepTimes?:
+              | {
+                  rank: number
+                  world: number
+                  strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
+                  gradientBytes: number
+                  isStarting: boolean
+                  total: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  recent: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  current: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  medianComputeMs: number
+                }
+              | undefined
           }>
         | undefined
       idle?:
@@ -1989,6 +2017,34 @@ export interface Operations {
                   }
                 | undefined
             }>
+            stepTimes?:
+              | {
+                  rank: number
+                  world: number
+                  strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
+                  gradientBytes: number
+                  isStarting: boolean
+                  total: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  recent: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  current: {
+                    steps: number
+                    computeMs: number
+                    waitMs: number
+                    sentBytes: number
+                  }
+                  medianComputeMs: number
+                }
+              | undefined
           }>
         | undefined
       idle?:

@@ -1,5 +1,6 @@
 /** A node with much to see, for pictures of the page and tests of its looks. What peers say is as hostile as it can be. */
 import { DELETION_STATES } from '../../jobs/audit/holder.ts'
+import { stepTimesOf } from '../../core/usage/_step-times.ts'
 import type { UsageMeter, UsageSeries } from '../../core/usage/view.ts'
 import type { LeaseView } from '../../jobs/node.ts'
 import type { JobView, ReceiptView } from '../../jobs/job.ts'
@@ -236,6 +237,9 @@ function addStory(node: NodeDouble, submittedAt: number, members: JobView['membe
     }
     add('job:progress', 5000 + step * 4200, { peer: peers[0], step: step * 20, metrics })
   }
+  const { story } = node
+  const usage = peers.map((peer, at) => ({ peer, meters: [], stepTimes: stepTimesOf(500 + at * 400, 3400 - at * 400) }))
+  node.story = async (job) => ({ ...(await story(job)), usage })
   node.state.spans = [
     { step: 'bids', node: 'attic', startMs: 20, ms: 880 },
     { step: 'leases', node: 'attic', startMs: 900, ms: 500 },

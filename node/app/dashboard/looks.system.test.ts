@@ -168,3 +168,11 @@ test(`${NEEDS_BROWSER} everything works by keyboard`, async (t) => {
   await page.getByRole('heading', { name: 'Timeline' }).waitFor()
   t.pass()
 })
+
+test(`${NEEDS_BROWSER} a job shows compute against communication for each provider`, async (t) => {
+  const { page } = await open(t)
+  await go(page, 'jobs/j-0000000000000000')
+  const table = await page.getByRole('region', { name: 'Step times' }).innerText()
+  t.regex(table, /amber-newt\s+10\s+0.50 s\s+3.40 s \(87 %\)\s+13.0 MB\s+calm-otter\s+10\s+0.90 s/)
+  t.regex(await page.getByText('mostly waits for the network').innerText(), /waits 3.00 s of 3.90 s/)
+})

@@ -1,6 +1,7 @@
 /** Tells a job's requester how busy the job's GPUs, cores and memory are on this member, while its lease lasts. */
 import { Progressing } from '../changes.ts'
 import type { Meter } from './meter.ts'
+import type { StepTimes } from './step-times.ts'
 import type { UsageMeter, UsagePiece, UsagePoint } from './view.ts'
 
 /** With 90 bytes each, they fit into one answer of a transfer stream. */
@@ -9,14 +10,21 @@ const MAX_POINTS_SENT = 2000
 export class UsageFeed {
   #meters: readonly Meter[]
   #dataPct: () => number | undefined
+  #stepTimes: () => StepTimes | undefined
   #now: () => number
   readonly #news = new Progressing()
 
   /** @param now the wall clock with which values are added to the meters */
-  constructor(meters: readonly Meter[], now: () => number, dataPct: () => number | undefined = () => undefined) {
+  constructor(
+    meters: readonly Meter[],
+    now: () => number,
+    dataPct: () => number | undefined = () => undefined,
+    stepTimes: () => StepTimes | undefined = () => undefined
+  ) {
     this.#meters = meters
     this.#now = now
     this.#dataPct = dataPct
+    this.#stepTimes = stepTimes
   }
 
   view(): UsageMeter[] {
@@ -44,6 +52,7 @@ export class UsageFeed {
 
   #piece(isFirst: boolean): UsagePiece {
     const dataPct = this.#dataPct()
+    const stepTimes = this.#stepTimes()
     const each = Math.floor(MAX_POINTS_SENT / this.#meters.length)
     return {
       meters: this.#meters.map((meter) => {
@@ -51,7 +60,8 @@ export class UsageFeed {
         const points = isFirst ? thinned(meter.points(this.#now()), each) : [{ agoMs: 0, ...summary.now }]
         return { ...summary, points }
       }),
-      ...(dataPct === undefined ? {} : { dataPct })
+      ...(dataPct === undefined ? {} : { dataPct }),
+      ...(stepTimes && { stepTimes })
     }
   }
 }

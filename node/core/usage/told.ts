@@ -1,6 +1,7 @@
 /** What one member of a job has told of its GPUs, cores and memory. */
 import { BUSY_PCT } from './idle.ts'
 import { Series } from './series.ts'
+import { type StepTimes, StepTimesSchema } from './step-times.ts'
 import { CPU_METER, type MemberUsage, type UsageMeter, type UsagePiece } from './view.ts'
 
 /** A member that has been silent for this long may be busy. */
@@ -16,10 +17,12 @@ export class ToldUsage {
   #busyAt = 0
   #at = 0
   dataPct: number | undefined
+  stepTimes: StepTimes | undefined
 
-  add({ meters, dataPct }: UsagePiece, now: number): void {
+  add({ meters, dataPct, stepTimes }: UsagePiece, now: number): void {
     this.#at = now
     this.dataPct = dataPct
+    this.stepTimes = StepTimesSchema.optional().safeParse(stepTimes).data
     this.#meters = meters.map(({ points: _, ...summary }) => summary)
     for (const { unit, points } of meters) {
       const series = this.#series.get(unit) ?? new Series()
@@ -50,8 +53,8 @@ export class ToldUsage {
 /** The small part that is kept of a job for years. */
 export function keptUsage(members: readonly MemberUsage[]): MemberUsage[] {
   const count = members.reduce((sum, { meters }) => sum + meters.length, 0)
-  return members.map(({ peer, meters }) => ({
-    peer,
+  return members.map(({ meters, ...member }) => ({
+    ...member,
     meters: meters.map(({ series, ...meter }) => ({
       ...meter,
       now: {},

@@ -3,6 +3,7 @@
  * tells its requester, which has to take its word.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { StepTimes } from './step-times.ts'
 
 /** What is measured. A value that nobody can tell is absent. */
 export interface Levels {
@@ -43,6 +44,8 @@ export interface UsageMeter {
 export interface MemberUsage {
   peer: PeerId
   meters: UsageMeter[]
+  /** Of the member's slowest process, in multi-node training with torch. */
+  stepTimes?: StepTimes
 }
 
 /** What a member says: first all it knows, then what is new. */
@@ -50,6 +53,8 @@ export interface UsagePiece {
   meters: Array<Omit<UsageMeter, 'series'> & { points: UsagePoint[] }>
   /** How much of the job's data sets the member has. Absent if there are none, or all is there. */
   dataPct?: number
+  /** Not checked yet. */
+  stepTimes?: unknown
 }
 
 /** Some values, and how long ago they were measured: the clocks of two nodes may differ. */
@@ -63,7 +68,7 @@ const MAX_TEXT = 100
 
 /** The sound part of what a member says. */
 export function checkPiece(value: unknown): UsagePiece {
-  const { meters, dataPct } = (value ?? {}) as Partial<UsagePiece>
+  const { meters, dataPct, stepTimes } = (value ?? {}) as Partial<UsagePiece>
   const given = Array.isArray(meters) ? meters.slice(0, MAX_METERS) : []
   return {
     meters: given.flatMap((each: unknown) => {
@@ -82,7 +87,8 @@ export function checkPiece(value: unknown): UsagePiece {
         }
       ]
     }),
-    ...(isLevel(dataPct) && dataPct < 100 ? { dataPct } : {})
+    ...(isLevel(dataPct) && dataPct < 100 ? { dataPct } : {}),
+    ...(stepTimes === undefined ? {} : { stepTimes })
   }
 }
 

@@ -6,6 +6,7 @@ import type { LogEvent } from '../../core/events/events.ts'
 import { TransferError } from '../../files/transfer/errors.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 import type { UsagePiece } from '../../core/usage/view.ts'
+import { stepTimesOf } from '../../core/usage/_step-times.ts'
 import { UsageFollower } from './usage-follower.ts'
 
 const JOB = 'j-1'
@@ -21,6 +22,7 @@ const gpu = (utilisationPct: number): UsagePiece => {
 /** Each minute, alice says that she is busy, and bob that he was at first. Eve's version does not know the question. */
 async function follow(t: ExecutionContext, minutes: number) {
   const written: LogEvent[] = []
+  const reports: unknown[] = []
   let now = 0
   let record = { job: JOB } as JobRecord
   const saved = Promise.withResolvers<JobRecord>()
@@ -30,6 +32,7 @@ async function follow(t: ExecutionContext, minutes: number) {
   const follower = new UsageFollower({
     clock: { monoMs: () => now, wallMs: () => now },
     stateOf: () => state as unknown as PeerState,
+    report: (report) => void reports.push(report),
     events: {
       emit: (event) => void written.push(event as LogEvent),
       subscribe: (listener) => {
@@ -56,8 +59,8 @@ async function follow(t: ExecutionContext, minutes: number) {
   tell('job:committed')
   for (let minute = 0; minute <= minutes; minute++) {
     now = minute * MINUTE
-    pieces.alice.write(gpu(97))
-    pieces.bob.write(gpu(minute === 0 ? 50 : 0))
+    pieces.alice.write({ ...gpu(97), stepTimes: stepTimesOf(500, 3400) })
+    pieces.bob.write({ ...gpu(minute === 0 ? 50 : 0), stepTimes: { total: 'many' } })
     while (pieces.alice.readableLength + pieces.bob.readableLength > 0) await nextTurn()
     await nextTurn()
   }
@@ -66,7 +69,7 @@ async function follow(t: ExecutionContext, minutes: number) {
     tell('job:ended')
     return await saved.promise
   }
-  return { follower, written, end }
+  return { follower, written, reports, end }
 }
 
 test('GPUs that idle while others compute are told once, and shown as long as they do', async (t) => {
@@ -102,5 +105,14 @@ test('what the members said last is kept with the job', async (t) => {
       ['alice', 97, [97, null, null, null, null, null, 97]],
       ['bob', 0, [50, null, null, null, null, null, 0]]
     ]
+  )
+})
+
+test('valid step times reach the protocol, and are kept with the job', async (t) => {
+  const { reports, end } = await follow(t, 0)
+  t.deepEqual(reports, [{ type: 'stepsMeasured', job: JOB, attempt: 1, peer: 'alice', step: 10, computeMs: 500 }])
+  t.deepEqual(
+    (await end()).usage?.map(({ stepTimes }) => stepTimes),
+    [stepTimesOf(500, 3400), undefined]
   )
 })

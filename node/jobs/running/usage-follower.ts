@@ -3,6 +3,7 @@
  * and to tell the user if GPUs idle.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Report } from '../../../protocol/machine.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -25,6 +26,7 @@ export interface UsageFollowerOptions {
   files: Pick<JobFiles, 'get' | 'save'>
   stateOf: () => PeerState
   clock: Clock
+  report: (report: Extract<Report, { type: 'stepsMeasured' }>) => void
 }
 
 interface Attempt {
@@ -106,6 +108,7 @@ export class UsageFollower {
           told.add(piece, clock.wallMs())
           followed.told.set(member, told)
           this.#tellIdle(job, followed)
+          this.#reportPace(job, followed.attempt, member, told)
         }
         if (followed.told.has(member)) return
       } catch (error) {
@@ -114,6 +117,13 @@ export class UsageFollower {
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** tries), undefined, { signal }).catch(() => {})
     }
+  }
+
+  #reportPace(job: JobId, attempt: number, peer: PeerId, { stepTimes }: ToldUsage): void {
+    // The stages of a pipeline do different work, so their times say nothing about their providers.
+    if (stepTimes === undefined || stepTimes.strategy === 'pipeline') return
+    const { total, medianComputeMs: computeMs } = stepTimes
+    this.#options.report({ type: 'stepsMeasured', job, attempt, peer, step: total.steps, computeMs })
   }
 
   /** Tells each reason once, since some programs idle again and again. */
@@ -141,5 +151,9 @@ export class UsageFollower {
 }
 
 function usageOf({ told }: Attempt): MemberUsage[] {
-  return [...told].map(([peer, usage]) => ({ peer, meters: usage.meters() }))
+  return [...told].map(([peer, usage]) => ({
+    peer,
+    meters: usage.meters(),
+    ...(usage.stepTimes && { stepTimes: usage.stepTimes })
+  }))
 }

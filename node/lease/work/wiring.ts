@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isGpu } from '../../../protocol/fit/units.ts'
 import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import { StepTimesCollector } from '../../files/job-api/step-times.ts'
 import { PairFeed } from '../../files/transfer/pair-feed.ts'
 import { LeaseBandwidth } from '../bandwidth/bandwidth.ts'
 import { PROBE_ROUTE } from '../bandwidth/probe.ts'
@@ -123,6 +124,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     isRunning: () => options.info()?.isRunning === true,
     onMeasured: tellPaths
   })
+  const stepTimes = new StepTimesCollector(door.agent, () =>
+    network.members.filter(({ peer }) => peer !== self).map(({ address }) => address)
+  )
+  door.own.add(stepTimes.route)
+  door.mesh.add(stepTimes.meshRoute)
   const sources = new LeaseSourceBuilds(preparation, signals.signal)
   addHub(context, { door, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
@@ -158,6 +164,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     usage: new LeaseUsage({
       ...context,
       data: () => data?.progress() ?? [],
+      stepTimes: () => stepTimes.slowest(),
       onEnd: (taken) => emit('lease:used', { ...taken })
     })
   }

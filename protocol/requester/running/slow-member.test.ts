@@ -130,3 +130,44 @@ test('a bid that nobody asked for, or that comes long after the checkpoint, chan
   for (const peer of ['p1', 'p2', 'p3']) beat(script.pass(6_000), peer)
   t.is(script.receive('p4', bid).job().state, 'running')
 })
+
+/** For 20 minutes, the nodes measure 1 s for p1 and `computeMs` for p2. */
+function measured(computeMs: number, { reporters = [] as string[], attempt = 1, lastStep = Infinity } = {}) {
+  const script = new Script().running(['p1', 'p2'], specOf({}, { nodes: 2, durationMs: 0 }))
+  for (let step = 1; step <= 240; step++) {
+    for (const peer of reporters)
+      script.receive(peer, {
+        type: 'progress',
+        job: JOB,
+        attempt: 1,
+        epoch: 7,
+        number: step,
+        step,
+        metrics: { compute_s: 1 }
+      })
+    for (const [peer, ms] of Object.entries({ p1: 1000, p2: computeMs }))
+      beat(script, peer).report({
+        type: 'stepsMeasured',
+        job: JOB,
+        attempt,
+        peer,
+        step: 4 * Math.min(step, lastStep),
+        computeMs: ms
+      })
+    script.pass(5_000)
+  }
+  return script
+}
+
+test('measured compute times name a much slower member, and are no progress reports', (t) => {
+  const script = measured(2000)
+  t.like(script.event('job:held-up'), { peer: 'p2' })
+  t.is(script.event('job:progress'), undefined)
+  t.like(measured(2000, { reporters: ['p1'] }).event('job:held-up'), { peer: 'p2' })
+})
+
+test("small differences, few steps and other attempts name nobody, and the program's own times win", (t) => {
+  t.is(measured(1200).event('job:held-up'), undefined)
+  for (const options of [{ lastStep: 3 }, { attempt: 2 }, { reporters: ['p1', 'p2'] }])
+    t.is(measured(2000, options).event('job:held-up'), undefined)
+})

@@ -16,7 +16,7 @@ import { JobState } from '../job-states.ts'
 import { isReplaced } from '../losses.ts'
 import { offerOf } from '../job-offer.ts'
 import { outcomeOf } from '../../messages/make.ts'
-import { gangPace } from '../pace.ts'
+import { gangPace, noteMeasuredPace } from '../pace.ts'
 import { isRuledOut, viewFor } from '../placing/plan.ts'
 import { replaceNow } from './replace.ts'
 import type { Turn } from '../turn.ts'
@@ -28,6 +28,13 @@ const MOST_REPLACED = 3
 const ASK_OTHERS_EVERY_MS = 5 * 60_000
 /** A bid that comes later than this after a checkpoint is not worth the work that was done since. */
 const ANSWER_MS = 15_000
+
+export function onStepsMeasured(turn: Turn, report: Extract<Report, { type: 'stepsMeasured' }>): void {
+  const job = turn.state.jobs[report.job]
+  if (job?.state !== JobState.running || job.attempt !== report.attempt) return
+  noteMeasuredPace(turn, job, report.peer, report)
+  nameSlowMember(turn, job)
+}
 
 /** Tells the user once in an attempt that a member holds up the others. */
 export function nameSlowMember(turn: Turn, job: Job): void {

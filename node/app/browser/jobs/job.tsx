@@ -16,6 +16,7 @@ import { Log } from './log.tsx'
 import { Members } from './members.tsx'
 import { Nobody } from './nobody.tsx'
 import { Reports } from './reports.tsx'
+import { StepTimes } from './step-times.tsx'
 import { Timeline } from './timeline.tsx'
 
 const JOB_MS = 2000
@@ -39,6 +40,7 @@ export function Job({ job }: { job: string }): JSX.Element {
       <Nobody view={view} />
       {road !== undefined && <Timeline road={road} view={view} />}
       <Reports view={view} />
+      <StepTimes view={view} usage={road?.usage} />
       <Log view={view} />
       <Members view={view} road={road} />
       {view.phase === 'ended' && view.startedAt !== undefined && <Files job={job} />}

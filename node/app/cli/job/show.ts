@@ -6,11 +6,12 @@ import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.t
 import type { Invocation } from '../command/command.ts'
 import { units } from '../format/gpus.ts'
 import { heldUpText } from '../format/held-up.ts'
+import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../format/step-times.ts'
 import { idleText, type UsageRow, usageTable } from '../format/usage.ts'
 
 import { fieldList, tableOf } from '../format/table.ts'
 import { plain } from '../format/text.ts'
-import { credits, dateTime, duration, metricsText, shortPeer } from '../format/units.ts'
+import { bytes, credits, dateTime, duration, metricsText, shortPeer } from '../format/units.ts'
 import { type Output, printJson, type Sink } from '../terminal/output.ts'
 import { deletionLines, holdersOf } from '../run/progress/deletion.ts'
 import { heldLines } from '../run/progress/held.ts'
@@ -61,6 +62,7 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   if (story.view.members.length > 0) out.line(`\n${members(out, story.view)}`)
   const usage = usageTable(out, 'PROVIDER', usageRows(story))
   if (usage !== '') out.line(`\n${usage}`)
+  printStepTimes(out, story)
   const data = dataTable(out, story.data)
   if (data !== '') out.line(`\n${data}`)
   // The summary already shows the search.
@@ -71,6 +73,21 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
       `\nmore: --timing shows where the time went, --network how the providers were connected, --events shows all events; swarm job logs ${job}`
     )
   )
+}
+
+function printStepTimes(sink: Sink, { view, usage }: Story): void {
+  const rows = stepRows(view.members, usage)
+  if (rows.length === 0) return
+  const table = tableOf(sink, rows, [
+    { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
+    { head: 'STEPS', right: true, cell: ({ steps }) => String(steps) },
+    { head: 'COMPUTE', right: true, cell: ({ computeMs }) => duration(computeMs) },
+    { head: 'COMMUNICATION', right: true, cell: ({ waitMs, waitPct }) => `${duration(waitMs)} (${waitPct} %)` },
+    { head: 'SENT', right: true, cell: ({ sentBytes }) => bytes(sentBytes) }
+  ])
+  sink.line(`\n${table}\n${sink.colors.dim(STEP_ROWS_NOTE)}`)
+  const warning = networkWarning(view.members, usage)
+  if (warning !== undefined) sink.line(sink.colors.yellow(warning))
 }
 
 /** In the order of the providers. */

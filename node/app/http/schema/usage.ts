@@ -1,6 +1,7 @@
 /** Schemas of how busy GPUs, cores and memory are. */
 import * as z from 'zod'
 import { type Idle, IdleReason } from '../../../core/usage/idle.ts'
+import { StepTimesSchema } from '../../../core/usage/step-times.ts'
 import type { Levels, MemberUsage, UsageMeter, UsageSeries } from '../../../core/usage/view.ts'
 import { all } from './common.ts'
 
@@ -26,7 +27,11 @@ export const MeterSchema: z.ZodType<UsageMeter> = z.object({
   series: SeriesSchema.optional()
 })
 
-export const MemberUsageSchema: z.ZodType<MemberUsage> = z.object({ peer: z.string(), meters: z.array(MeterSchema) })
+export const MemberUsageSchema: z.ZodType<MemberUsage> = z.object({
+  peer: z.string(),
+  meters: z.array(MeterSchema),
+  stepTimes: StepTimesSchema.optional()
+})
 
 export const IdleSchema: z.ZodType<Idle> = z.object({
   reason: z.enum(IdleReason),

@@ -8,6 +8,7 @@ import type { LeaseContext } from './parts.ts'
 import { UsageFeed } from '../../../core/usage/feed.ts'
 import { Meter } from '../../../core/usage/meter.ts'
 import { rounded } from '../../../core/usage/series.ts'
+import type { StepTimes } from '../../../core/usage/step-times.ts'
 import { countTraffic } from '../../../core/usage/traffic.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import { within } from '../../../core/waiting.ts'
@@ -35,6 +36,7 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   cards?: GpuSamples
   /** How much of its data sets the lease has. */
   data: () => readonly SetProgress[]
+  stepTimes?: () => StepTimes | undefined
   /** Gets what the lease has taken in all, before it ends. */
   onEnd: (taken: Taken) => void
 }
@@ -63,7 +65,8 @@ export class LeaseUsage {
     this.feed = new UsageFeed(
       [...this.#cards.values(), this.#cpu],
       () => clock.wallMs(),
-      () => this.#dataPct()
+      () => this.#dataPct(),
+      options.stepTimes
     )
   }
 

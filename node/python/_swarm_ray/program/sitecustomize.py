@@ -30,6 +30,20 @@ def _register_cluster(clusters):
     jax_cluster.register(clusters)
 
 
+def _with_step_times(earlier_hook):
+    def hook(torch):
+        if earlier_hook is not None:
+            earlier_hook(torch)
+        try:
+            from _swarm_timing import hooks
+        except Exception:
+            # This torch or Python is too old, or the job has its own module of that name.
+            return
+        hooks.install()
+
+    return hook
+
+
 class _Finder:
     """Calls functions with modules that have been imported."""
 
@@ -78,5 +92,8 @@ if os.environ.get("SWARM_SYNC") and "NNODES" in os.environ:
     from _swarm_sync import import_hooks
 
     _on_import.update(import_hooks(os.environ["SWARM_SYNC"]))
+_is_rank = "NNODES" in os.environ or ("SWARM_MPI_HOSTS" in os.environ and _in_mpi)
+if _is_rank and "SWARM_API" in os.environ and os.environ.get("SWARM_STEP_TIMES") != "0":
+    _on_import["torch"] = _with_step_times(_on_import.get("torch"))
 sys.meta_path.insert(0, _Finder(_on_import))
 run_next_sitecustomize(__file__)

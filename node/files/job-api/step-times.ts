@@ -1,0 +1,74 @@
+/**
+ * Collects the step times that a job's processes post to `/step-times`. If rank 0 mostly waits, its node compares the
+ * times of all members, and returns a warning for the log in a later response.
+ */
+import { longWaitWarning, mostlyWaits, slowStepsWarning } from '../../core/usage/slow-network.ts'
+import { type StepTimes, StepTimesSchema } from '../../core/usage/step-times.ts'
+import type { MeshAgent } from './mesh-agent.ts'
+import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
+
+const PATH = '/step-times'
+const MAX_BODY_BYTES = 1024
+const MAX_PROCESSES = 256
+const ANSWER_MS = 15_000
+
+export class StepTimesCollector {
+  readonly #agent: Pick<MeshAgent, 'ask'>
+  readonly #others: () => string[]
+  readonly #byRank = new Map<number, StepTimes>()
+  /** Each warns once. */
+  readonly #checks = new Set([longWaitWarning, slowStepsWarning])
+  readonly #warnings: string[] = []
+  #isComparing = false
+
+  /** @param others returns the mesh addresses of the other members */
+  constructor(agent: Pick<MeshAgent, 'ask'>, others: () => string[]) {
+    this.#agent = agent
+    this.#others = others
+  }
+
+  readonly route: JobApiRoute = {
+    prefix: PATH,
+    handle: async (request, response) => {
+      if (request.method !== 'POST') throw new JobApiRefusal(405, 'step times must use POST')
+      const { data: times } = StepTimesSchema.safeParse(await jsonOf(request, MAX_BODY_BYTES))
+      if (times === undefined) throw new JobApiRefusal(400, 'the step times are not valid')
+      if (this.#byRank.has(times.rank) || this.#byRank.size < MAX_PROCESSES) this.#byRank.set(times.rank, times)
+      reply(response, 200, { warnings: times.rank === 0 ? this.#warnings.splice(0) : [] })
+      if (times.rank === 0 && [times.recent, times.current].some(mostlyWaits)) void this.#compare(times.world)
+    }
+  }
+
+  readonly meshRoute: JobApiRoute = {
+    prefix: PATH,
+    handle: (_, response) => reply(response, 200, [...this.#byRank.values()])
+  }
+
+  /** The process that sets this member's pace. */
+  slowest(): StepTimes | undefined {
+    return [...this.#byRank.values()].sort((a, b) => b.medianComputeMs - a.medianComputeMs)[0]
+  }
+
+  async #compare(world: number): Promise<void> {
+    if (this.#isComparing || !this.#checks.has(slowStepsWarning)) return
+    this.#isComparing = true
+    const others = await Promise.all(this.#others().map((address) => this.#ask(address).catch(() => [])))
+    this.#isComparing = false
+    const members = [[...this.#byRank.values()], ...others].filter((processes) => processes.length > 0)
+    // A process that has not reported may be the one for which the others wait.
+    if (members.length < 2 || members.flat().length !== world) return
+    for (const check of this.#checks) {
+      const warning = check(members.flat(), members.length)
+      if (warning === undefined) continue
+      this.#checks.delete(check)
+      this.#warnings.push(warning)
+    }
+  }
+
+  async #ask(address: string): Promise<StepTimes[]> {
+    const signal = AbortSignal.timeout(ANSWER_MS)
+    const response = await this.#agent.ask(address, { method: 'GET', path: PATH, signal })
+    const body = await jsonOf(response, MAX_PROCESSES * MAX_BODY_BYTES).finally(() => response.destroy())
+    return StepTimesSchema.array().parse(body)
+  }
+}

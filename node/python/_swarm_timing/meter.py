@@ -1,0 +1,105 @@
+"""Holds the measurements of this process, and reports them to the node (`node/files/job-api/step-times.ts`)."""
+
+from __future__ import annotations
+
+import atexit
+import http.client
+import json
+import os
+import sys
+import threading
+import time
+import urllib.parse
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+
+from _swarm_sync.notices import MODE, usage
+
+from .clocks import GpuClock, HostClock
+from .timeline import Mark, Period, Timeline
+
+_READ_EVERY_S = 0.2
+_REPORT_EVERY_S = 2
+_TIMEOUT_S = 2
+
+
+class Meter:
+    def __init__(self) -> None:
+        self.timeline: Timeline | None = None
+        # Reported with the times.
+        self.facts: dict[str, object] = {"strategy": MODE or "other", "gradientBytes": 0, "isStarting": False}
+        self._stepped: set[int] = set()
+        self._is_off = False
+        self._exiting = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="swarm-timing", daemon=True)
+
+    @contextmanager
+    def guard(self) -> Iterator[None]:
+        """An error ends the measurement instead of the program."""
+        try:
+            yield
+        except Exception as error:
+            if not self._is_off:
+                _say(f"step times are no longer measured: {error!r}")
+            self._turn_off()
+
+    def start(self, clock: HostClock | GpuClock) -> None:
+        self.timeline = Timeline(clock, _counters)
+        if self._thread.ident is None:
+            self._thread.start()
+            atexit.register(self._finish)
+            os.register_at_fork(after_in_child=self._turn_off)
+
+    def mark(self, mark: Mark) -> None:
+        if self.timeline is not None and not self._is_off:
+            with self.guard():
+                self.timeline.mark(mark)
+
+    def step(self, source: object) -> None:
+        """DDP models and optimizers that take turns make one step."""
+        if not self._stepped or id(source) in self._stepped:
+            self._stepped.clear()
+            self.mark(Mark.STEP)
+        self._stepped.add(id(source))
+
+    def _turn_off(self) -> None:
+        self._is_off = True
+
+    def _finish(self) -> None:
+        if not self._is_off:
+            self._exiting.set()
+            self._thread.join(_TIMEOUT_S)
+
+    def _run(self) -> None:
+        due, is_last = 0.0, False
+        with self.guard():
+            while self.timeline is not None and not is_last and not self._is_off:
+                is_last = self._exiting.wait(_READ_EVERY_S)
+                self.timeline.advance()
+                if is_last or time.monotonic() >= due:
+                    _report({**self.facts, **self.timeline.summary()})
+                    due = time.monotonic() + _REPORT_EVERY_S
+
+
+def _counters() -> Period:
+    """The interface counts what the whole provider sends, whichever library or communication hook sends it."""
+    name = os.environ.get("GLOO_SOCKET_IFNAME")
+    with open("/proc/net/dev") as file:
+        rows = [line.partition(":") for line in file]
+    sent = sum(int(counts.split()[8]) for interface, _, counts in rows if interface.strip() == name)
+    return Period(waited_s=usage.waited_s if MODE == "local" else 0, sent_bytes=sent)
+
+
+def _report(times: dict[str, object]) -> None:
+    address = urllib.parse.urlsplit(os.environ["SWARM_API"]).netloc
+    with suppress(OSError, ValueError, http.client.HTTPException):
+        with closing(http.client.HTTPConnection(address, timeout=_TIMEOUT_S)) as node:
+            node.request("POST", "/step-times", json.dumps(times), {"content-type": "application/json"})
+            for warning in json.load(node.getresponse()).get("warnings", ()):
+                _say(warning)
+
+
+def _say(text: str) -> None:
+    with suppress(Exception):
+        sys.stderr.write(f"swarm: {text}\n")
+        sys.stderr.flush()

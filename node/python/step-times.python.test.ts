@@ -1,0 +1,50 @@
+/** Tests `_swarm_timing` with a stand-in for CUDA. `testnet/sync/step-times.system.test.ts` uses real torch. */
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import test from 'ava'
+
+const PROGRAM = `
+import contextlib, ctypes, json, time, types
+from _swarm_timing.clocks import GpuClock
+from _swarm_timing.timeline import Mark, Period, Timeline
+
+now = due = 0
+capturing = False
+time.monotonic = lambda: now
+ctypes.CDLL = lambda _: types.SimpleNamespace(cuThreadExchangeStreamCaptureMode=lambda _: 0)
+
+class Cuda:
+    device = set_device = contextlib.nullcontext
+    def is_current_stream_capturing(): return capturing
+    class Event:
+        def __init__(self, enable_timing): assert not capturing
+        def record(self): self.at = due
+        def query(self): return self.at <= now
+        def elapsed_time(self, end):
+            assert self.query() and end.query()
+            return (end.at - self.at) * 1000
+
+timeline = Timeline(GpuClock(Cuda, 0), lambda: Period(sent_bytes=now * 10))
+# Python queues two steps at once. The second has collectives on two streams.
+for due, name in zip((1, 41, 42, 44, 80, 50, 82, 84), "WAIT RESUME STEP WAIT RESUME WAIT RESUME STEP".split()):
+    timeline.mark(Mark[name])
+capturing = True
+timeline.mark(Mark.STEP)
+for now in (0, 1, 21, 42, 84):
+    timeline.advance()
+    print(json.dumps(timeline.summary()))
+`
+
+test("on a GPU, times are the stream's and not Python's, and an unfinished wait is visible", async (t) => {
+  const env = { PATH: process.env['PATH'], PYTHONPATH: import.meta.dirname }
+  const { stdout } = await promisify(execFile)('python3', ['-B', '-c', PROGRAM], { env })
+  const [, , waiting, , done] = stdout
+    .trim()
+    .split('\n')
+    .map((line): unknown => JSON.parse(line))
+  t.like(waiting, { total: { steps: 0 }, current: { computeMs: 1000, waitMs: 20_000, sentBytes: 210 } })
+  t.like(done, {
+    total: { steps: 2, computeMs: 6000, waitMs: 78_000, sentBytes: 840 },
+    recent: { steps: 1, computeMs: 4000, waitMs: 38_000 }
+  })
+})
