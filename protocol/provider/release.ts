@@ -9,7 +9,7 @@ import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
 import type { Turn } from './turn.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
-import { dropsOut } from './gang/drop-out.ts'
+import { dropsOut } from './lease/drop-out.ts'
 
 /** The answer is Withdrawn if nothing was started and nothing will be, else Finish or LeaseEnd. */
 export function onRelease(turn: Turn, row: LeaseRow | undefined, { from, body }: MessageOf<'release'>): void {

@@ -26,6 +26,7 @@ import type { Turn } from './turn.ts'
 import { onFreeRefused } from './bidding/waiting-calls.ts'
 import { refusal } from '../messages/make.ts'
 import { onSyncStatus } from './lease/sync.ts'
+import { onAmendment } from './gang/amendment.ts'
 
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
 export function onMessage(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct'): void {
@@ -55,7 +56,10 @@ function handlerIn<A>(handlers: Handlers<A>, type: MessageType) {
 /** Messages that are answered even if the lease is unknown. */
 const ANY_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
   award: (turn, _, message) => onAward(turn, message),
-  commit: (turn, _, message) => onCommit(turn, message),
+  commit(turn, row, message) {
+    const isLeased = row?.commit !== undefined && row.requester === message.from
+    return isLeased && message.body.amendment !== undefined ? onAmendment(turn, row, message) : onCommit(turn, message)
+  },
   release: onRelease,
   renewAsk: onRenewAsk,
   statusAsk: onStatusAsk,

@@ -12,12 +12,11 @@ import type { Effect } from '../../../protocol/machine.ts'
 import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import type { JobRecord, LogPart } from './job-files.ts'
-import { copyLogFile } from './log-marks.ts'
+import { copyLogFile, missingLines } from './log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { missingLines } from './log-continuation.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>

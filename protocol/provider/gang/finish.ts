@@ -25,7 +25,7 @@ import { isSomebodyPacking } from './preparing.ts'
 import { rankField } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { unbilledUsage } from '../units.ts'
-import { dropsOut } from './drop-out.ts'
+import { dropsOut } from '../lease/drop-out.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(turn: Turn, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {

@@ -13,7 +13,7 @@ import { epochOf } from '../lease/mesh.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { signedUsage } from '../units.ts'
 import { canSpare, isReplacement } from '../../messages/roster.ts'
-import { presentMembers } from './drop-out.ts'
+import { presentMembers } from '../lease/drop-out.ts'
 
 /**
  * Causes with which the whole attempt is over: its term, the requester's decision, or something that the job brought

@@ -19,7 +19,6 @@ import { LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { changedSinceAward } from '../demands.ts'
-import { onAmendment } from '../gang/amendment.ts'
 import { isOriginal, isReplacement } from '../../messages/roster.ts'
 
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
@@ -32,7 +31,6 @@ export function onCommit(turn: Turn, message: MessageOf<'commit'>): void {
     return turn.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
   if (row.phase === LeasePhase.over) return refuseOver(turn, row)
-  if (row.commit !== undefined && body.amendment !== undefined) return onAmendment(turn, row, message)
   if (row.commit !== undefined) return turn.send(from, leaseOf(row))
   const problem = commitProblem(turn, row, body)
   if (problem !== undefined) return turn.send(from, refusal('commit', body, problem))

@@ -28,7 +28,7 @@ import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Turn } from '../turn.ts'
-import { isKilled, resign } from '../gang/drop-out.ts'
+import { isKilled, resign } from './drop-out.ts'
 
 /** What else is known when a lease ends. */
 interface EndingMore {

@@ -3,7 +3,6 @@ import { EndCause, type Member } from '../../messages/messages.ts'
 import { canSpare, isReplacement } from '../../messages/roster.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Turn } from '../turn.ts'
-import { isKnownLost } from './losses.ts'
 
 /** Ends of a lease that concern only this provider. */
 const OWN_ENDS: ReadonlySet<EndCause> = new Set([
@@ -14,7 +13,8 @@ const OWN_ENDS: ReadonlySet<EndCause> = new Set([
 ])
 
 export function presentMembers(turn: Turn, row: LeaseRow): Member[] {
-  return row.commit?.members.filter(({ peer }) => !isKnownLost(turn, row, peer)) ?? []
+  const lost = turn.gang(row.lease)?.lost?.map(({ peer }) => peer) ?? turn.member(row.lease).lost
+  return row.commit?.members.filter(({ peer }) => !lost.includes(peer)) ?? []
 }
 
 /** Whether the others go on if this lease ends now. */
