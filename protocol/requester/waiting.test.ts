@@ -57,3 +57,21 @@ test('it asks a silent provider for as long as there is an advert of it, which m
   const hasty = nobodyAnswers(new Script().input(submitOf()), 20_000, ['p1'])
   t.is(hasty.job().outcome?.cause, 'no-provider', 'without --wait')
 })
+
+test('without --wait, a job briefly waits for a provider where the last job has just failed', (t) => {
+  const waitedMs = (peer: string, retryAfterMs: number): number => {
+    const script = new Script().offered(['p1']).grant('p1').lease('p1')
+    script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing }))
+    const job = 'second'
+    const startMs = nobodyAnswers(script, 60_000).input(submitOf(specOf(), job)).wallMs
+    for (let i = 0; i < 600 && script.state.jobs[job]?.state !== 'ended'; i++) {
+      const about = { job, attempt: script.state.jobs[job]?.attempt ?? 0 }
+      script.report({ type: 'candidates', ...about, peers: [{ peer, name: peer }], seen: 1, matched: 1, failed: [] })
+      script.receive(peer, refusal(RefusalCode.busy, { ...about, final: false, retryAfterMs })).pass(100)
+    }
+    return script.wallMs - startMs
+  }
+  t.true(Math.abs(waitedMs('p1', 2_000) - 10_000) < 2_000)
+  t.true(waitedMs('p2', 2_000) < 2_000, 'another provider')
+  t.true(waitedMs('p1', 60_000) < 2_000, 'busy with a long job')
+})

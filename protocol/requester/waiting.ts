@@ -1,14 +1,16 @@
 /** How a job waits while all providers that fit are busy: it asks again, and they call it (README, section 5.1). */
 import { MAX_BUSY_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
-import type { JobId, PeerId, Refusal } from '../messages/messages.ts'
+import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
 import { retryAttempt } from './attempt.ts'
-import type { Job } from './job.ts'
+import { type Job, memberOf } from './job.ts'
 import { restartsOf } from './losses.ts'
 import type { Turn } from './turn.ts'
 
 /** When a busy provider that names no time is asked again, in ms. */
 const BUSY_RETRY_MS = 5_000
+/** How long after its end a job may still block its providers. */
+const CLEANUP_MS = 10_000
 
 /** How much longer a person lets this job wait for providers. */
 export function waitLeftMs(turn: Turn, job: Job): number {
@@ -18,6 +20,19 @@ export function waitLeftMs(turn: Turn, job: Job): number {
 /** Whether a job waits if all providers are busy. One that has begun before does so in any case. */
 export function mayWait(turn: Turn, job: Job): boolean {
   return waitLeftMs(turn, job) > 0 || job.failures > 0 || restartsOf(job) > 0 || job.relaxed !== undefined
+}
+
+/** Whether a provider is probably busy only with a job of this requester that failed or was stopped just before `job`. */
+export function isCleaningUp(turn: Turn, job: Job, [peer, { retryAfterMs }]: [PeerId, Refusal]): boolean {
+  if (retryAfterMs > CLEANUP_MS) return false
+  return Object.values(turn.state.jobs).some(
+    ({ endedAt, outcome, gangs }) =>
+      endedAt !== undefined &&
+      endedAt <= job.submittedAt &&
+      Math.abs(turn.at.wallMs - endedAt) < CLEANUP_MS &&
+      outcome?.cause !== EndCause.succeeded &&
+      Object.values(gangs).some((gang) => memberOf(gang, peer) !== undefined)
+  )
 }
 
 /** The providers that fit and are busy, with their refusals. */

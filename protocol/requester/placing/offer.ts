@@ -30,10 +30,12 @@ import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type Plan
 import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
-import { busyRefusals, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 
 /** When providers that could not be reached are asked once more, in ms. One behind a router needs relays after its start. */
 const SILENT_RETRY_MS = 2_000
+/** When a provider that cleans up after an earlier job is asked again, in ms. */
+const CLEANUP_RETRY_MS = 500
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
 export function submitJob(turn: Turn, command: Extract<Command, { type: 'submitJob' }>): void {
@@ -191,6 +193,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       callers.map(([peer]) => peer)
     )
   }
+  if (busy.some((refusal) => isCleaningUp(turn, job, refusal)))
+    return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
