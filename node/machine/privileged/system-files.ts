@@ -10,7 +10,7 @@ import type { Names } from './names.ts'
 /** Files and folders of the host's /etc that a sandbox sees if they exist. None of them is secret. */
 const ETC_ENTRIES = [
   ...['ld.so.cache', 'ld.so.conf', 'ld.so.conf.d', 'alternatives', 'localtime', 'mime.types', 'protocols', 'services'],
-  ...['ssl/certs', 'ssl/openssl.cnf', 'ca-certificates', 'pki', 'crypto-policies']
+  ...['ssl/certs', 'ssl/openssl.cnf', 'ca-certificates', 'pki', 'crypto-policies', 'fonts']
 ]
 
 /** Folders below the root that are links into /usr on most systems, and real folders on older ones. */

@@ -166,3 +166,9 @@ function readProc(pid: number, file: string): string {
     return ''
   }
 }
+
+real(`${NEEDS} the host's Fontconfig, which matplotlib calls, finds its configuration`, async (t) => {
+  const { name, destroy } = await sandboxes.create()
+  t.notRegex((await sandboxes.sh(name, 'HOME=/ray fc-list 2>&1')).output, /Fontconfig error/)
+  await destroy()
+})
