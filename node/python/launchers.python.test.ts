@@ -166,6 +166,17 @@ test('an MPI world on one of two providers stops', async (t) => {
   await t.throwsAsync(launch('a.py', { env: { ...IN_MPI, MPI_LOCALNRANKS: '4' } }), { code: 1, message })
 })
 
+test('mpi4py without mpirun stops a program that runs on each provider, and warns others', async (t) => {
+  const program = 'from mpi4py import MPI; print([])'
+  const files = { 'mpi4py/MPI.py': '', 'mpi4py/__init__.py': '', 'a.py': program, 'site-packages/b.py': program }
+  const env = { SWARM_MPI_HOSTS: IN_MPI.SWARM_MPI_HOSTS }
+  const message = /put `mpirun -n 2` before the command/
+  await t.throwsAsync(launch('a.py', { files, env }), { code: 1, message })
+  t.regex((await launch('a.py', { files, env, isPerNode: false })).stderr, message)
+  t.regex((await launch('site-packages/b.py', { files, env })).stderr, message)
+  t.is((await launch('a.py', { files, env: { ...IN_MPI, MPI_LOCALNRANKS: '2' } })).stderr, '')
+})
+
 test('without --per-node, a launcher says that it uses one provider', async (t) => {
   const member = { isPerNode: false, env: { SWARM_MPI_HOSTS: IN_MPI.SWARM_MPI_HOSTS }, files: tool('') }
   for (const command of ['trl sft', 'torchrun sft.py']) {

@@ -53,6 +53,11 @@ for (const name of ['mpich', 'openmpi']) {
     const twice = await run(MPI, packages, '--per-node', '--', 'sh', '-c', MPIRUN)
     t.not(twice.code, 0)
     t.regex(twice.stderr, /Remove --per-node/)
+    const bare = await run(MPI, packages, '--per-node', '--', 'python', 'main.py')
+    t.not(bare.code, 0)
+    t.regex(bare.stderr, /put `mpirun -n 2` before/)
+    const withHostFile = 'echo localhost > hosts; mpirun -machinefile hosts -n 1 true'
+    t.regex((await run(MPI, packages, '--', 'sh', '-c', withHostFile)).stderr, /its own host file/)
   })
 }
 

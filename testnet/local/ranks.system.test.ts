@@ -132,6 +132,14 @@ it(`${NEEDS} if ranks do not find each other, the one that gave up is named with
   stage.checkHistory(t)
 })
 
+it(`${NEEDS} a Slurm script for one node gets no message about --per-node`, async (t) => {
+  const dir = stage.folder('#!/usr/bin/env python3\n#SBATCH --mem=300M\n')
+  const flags = ['--dry-run', '--working-dir', dir]
+  const { code, stderr } = await stage.swarm(stage.requester, 'run', ...flags, 'sbatch', `${dir}/main.py`)
+  t.is(code, 0, stderr)
+  t.notRegex(stderr, /--per-node/)
+})
+
 it(`${NEEDS} with one node the program is rank 0 of 1, and a message says so before it starts`, async (t) => {
   const { code, stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(LONELY, ['--per-node']))
   t.is(code, 0, stderr)

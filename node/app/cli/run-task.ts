@@ -52,6 +52,7 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
     // The providers run a batch script from the upload.
     {
       label,
+      isConverted: true,
       variables: parts.env,
       ...(tool === 'Slurm' ? {} : { secretFiles: [resolve(file)], jobFile: resolve(file) })
     }

@@ -1,16 +1,46 @@
-/** Recognizes MPI's launchers in a job's command. */
+/** Recognizes MPI's launchers in a job's command and in its shell scripts. */
+import { readFileSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
 
 const LAUNCHER = /(^|\/)(mpirun|mpiexec)(\.(openmpi|mpich|hydra))?$/
 const LOCAL_HOSTS = /\s(-H|--?hosts?)[\s=]+((localhost|127\.0\.0\.1)(:\d+)?,?)+\s/
+/** Many programs have a `-f` too, so it counts only among the launcher's own options. */
+const HOST_FILE = /\s--?(host|machine)file[\s=]|mpi(run|exec)\S*(\s+-\S+(\s+[^-\s]\S*)?)*\s+-f\s/
+const MAX_SCRIPTS = 32
+const MAX_SCRIPT_BYTES = 256 * 1024
 
 /** Whether the command is `mpirun` itself. */
 export function isMpiLauncher([program = '']: readonly string[]): boolean {
   return LAUNCHER.test(program)
 }
 
-/** Whether the command has `mpirun` anywhere, as in `bash -c 'make && mpirun ./a.out'`. */
-export function namesMpiLauncher(command: readonly string[]): boolean {
-  return command.flatMap((word) => word.split(/[\s;&|()]+/)).some((word) => LAUNCHER.test(word))
+/** The lines with `mpirun` in the command, in the shell scripts that it names in `dir`, and in those that they name. */
+export function mpiLaunches(command: readonly string[], dir: string): string[] {
+  const texts = new Set([command.join(' ')])
+  for (const text of texts)
+    for (const word of new Set(wordsOf(text)))
+      if (dir !== '' && texts.size <= MAX_SCRIPTS) texts.add(shellScript(dir, word))
+  return [...texts]
+    .flatMap((text) => text.replaceAll('\\\n', ' ').split('\n'))
+    .filter((line) => wordsOf(line).some((word) => LAUNCHER.test(word)))
+}
+
+function wordsOf(text: string): string[] {
+  return text.split(/[\s;&|()"'`=]+/)
+}
+
+/** The text without comments. Empty unless `name` is a shell script in `dir`. */
+function shellScript(dir: string, name: string): string {
+  const path = resolve(dir, name)
+  if (!path.startsWith(`${resolve(dir)}/`)) return ''
+  try {
+    const stats = statSync(path)
+    const text = stats.isFile() && stats.size <= MAX_SCRIPT_BYTES ? readFileSync(path, 'utf8') : ''
+    return /\.(ba)?sh$/.test(name) || /^#!.*sh\b/.test(text) ? text.replaceAll(/(^|\s)#.*/g, '$1') : ''
+  } catch {
+    // Most words name no file.
+    return ''
+  }
 }
 
 /** Whether the job's own variables ask for a separate MPI world on each member. */
@@ -19,10 +49,13 @@ export function isMpiLocal(env: Readonly<Record<string, string>>): boolean {
 }
 
 /** Says where a job on several providers may not start the processes that its user expects. */
-export function mpiWarning(command: readonly string[], isPerNode: boolean): string | undefined {
+export function mpiWarning(command: readonly string[], dir: string, isPerNode: boolean): string | undefined {
   if (isPerNode && isMpiLauncher(command))
     return 'only rank 0 runs mpirun, for all providers; for a separate run on each, pass --env SWARM_MPI=local'
-  if (namesMpiLauncher(command) && LOCAL_HOSTS.test(command.join(' ')))
+  const launches = mpiLaunches(command, dir)
+  if (launches.some((line) => LOCAL_HOSTS.test(line)))
     return "mpirun's host list names only localhost, so the other providers stay idle; remove it"
+  if (launches.some((line) => HOST_FILE.test(line)))
+    return 'mpirun has its own host file, so providers that are not in it stay idle; remove that flag to use them all'
   return undefined
 }

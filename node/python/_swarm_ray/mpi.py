@@ -1,9 +1,10 @@
-"""The place of a process that `mpirun` has started."""
+"""The place of a process that `mpirun` has started, and checks that its world spans the providers."""
 
 from __future__ import annotations
 
 import os
 import sys
+import traceback
 from typing import NamedTuple
 
 _OPEN_MPI = tuple(f"OMPI_COMM_WORLD_{name}" for name in ("RANK", "SIZE", "LOCAL_RANK", "LOCAL_SIZE"))
@@ -43,3 +44,22 @@ def prepare() -> None:
         sys.stderr.flush()
         # Python is still starting, and would report SystemExit as a fatal error of its own.
         os._exit(1)
+
+
+def report_missing_launcher() -> None:
+    """Called when a process that `mpirun` did not start imports `mpi4py.MPI`."""
+    nodes = len(os.environ["SWARM_MPI_HOSTS"].split(","))
+    message = (
+        f"swarm: without mpirun, this process is an MPI world of its own. For one world on all {nodes} providers, "
+        f"put `mpirun -n {nodes}` before the command. If this is intended, pass --env SWARM_MPI=local"
+    )
+    # Libraries such as Lightning import it only to look for a launcher, and torchrun connects its workers itself.
+    if "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_imported_by_program():
+        sys.exit(message)
+    print(message, file=sys.stderr, flush=True)
+
+
+def _is_imported_by_program() -> bool:
+    files = (frame.filename for frame in reversed(traceback.extract_stack()))
+    importer = next((file for file in files if not file.startswith(("<frozen", os.path.dirname(__file__)))), "")
+    return os.path.isfile(importer) and not {"site-packages", "dist-packages"} & set(importer.split(os.sep))

@@ -195,6 +195,8 @@ test('a failed program that needs a package, or starts Ray by itself, is told wh
   t.regex(advice("RuntimeError: backend 'pytorch' failed to import."), /--with NAME/)
   t.regex(advice("error: command 'swig' failed: No such file or directory"), /--apt swig/)
   t.regex(advice('exec: mpiexec: not found'), /--with mpich/)
+  t.regex(advice('job.sh: line 3: srun: command not found'), /swarm run sbatch FILE/)
+  t.regex(advice('number of available slots when deciding the number of processes to'), /--oversubscribe/)
   t.regex(advice('torch.distributed.DistNetworkError: port: 29500, name: EADDRINUSE'), /with `torchrun`/)
   t.regex(
     advice('ValueError: When connecting to an existing cluster, num_cpus and num_gpus must not be provided.'),
@@ -329,6 +331,8 @@ test('the file that a command runs must be in the working directory', (t) => {
 test('a job is named after the program that it runs', (t) => {
   t.is(jobName(['python', 'src/train.py'], 'src/train.py'), 'train')
   t.is(jobName(['python', '-m', 'pkg.mod'], ''), 'pkg.mod')
+  for (const line of ['mpiexec -n 4 prog 10', 'mpirun --bind-to none --oversubscribe -np 4 python src/prog.py'])
+    t.is(jobName(line.split(' '), ''), 'prog')
   t.is(jobName(['???'], ''), 'job')
 })
 

@@ -60,6 +60,8 @@ export interface Given {
   /** Files that hold variables. They are not packed. */
   secretFiles?: string[]
   jobFile?: string | undefined
+  /** Whether the flags come from another tool's task file, whose user did not ask for `--per-node`. */
+  isConverted?: boolean
   /** Whether anything in the folder may be imported later, as in a notebook. */
   isOpen?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
@@ -101,7 +103,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   const place = await findNode(flags, env)
   const client = await ensureNode(place, invocation)
   const { needs } = asked
-  const mpi = needs.nodes > 1 && !isMpiLocal(read.env) ? mpiWarning(read.command, needs.perNode === true) : undefined
+  const mpi =
+    needs.nodes > 1 && !isMpiLocal(read.env) ? mpiWarning(read.command, dir, needs.perNode === true) : undefined
   for (const warning of [mpi, scratchWarning(read.command)])
     if (warning !== undefined) warn((given.terminal ?? output).err, warning)
   await waitForProviders(client, place, output.err)
@@ -143,7 +146,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return ExitCode.ok
   }
   err.line(`job ${err.colors.bold(job)}`)
-  if (needs.perNode === true && needs.nodes === 1)
+  if (needs.perNode === true && needs.nodes === 1 && given.isConverted !== true)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
   const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`

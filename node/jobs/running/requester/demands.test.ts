@@ -14,7 +14,7 @@ const archive = { sha256: 'a'.repeat(64), sizeBytes: 9 }
 async function demands(t: ExecutionContext, asked: Partial<JobSubmission>, image?: PinnedImage) {
   const into = mkdtempSync(join(tmpdir(), 'swarm-demands-'))
   t.teardown(() => rmSync(into, { recursive: true, force: true }))
-  const submission = { name: 'x', needs, command: ['python'], ...asked } as JobSubmission
+  const submission = { name: 'x', needs, command: ['python'], env: {}, source: { dir: '' }, ...asked } as JobSubmission
   const wishes = await packWishes(submission, into)
   const texts = wishes.map(({ packed }) => (packed === undefined ? undefined : readFileSync(packed.file, 'utf8')))
   return { all: demandsOf(submission, { archive, data: [], image, wishes }, 'me'), texts, into }
@@ -103,8 +103,12 @@ test('an image of Alpine gets no GPUs, because there is no CUDA for it', (t) => 
 })
 
 test('only an MPI world across providers needs providers that can launch it', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-demands-'))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  writeFileSync(join(dir, 'run.sh'), 'make\nmpirun ./a\n')
   const features = async (nodes: number, command: string[], env = {}) =>
-    (await demands(t, { needs: { ...needs, nodes }, command, env })).all[0].needs.features ?? []
+    (await demands(t, { needs: { ...needs, nodes }, command, env, source: { dir } })).all[0].needs.features ?? []
+  t.deepEqual(await features(2, ['bash', 'run.sh']), ['mpi'])
   t.deepEqual(await features(2, ['bash', '-c', 'cd a&&/usr/bin/mpiexec ./a']), ['mpi'])
   t.deepEqual(await features(1, ['mpirun', './a']), [])
   t.deepEqual(await features(2, ['mpirun', './a'], { SWARM_MPI: 'local' }), [])

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Feature } from '../../../../protocol/fit/features.ts'
-import { isMpiLocal, namesMpiLauncher } from '../../../lease/mpi/command.ts'
+import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/machine.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
@@ -101,8 +101,9 @@ export interface PackedParts {
 }
 
 /** On an older provider, `mpirun` would use that provider alone and succeed. */
-function withMpi({ needs, command, env }: JobSubmission): JobSubmission['needs'] {
-  const spansProviders = needs.nodes > 1 && namesMpiLauncher(command) && !isMpiLocal(env)
+function withMpi({ needs, command, env, source }: JobSubmission): JobSubmission['needs'] {
+  const spansProviders =
+    needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, 'dir' in source ? source.dir : '').length > 0
   return spansProviders ? { ...needs, features: [...(needs.features ?? []), Feature.mpi] } : needs
 }
 

@@ -30,6 +30,12 @@ def _register_cluster(clusters):
     jax_cluster.register(clusters)
 
 
+def _report_missing_mpirun(_):
+    from _swarm_ray import mpi
+
+    mpi.report_missing_launcher()
+
+
 class _Finder:
     """Calls functions with modules that have been imported."""
 
@@ -64,6 +70,8 @@ if "SWARM_MPI_HOSTS" in os.environ and _in_mpi:
     from _swarm_ray import mpi
 
     mpi.prepare()
+elif "SWARM_MPI_HOSTS" in os.environ:
+    _on_import["mpi4py.MPI"] = _report_missing_mpirun
 if "NNODES" in os.environ or _on_one_of_several:
     from _swarm_ray import launchers
 

@@ -37,7 +37,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
-  [/\b(srun|sbatch): (?:command )?not found$/, () => 'run a Slurm batch script as `swarm run SCRIPT`, without `--`'],
+  [/\b(srun|sbatch): (?:command )?not found$/, 'run a Slurm batch script with `swarm run sbatch FILE`'],
+  [
+    /not enough slots available in the system|number of available slots when deciding/,
+    'Open MPI starts at most one process per core: use `mpirun --oversubscribe`, lower `-n`, or raise `--cpus`'
+  ],
   [
     /command '([\w.+-]+)' failed: No such file/,
     (name) => `the build needs \`${name}\`: ${fromDebian(name)}`,

@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
 import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { withShipped } from '../../../../core/installation.ts'
+import { isMpiLauncher } from '../../../../lease/mpi/command.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 
@@ -77,11 +78,19 @@ function operand([interpreter = '', ...args]: readonly string[]): string | undef
 
 /** The default name of a job: `train` for `python src/train.py`. */
 export function jobName(command: readonly string[], entry: string): string {
+  const file = isMpiLauncher(command) ? launchedProgram(command) : entry
   const words =
-    entry === '' ? command.filter((word) => !word.startsWith('-')).slice(0, 2) : [basename(entry, extname(entry))]
+    file === '' ? command.filter((word) => !word.startsWith('-')).slice(0, 2) : [basename(file, extname(file))]
   const name = basename(words.at(-1) ?? '')
     .normalize()
     .replaceAll(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
     .replace(/^[^\p{L}\p{N}]+/u, '')
   return JOB_FIELDS.name.kind.read?.(name.slice(0, 32)) ?? 'job'
+}
+
+/** The first word after a launcher that is no option, value of one or interpreter. Otherwise the launcher itself. */
+function launchedProgram([launcher = '', ...args]: readonly string[]): string {
+  const isProgram = (word: string, at: number): boolean =>
+    !/^[-\d]/.test(word) && !args[at - 1]?.startsWith('-') && !INTERPRETERS.test(word)
+  return args.find(isProgram) ?? launcher
 }
