@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { defaultDataDir, expandPath } from '../config/index.ts'
 import { absoluteTarget } from '../notify/target.ts'
-import { homeFolder, mendUserFolders } from './user-folders.ts'
+import { cacheFolder, homeFolder, mendUserFolders } from './user-folders.ts'
 
 const MAIN = fileURLToPath(new URL('../../app/cli/main.ts', import.meta.url))
 
@@ -19,6 +19,12 @@ test('an empty or relative home folder never leads into the current one', (t) =>
   }
   t.is(expandPath('~', { HOME: '/home/ann' }), '/home/ann')
   t.is(absoluteTarget('~/bin/tell me'), `${home}/bin/tell me`)
+})
+
+test('the cache directory is an absolute XDG_CACHE_HOME, or else ~/.cache', (t) => {
+  t.is(cacheFolder({ HOME: '/home/ann', XDG_CACHE_HOME: '/cache' }), '/cache')
+  for (const XDG_CACHE_HOME of [undefined, '', 'cache'])
+    t.is(cacheFolder({ HOME: '/home/ann', XDG_CACHE_HOME }), '/home/ann/.cache')
 })
 
 test('programs that a node starts get whole paths, or no variable', (t) => {

@@ -3,7 +3,7 @@
  * relative one, would lead into the current folder, which `swarm run` sends to providers.
  */
 import { homedir, userInfo } from 'node:os'
-import { isAbsolute } from 'node:path'
+import { isAbsolute, join } from 'node:path'
 
 /** Programs have defaults for those that are missing. */
 const WITH_DEFAULTS = [
@@ -20,6 +20,11 @@ const WITH_DEFAULTS = [
 /** The user's home folder, which is always an absolute path. */
 export function homeFolder(env: NodeJS.ProcessEnv = process.env): string {
   return [() => env['HOME'], homedir, () => userInfo().homedir].map(pathOf).find((path) => path !== undefined) ?? '/'
+}
+
+/** The user's cache directory, which is always an absolute path. */
+export function cacheFolder(env: NodeJS.ProcessEnv = process.env): string {
+  return pathOf(() => env['XDG_CACHE_HOME']) ?? join(homeFolder(env), '.cache')
 }
 
 /** Undefined if it is not absolute, and for a user whom the system does not know, as in some containers. */

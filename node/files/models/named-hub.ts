@@ -3,9 +3,9 @@
  * variables for slow hubs, proxies and certificates. Only the node whose job it is heeds them. Providers ask the hub that
  * their owners chose.
  */
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { HUB_ADDRESS } from '../../core/config/table.ts'
+import { cacheFolder } from '../../core/disk/user-folders.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { TOKEN } from '../web/stored-tokens.ts'
 import type { HubOptions } from './hub-client.ts'
@@ -47,8 +47,7 @@ export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
 
 /** What `hf auth login` has stored. */
 function readToken(env: NodeJS.ProcessEnv): string {
-  const cache = env['XDG_CACHE_HOME'] || join(env['HOME'] || homedir(), '.cache')
-  const file = env['HF_TOKEN_PATH'] || join(env['HF_HOME'] || join(cache, 'huggingface'), 'token')
+  const file = env['HF_TOKEN_PATH'] || join(env['HF_HOME'] || join(cacheFolder(env), 'huggingface'), 'token')
   try {
     return readTextFile(file)
   } catch {

@@ -1,10 +1,10 @@
 /** Keeps what takes minutes to build, outside the repository. */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { cacheFolder } from '../../../node/core/disk/user-folders.ts'
 
-export const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'swarm-vm')
+export const CACHE = join(cacheFolder(), 'swarm-vm')
 
 /**
  * Returns the folder that was built from these inputs, and builds it if there is none. It replaces other folders of this

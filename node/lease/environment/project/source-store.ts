@@ -2,7 +2,7 @@
 import { cp, lstat, mkdir, mkdtemp, readdir, readlink, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
-import { homeFolder } from '../../../core/disk/user-folders.ts'
+import { cacheFolder } from '../../../core/disk/user-folders.ts'
 import { targetProblem } from '../../../files/archive/names.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
 import { digestOfText } from '../layer-names.ts'
@@ -29,7 +29,7 @@ export class SourceStore {
   readonly #scratch: string[] = []
 
   constructor(env: NodeJS.ProcessEnv) {
-    this.#dir = join(env['XDG_CACHE_HOME'] || join(homeFolder(env), '.cache'), 'swarm', 'sources')
+    this.#dir = join(cacheFolder(env), 'swarm', 'sources')
   }
 
   /** An empty folder that lasts until the store is disposed. */

@@ -1,9 +1,9 @@
 /** Where an engine comes from. llama.cpp for several providers is its makers' release, and third-party builds are named. */
 import { hash } from 'node:crypto'
 import { copyFile, mkdir, readFile } from 'node:fs/promises'
-import { homedir } from 'node:os'
 import { join, relative } from 'node:path'
 import { replaceFile } from '../../../../core/disk/replace-file.ts'
+import { cacheFolder } from '../../../../core/disk/user-folders.ts'
 import { ownWebOptions } from '../../../../files/web/own-options.ts'
 import { contentOf, WebClient } from '../../../../files/web/web-client.ts'
 import { mayBeTest } from '../../../../network/p2p/outside-starter.ts'
@@ -57,7 +57,7 @@ async function releaseFolder(
   env: NodeJS.ProcessEnv,
   say: (text: string) => void
 ): Promise<string> {
-  const dir = join(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'swarm', 'llama.cpp')
+  const dir = join(cacheFolder(env), 'swarm', 'llama.cpp')
   const archive = join(dir, 'release.tar.gz')
   if (hash('sha256', await readFile(archive).catch(() => '')) !== sha256) {
     if (url === RELEASE.url && mayBeTest()) throw new Error('tests do not download it')
