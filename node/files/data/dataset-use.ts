@@ -27,6 +27,8 @@ export interface JobOrigin {
   isReplica?: boolean
   /** The study of which it is a trial. */
   study?: string
+  /** Its workload's file with the commits of the models that are loaded by name, relative to the data directory. */
+  pins?: string | undefined
   /** The `DataLibrary.version` with which its datasets were found. */
   checkedWith?: string
   /** The datasets that had a name by then, each with its `addedAt`. */

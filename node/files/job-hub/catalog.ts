@@ -29,6 +29,8 @@ export interface CatalogOptions extends Patience {
   askRequester: (question: HubQuestion) => Promise<unknown>
   /** The job's `--data`. */
   sets: () => readonly NamedSet[]
+  /** Called with a line for the job's log. */
+  onNote: (text: string) => Promise<void>
 }
 
 interface Entry {
@@ -52,7 +54,12 @@ export class Catalog {
       const found = (await this.#ofRequester(repository, revision)) ?? (await this.atHub(repository, revision))
       const isFixed = found.commit === revision || (await this.#namedCommit(repository, revision)) !== undefined
       const commit = isFixed ? found.commit : await this.#pin(repository, revision, found.commit)
-      if (commit !== found.commit) return await this.resolve(repository, commit)
+      if (commit !== found.commit) {
+        await this.#options.onNote(
+          `hf:${repository}@${revision} stays at ${commit}, which this job or its workload loaded first. For the hub's current commit, pass revision="${found.commit}"`
+        )
+        return await this.resolve(repository, commit)
+      }
       this.#entries.set(keyOf('job', repository, commit), { snapshot: Promise.resolve(found) })
       return found
     })

@@ -29,10 +29,12 @@ async function setUp(t: ExecutionContext) {
   models.useToken('hf_mine')
   const dir = await scratch(t)
   const data: Array<{ root: string; hub: string }> = []
-  const files = { get: () => ({ data }), pinsFile: () => join(dir, 'pins.json') }
-  // A new one for each question, as after a restart.
-  const askRequester: JobHubOptions['askRequester'] = async (question) =>
-    await new RequesterHub({ models, files }).answer(JOB, question)
+  const askAs = (job: string, pins?: string): JobHubOptions['askRequester'] => {
+    const files = { get: () => ({ data, origin: { pins } }), pinsFile: () => join(dir, job) }
+    // A new one for each question, as after a restart.
+    return async (question) => await new RequesterHub({ config: { dataDir: dir }, models, files }).answer(job, question)
+  }
+  const askRequester = askAs(JOB)
   t.teardown(() => {
     models.close()
     hub.close()
@@ -77,7 +79,7 @@ async function setUp(t: ExecutionContext) {
       sets: () => [{ manifest: async () => manifest, async whenComplete() {}, path: () => join(dir, 'weights') }]
     }
   }
-  return { hub, member, name, askRequester }
+  return { hub, member, name, askRequester, askAs }
 }
 
 for (const telling of ['revision', 'tree', 'headers', 'nowhere'] as const)
@@ -136,6 +138,19 @@ test('a name keeps its commit for other members when the branch moves', async (t
   hub.models.set(`a/b@${COMMIT}`, MODEL)
   hub.models.set('a/b', { commit: 'd1'.repeat(20), files: { 'README.md': Buffer.from('new') } })
   t.is(await read(), 'card')
+})
+
+test('the jobs of a workload keep one commit, and say that the branch has moved', async (t) => {
+  const { hub, member, askAs } = await setUp(t)
+  const read = async (job: string, pins?: string): Promise<string> => {
+    const { get, notes } = await member({ askRequester: askAs(job, pins) })
+    return [await (await get('/a/b/resolve/main/README.md')).text(), ...notes].join()
+  }
+  t.is(await read('j-1', 'map'), 'card')
+  hub.models.set(`a/b@${COMMIT}`, MODEL)
+  hub.models.set('a/b', { commit: 'd1'.repeat(20), files: { 'README.md': Buffer.from('new') } })
+  t.regex(await read('j-2', 'map'), /^card,hf:a\/b@main stays at c0c0.*revision="d1d1/)
+  t.deepEqual([await read('j-3', 'study'), await read('j-4')], ['new', 'new'])
 })
 
 test('without its requester, a job resolves a commit but no branch', async (t) => {

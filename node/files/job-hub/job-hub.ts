@@ -26,8 +26,6 @@ const READ_ONLY =
 export interface JobHubOptions extends Omit<CatalogOptions & LargeFilesOptions, 'repository'> {
   /** The owner's hub, without a token. Undefined if the owner allows none. */
   client: HubClient | undefined
-  /** Adds a line to the job's log. */
-  onNote: (text: string) => Promise<void>
   /** Has to end the attempt. */
   onFailed: (error: Error) => void
 }
@@ -44,7 +42,7 @@ export class JobHub implements JobApiRoute {
   constructor(options: JobHubOptions) {
     const shared = { ...options, repository: (name: string) => this.#repository(name) }
     this.#options = options
-    this.#catalog = new Catalog(shared)
+    this.#catalog = new Catalog({ ...shared, onNote: async (text) => await this.#note(text) })
     this.large = new LargeFiles(shared)
     this.#contents = new Contents(shared, this.#catalog, this.large)
   }
@@ -80,6 +78,12 @@ export class JobHub implements JobApiRoute {
     return new Repository(client, name, AbortSignal.any([signal, AbortSignal.timeout(ASK_MS)]))
   }
 
+  async #note(text: string): Promise<void> {
+    if (this.#notes.has(text) || this.#notes.size >= MAX_NOTES || this.#options.signal.aborted) return
+    this.#notes.add(text)
+    await this.#options.onNote(text)
+  }
+
   /** Undefined if the request was refused. */
   async #resolve({ repository, revision }: HubRequest, response: ServerResponse): Promise<Snapshot | undefined> {
     try {
@@ -87,10 +91,7 @@ export class JobHub implements JobApiRoute {
     } catch (error) {
       const text = `cannot load hf:${repository}: ${explain(error, repository)}`
       // Libraries replace the server's message with their own.
-      if (!this.#notes.has(text) && this.#notes.size < MAX_NOTES && !this.#options.signal.aborted) {
-        this.#notes.add(text)
-        await this.#options.onNote(text)
-      }
+      await this.#note(text)
       const code = refusalCode(error)
       refuse(response, code === undefined ? HUB_FAILED : code === 'RevisionNotFound' ? 404 : 401, text, code)
       return undefined

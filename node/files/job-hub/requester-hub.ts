@@ -1,9 +1,11 @@
 /** The requester's part in a job's hub: it pins revisions, and reads the repositories of `--data` with its own token. */
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { unlessMissing } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/turns.ts'
+import type { JobOrigin } from '../data/dataset-use.ts'
 import type { JobData } from '../data/own-sets.ts'
 import { isHubAddress, isRevision, parseHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
@@ -17,9 +19,10 @@ const MAX_PINS = 4096
 const ASK_MS = 18_000
 
 export interface RequesterHubOptions {
+  config: { dataDir: string }
   models: Pick<Models, 'ownRepository'>
   files: {
-    get(job: JobId): { data?: ReadonlyArray<Pick<JobData, 'root' | 'hub'>> } | undefined
+    get(job: JobId): { data?: ReadonlyArray<Pick<JobData, 'root' | 'hub'>>; origin?: JobOrigin } | undefined
     pinsFile(job: JobId): string
   }
 }
@@ -41,15 +44,17 @@ export class RequesterHub {
     })
   }
 
-  /** The first proposal wins. */
+  /** The first proposal wins, among all jobs of a workload. */
   async #pin(job: JobId, { repository, revision, commit }: HubQuestion & { ask: 'pin' }): Promise<string> {
-    const file = this.#options.files.pinsFile(job)
+    const { config, files } = this.#options
+    const ofWorkload = files.get(job)?.origin?.pins
+    const file = ofWorkload === undefined ? files.pinsFile(job) : join(config.dataDir, ofWorkload)
     const pins = JSON.parse((await readFile(file, 'utf8').catch(unlessMissing)) ?? '{}') as Record<string, string>
     const name = `${repository.toLowerCase()}@${revision}`
     const pinned = pins[name]
     if (pinned !== undefined) return pinned
     if (Object.keys(pins).length >= MAX_PINS)
-      throw new TransferError(TransferErrorCode.tooLarge, `a job can load at most ${MAX_PINS} repositories`)
+      throw new TransferError(TransferErrorCode.tooLarge, `a job or workload can load at most ${MAX_PINS} repositories`)
     await replaceFile(file, JSON.stringify({ ...pins, [name]: commit }))
     return commit
   }

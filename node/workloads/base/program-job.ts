@@ -2,6 +2,7 @@
 import { isPlace } from '../../files/data/address.ts'
 import { given } from '../../core/given.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
+import { isHubAddress } from '../../files/models/address.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -9,17 +10,26 @@ import type { SwarmNode } from '../../jobs/node.ts'
 /** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
 export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
 
-/** What fixes an image or packages of Debian. */
-export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'>
+/** What fixes an image, packages of Debian or a model. */
+export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'> & { data: Pick<SwarmNode['data'], 'pin'> }
 
 /**
- * Names the image and the packages of Debian as they are now, so that all jobs of a program get the same, whatever their names
- * mean later. @throws ImageError, PackageError
+ * Names the image, the packages of Debian and the models of `--data` as they are now, so that all jobs of a program get the
+ * same, whatever their names mean later. @throws ImageError, PackageError, ModelError
  */
-export async function withPinnedSystem(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
+export async function withPinnedNames(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
   const { image, apt } = job
   const pinned = { image: image && (await node.pinImage(image)), apt: apt && (await node.pinPackages(apt)) }
-  return { ...job, ...given(pinned) }
+  return { ...(await withPinnedModels(node, job)), ...given(pinned) }
+}
+
+export async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
+  if (job.data === undefined) return job
+  const data = job.data.map(async (set) => {
+    const { path = '', hub } = set
+    return isHubAddress(path) ? { ...set, path: await node.data.pin(path, { command: job.command, hub }) } : set
+  })
+  return { ...job, data: await Promise.all(data) }
 }
 
 /** For comparing jobs. Packing changes no result, and the same command did not ask for it in 0.3.0. */

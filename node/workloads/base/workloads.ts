@@ -3,12 +3,15 @@
  * after a restart of the node.
  */
 import { readdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { Changes } from '../../core/changes.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { Turns } from '../../core/turns.ts'
 import { WorkloadFolder, PROGRAM_NAME } from './workload-folder.ts'
 import type { WorkloadKind } from './errors.ts'
+import type { ProgramJob } from './program-job.ts'
+
+export const PINS = 'hub-pins.json'
 
 export interface Workload {
   /** No longer looks after the entry. Its jobs go on, and the next life of the node finds them. */
@@ -53,6 +56,11 @@ export abstract class Workloads<E extends Workload, State> {
 
   protected folder(name: string): WorkloadFolder<State> {
     return new WorkloadFolder(join(this.root, name), this.kind)
+  }
+
+  /** Makes the jobs of a workload share the commits of models that they load by name. The map of a step keeps its pipeline's. */
+  protected withPins<Job extends ProgramJob>(name: string, job: Job, file = PINS): Job {
+    return { ...job, origin: { pins: join(basename(this.root), name, file), ...job.origin } }
   }
 
   /** The names of all folders, also of those that nobody looks after. */

@@ -47,7 +47,7 @@ export async function submitTraining(
   const job = asPrivateAs(service.setup.job, plan.job)
   const submitted = await node.submit({
     ...job,
-    origin: { ...job.origin, results: [folder.adapter('')] },
+    origin: { ...job.origin, pins: service.setup.job.origin?.pins, results: [folder.adapter('')] },
     requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
     name: trainingName(name),
     env: {

@@ -7,6 +7,7 @@ import { isStopping } from '../base/errors.ts'
 import { filesBeside } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
+import { PINS } from '../base/workloads.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
@@ -81,7 +82,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return await this.take(submission.name, async () => {
       const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
       const { node } = this.#options
-      const plan = { ...given, earlier: step?.earlier, job: withOrigin(node, await pinJob(node, given.job), dir) }
+      const pinned = this.withPins(given.name, await pinJob(node, given.job))
+      const plan = { ...given, earlier: step?.earlier, job: withOrigin(node, pinned, dir) }
       const { name, job, output } = plan
       const folder = this.folder(name)
       const known = await folder.read()
@@ -129,7 +131,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const results = new ResultFolder(folder.dir, plan)
         await results.upgrade()
         if (known !== undefined && step === undefined && isOtherMap(known, setup)) await results.keepPresent()
-        if (!isSame) for (const file of ['journal', 'outputs']) await rm(join(folder.dir, file), { force: true })
+        if (!isSame) for (const file of ['journal', 'outputs', PINS]) await rm(join(folder.dir, file), { force: true })
         const kept = isSame ? known : undefined
         const saved = { ...setup, loopProblem: kept?.loopProblem, resultWarnings: kept?.resultWarnings }
         await folder.save(saved, { archive, env })

@@ -225,7 +225,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const rules: string[] = []
     try {
       for (const { dir, without = [], ...step } of steps) {
-        const job = withOrigin(node, await pinJob(node, step.job, names), dir)
+        const job = withOrigin(node, this.withPins(name, await pinJob(node, step.job, names)), dir)
         const sources = await sourcesOf(step, resultPaths(output, steps))
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {

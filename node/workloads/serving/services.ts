@@ -1,14 +1,13 @@
 /** All services of this node: starts, changes, shows and stops them, and has one address for all. */
+import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
-import type { DataNode } from '../../files/data/data-node.ts'
-import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { filesBeside, type PinningNode, type ProgramJob, withPinnedSystem } from '../base/program-job.ts'
+import { filesBeside, type PinningNode, withPinnedModels, withPinnedNames } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
@@ -33,7 +32,7 @@ export interface ServiceSubmission extends ServicePlan {
 }
 
 export interface ServicesOptions {
-  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & RulesNode & { data: Pick<DataNode, 'pin'> }
+  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
   /** Web pages that may ask services, besides those of this machine. Default: none */
@@ -122,7 +121,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    const asked = { ...plan, job: withOrigin(this.#options.node, await this.#withCommits(plan.job), dir) }
+    const asked = await this.#pinned(plan, dir)
     if (known !== undefined) {
       checkPrivacyKept('service', name, asked.job, [known.setup.job])
       checkTrainingPrivacy(asked, known.setup, this.#options.node.jobs())
@@ -145,15 +144,17 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return { ...(await this.view(name)), leftOut, ...restrictions(rules) }
   }
 
-  /** Names the commit of each model, the image and the packages as they are now, so that later replicas get the same. @throws SwarmError */
-  async #withCommits(job: ProgramJob): Promise<ProgramJob> {
-    const data: ProgramJob['data'] = []
-    for (const set of job.data ?? []) {
-      const { path = '', hub } = set
-      const { command } = job
-      data.push(isHubAddress(path) ? { ...set, path: await this.#options.node.data.pin(path, { command, hub }) } : set)
+  /** Pins the models, the image and the packages, so that later replicas get the same. @throws SwarmError */
+  async #pinned(plan: ServicePlan & { name: string }, dir: string): Promise<typeof plan> {
+    const { node } = this.#options
+    const { name, tuning } = plan
+    // An update resolves names anew, and a rollback needs the earlier commits.
+    const job = this.withPins(name, await withPinnedNames(node, plan.job), `hub-pins-${randomUUID()}.json`)
+    return {
+      ...plan,
+      job: withOrigin(node, job, dir),
+      ...(tuning && { tuning: { ...tuning, job: await withPinnedModels(node, tuning.job) } })
     }
-    return { ...(await withPinnedSystem(this.#options.node, job)), data }
   }
 
   async list(): Promise<ServiceList> {

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
-import { filesBeside, type ProgramJob, withoutPacking, withPinnedSystem } from '../base/program-job.ts'
+import { filesBeside, type ProgramJob, withoutPacking, withPinnedNames } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -57,7 +57,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     return await this.take(submission.name, async () => {
       const { dir, without = [], env, ...given } = submission
       const { node } = this.#options
-      const asked = { ...given, job: withOrigin(node, await withPinnedSystem(node, given.job), dir) }
+      const pinned = this.withPins(given.name, await withPinnedNames(node, given.job))
+      const asked = { ...given, job: withOrigin(node, pinned, dir) }
       const { name, plan, job, output, reportTimeoutMs } = asked
       const folder = this.folder(name)
       const known = await folder.read()

@@ -6,11 +6,11 @@ import { hash } from 'node:crypto'
 import { jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
-import { type PinningNode, type ProgramJob, withoutPacking, withPinnedSystem } from '../program-job.ts'
+import { type PinningNode, type ProgramJob, withoutPacking, withPinnedNames } from '../program-job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 
 export type IdentityNode = PinningNode &
-  Pick<SwarmNode, 'findNamed' | 'result'> & { data: Pick<SwarmNode['data'], 'pin' | 'digest'> }
+  Pick<SwarmNode, 'findNamed' | 'result'> & { data: Pick<SwarmNode['data'], 'digest'> }
 
 /** What each job reads from this machine when it is submitted, and so can change while a map or pipeline runs. */
 export interface Contents {
@@ -34,14 +34,12 @@ export async function pinJob<Job extends ProgramJob>(
   job: Job,
   steps: readonly string[] = []
 ): Promise<Job> {
-  const pinned = { ...job, ...(await withPinnedSystem(node, job)) }
-  if (job.data === undefined) return pinned
-  const data = job.data.map(async (set) => {
-    const { path = '', hub } = set
-    const other = jobInAddress(path)
-    if (other !== undefined && !steps.includes(other))
-      return { ...set, path: jobAddress((await node.findNamed(other)) ?? other) }
-    return isHubAddress(path) ? { ...set, path: await node.data.pin(path, { command: job.command, hub }) } : set
+  const pinned = { ...job, ...(await withPinnedNames(node, job)) }
+  if (pinned.data === undefined) return pinned
+  const data = pinned.data.map(async (set) => {
+    const other = jobInAddress(set.path ?? '')
+    if (other === undefined || steps.includes(other)) return set
+    return { ...set, path: jobAddress((await node.findNamed(other)) ?? other) }
   })
   return { ...pinned, data: await Promise.all(data) }
 }
