@@ -161,23 +161,23 @@ export class BlobCache {
    * Takes in a blob whose files lie in a folder on the same disk, and keeps it until `untilAt` although nobody holds it.
    * Rejects with `cache-full` if too little would be left for the data sets of jobs.
    */
-  async keep(manifest: Manifest, folder: string, untilAt: number): Promise<void> {
-    const { digest } = manifest
-    const holder = `keep ${digest}`
-    const blob = await this.hold(manifest, holder)
+  async keep(manifest: Manifest, folder: string, untilAt: number, requester?: PeerId): Promise<void> {
+    const key = keyOf(manifest.digest, requester)
+    const holder = `keep ${key}`
+    const blob = await this.hold(manifest, holder, requester)
     try {
       for (const [file, { path }] of manifest.files.entries())
         if (!blob.hasFile(file)) await blob.takeFile(file, join(folder, path))
       await blob.save()
       // This may be the only copy from now on.
-      await syncTree(this.#folder(digest, diskBytesOf(manifest)))
+      await syncTree(this.#folder(key, diskBytesOf(manifest)))
       await syncToDisk(this.dir)
       await this.#changes.run(async () => {
-        const entry = this.#entries.get(digest)!
+        const entry = this.#entries.get(key)!
         const keptBytes = this.#keptBytes() - (isKept(entry) ? entry.diskBytes : 0)
         if (keptBytes + entry.diskBytes > MAX_KEPT_SHARE * this.maxBytes)
           throw full(entry.diskBytes, keptBytes, MAX_KEPT_SHARE * this.maxBytes, 'results that later jobs need')
-        await replaceFile(join(this.#folder(digest, entry.diskBytes), KEPT), String(untilAt))
+        await replaceFile(join(this.#folder(key, entry.diskBytes), KEPT), String(untilAt))
         entry.keptUntilAt = untilAt
       })
     } finally {
@@ -187,8 +187,12 @@ export class BlobCache {
 
   /** A blob that `keep` has taken in, until its time is over. */
   async findKept(digest: Digest): Promise<CachedBlob | undefined> {
-    const entry = this.#entries.get(digest)
-    return entry !== undefined && isKept(entry) ? await this.find(digest) : undefined
+    const kept = this.#keptCopy(digest)
+    return kept && (await this.#load(...kept).catch(() => undefined))
+  }
+
+  #keptCopy(digest: Digest): [string, Entry] | undefined {
+    return [...this.#entries].find(([key, entry]) => isKept(entry) && digestOf(key) === digest)
   }
 
   /**
@@ -229,7 +233,7 @@ export class BlobCache {
   }
 
   isKept(digest: Digest): boolean {
-    return (this.#entries.get(digest)?.keptUntilAt ?? 0) > Date.now()
+    return this.#keptCopy(digest) !== undefined
   }
 
   /** The other blobs that have a file of this one. */

@@ -4,7 +4,7 @@
  */
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Dataset, Digest } from '../../../protocol/messages/messages.ts'
+import type { Dataset, Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import type { CachedBlob } from '../blob/cached-blob.ts'
@@ -82,6 +82,7 @@ export class ArrivingSet implements ServedSet {
   #cachedBytes = 0
   #isComplete = false
   /** Whether the files come from a model hub. Known once their list has arrived. */
+  #privateTo: PeerId | undefined
   #isFromHub = false
   /** The model hub as a source. */
   #hub: BlobSource | undefined
@@ -190,6 +191,11 @@ export class ArrivingSet implements ServedSet {
     if (this.#isFromHub) await this.whenComplete()
   }
 
+  /** The requester for whom alone it is cached, or undefined if it is shared. Known once a file is complete. */
+  get privateTo(): PeerId | undefined {
+    return this.#privateTo
+  }
+
   /** The chunks that are here. Undefined until the cache has made room. */
   get holding(): Holding | undefined {
     return this.#blob
@@ -260,7 +266,8 @@ export class ArrivingSet implements ServedSet {
     const hasOwn = cached !== undefined && cached !== shared
     const isPrivate = hasOwn || (await isShared?.(manifest)) !== true
     signal.throwIfAborted()
-    return await cache.hold(manifest, holder, isPrivate ? requester : undefined)
+    if (isPrivate) this.#privateTo = requester
+    return await cache.hold(manifest, holder, this.#privateTo)
   }
 
   #openHub(manifest: Manifest): BlobSource {

@@ -23,6 +23,7 @@ import { type LocalImage, StoredImages } from './stored-images.ts'
 const MAX_REGISTRIES = 64
 /** Stands behind a path if its image must be the one that it was. */
 const PINNED = /@(?=sha256:[0-9a-f]{64}$)/
+const ACCESS_CHECK_MS = 10_000
 
 /** An image as it is now. All members of a job get this one, whatever its name means later. */
 export interface PinnedImage {
@@ -126,6 +127,14 @@ export class Images {
     const pinned = parsePinnedAddress(list.hub ?? '')
     if (pinned === undefined || !this.#allowed.allows(pinned.host)) return undefined
     return this.#foreignRegistry(pinned.host).source(list)
+  }
+
+  /** Whether a registry that leases may use serves this image without a login. False if it does not answer. */
+  async isPublic(list: Manifest, signal: AbortSignal): Promise<boolean> {
+    const pinned = parsePinnedAddress(list.hub ?? '')
+    if (pinned === undefined || !this.#allowed.allows(pinned.host)) return false
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_MS)])
+    return await this.#foreignRegistry(pinned.host).serves(pinned.repository, pinned.digest, deadline)
   }
 
   /** Whether leases here may have images from everywhere, also from their requester alone. */

@@ -10,7 +10,6 @@ import { ownWebOptions } from '../web/own-options.ts'
 import type { WebOptions } from '../web/web-client.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 import { GivenLogins } from './given-logins.ts'
-import { MANIFEST_TYPES } from './image-manifest.ts'
 import { findLogin, type Login, loginText } from './login.ts'
 import type { ImageName } from './name.ts'
 import { Registry, type RegistryOptions } from './registry.ts'
@@ -63,18 +62,11 @@ export class OwnRegistries {
     const address = `${host}/${repository}@${digest}`
     if (!this.get(host).hasLogin(repository) || this.#public.has(address)) return false
     const registry = this.#make(host)
-    try {
-      const url = registry.manifestUrl(repository, digest)
-      const { status, body } = await registry.get(url, { method: 'HEAD', headers: { accept: MANIFEST_TYPES }, signal })
-      body.destroy()
-      if (status === 200) this.#public.add(address)
-      return status !== 200
-    } catch {
-      signal.throwIfAborted()
-      return true
-    } finally {
-      registry.close()
-    }
+    const isPublic = await registry.serves(repository, digest, signal)
+    registry.close()
+    signal.throwIfAborted()
+    if (isPublic) this.#public.add(address)
+    return !isPublic
   }
 
   close(): void {

@@ -9,6 +9,7 @@ import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { contentOf, release, type WebAnswer, WebClient, type WebOptions, type WebRequest } from '../web/web-client.ts'
 import { WebSource } from '../web/web-source.ts'
+import { MANIFEST_TYPES } from './image-manifest.ts'
 import type { Login } from './login.ts'
 import { DOCKER_HUB, parsePinnedAddress } from './name.ts'
 
@@ -131,6 +132,14 @@ export class Registry extends WebClient {
     } finally {
       fresh.resolve(undefined)
     }
+  }
+
+  /** Whether it serves an image to this client. False if it does not answer. A HEAD request does not count as a pull. */
+  async serves(repository: string, digest: string, signal: AbortSignal): Promise<boolean> {
+    const request = { method: 'HEAD', headers: { accept: MANIFEST_TYPES }, signal } as const
+    const answer = await this.get(this.manifestUrl(repository, digest), request).catch(() => undefined)
+    answer?.body.destroy()
+    return answer?.status === 200
   }
 
   /** Whether the person has a login that was tried for a repository, with or without success. */

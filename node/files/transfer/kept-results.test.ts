@@ -4,6 +4,8 @@ import test from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { packDirectory } from '../archive/pack.ts'
 import { BlobCache } from '../blob/cache.ts'
+import { buildManifest } from '../blob/chunker.ts'
+import { scan } from '../data/scan.ts'
 import { fetchBlob } from '../blob/fetch.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { LocalSource } from '../blob/source.ts'
@@ -32,7 +34,13 @@ test('a kept result has all files of the packed one, and stays over a restart an
     return cache
   }
   const cache = await open()
-  const kept = new KeptResults({ cache, blobs: store, clock: systemClock, addrs: () => ['/ip4/192.0.2.1/tcp/1'] })
+  const kept = new KeptResults({
+    cache,
+    blobs: store,
+    clock: systemClock,
+    onKeep: async () => 'anna',
+    addrs: () => ['/ip4/192.0.2.1/tcp/1']
+  })
   const ask = { kind: 'keep', job: JOB, attempt: 1, sha256 } as const
   const { signal } = new AbortController()
   const { manifest, addrs, ...more } = await askToKeep(async () => await kept.keep({ ...ask, keepMs: 60_000 }), signal)
@@ -54,6 +62,9 @@ test('a kept result has all files of the packed one, and stays over a restart an
   const file = sealed.files.findIndex(({ path }) => path === 'latest')
   t.true(Buffer.from(content.subarray(0, MIB)).equals((await into.read(sealed.files[file]!.firstChunk))!))
   t.is(await there.findKept(sealed.digest), undefined, 'only the provider that was asked keeps it')
+  const sameFile = await buildManifest(await scan(join(work, 'shards')))
+  t.is((await later.hold(sameFile, 'job', 'ben')).have.count, 0, "another requester's digests select nothing")
+  t.true((await later.hold(sameFile, 'job', 'anna')).have.isFull)
   await there.close()
   await later.close()
 })
@@ -66,7 +77,7 @@ test('a result is not kept if the data sets of jobs would have too little room',
   await store.adopt(file, { sha256, sizeBytes }, attemptOwner(JOB, 1), Date.now())
   const cache = new BlobCache({ dir: await folder(t), maxBytes: 1.5 * MIB, freeBytes: async () => Infinity })
   await cache.open()
-  const kept = new KeptResults({ cache, blobs: store, clock: systemClock, addrs: () => [] })
+  const kept = new KeptResults({ cache, blobs: store, clock: systemClock, onKeep: async () => 'anna', addrs: () => [] })
   const refused = kept.keep({ kind: 'keep', job: JOB, attempt: 1, sha256, keepMs: 60_000 })
   await t.throwsAsync(refused, { code: 'failed', message: /unpacks to more than 0.8 MiB/ })
   await cache.close()

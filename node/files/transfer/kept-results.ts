@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
-import type { Digest } from '../../../protocol/messages/messages.ts'
+import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { Queue } from '../../core/turns.ts'
 import { within } from '../../core/waiting.ts'
@@ -31,8 +31,8 @@ export interface KeptResultsOptions {
   blobs: Pick<BlobStore, 'path' | 'sizeOf'>
   clock: Clock
   addrs: () => string[]
-  /** Called before a result enters the cache. */
-  onKeep?: (request: KeepRequest, manifest: Digest, untilAt: number) => Promise<void>
+  /** Called before a result enters the cache. Resolves with the requester for whom it is cached. */
+  onKeep: (request: KeepRequest, manifest: Digest, untilAt: number) => Promise<PeerId>
 }
 
 export class KeptResults {
@@ -86,8 +86,8 @@ export class KeptResults {
       const sealed = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
       const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
       const untilAt = clock.wallMs() + Math.min(keepMs, MAX_RETENTION_MS)
-      await this.#options.onKeep?.(request, sealed.digest, untilAt)
-      await cache.keep(sealed, folder, untilAt)
+      const requester = await this.#options.onKeep(request, sealed.digest, untilAt)
+      await cache.keep(sealed, folder, untilAt, requester)
       const manifest = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
       return {
         manifest,

@@ -10,7 +10,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Digest } from '../../../protocol/messages/messages.ts'
+import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Semaphore } from '../../core/semaphore.ts'
@@ -42,6 +42,8 @@ export interface StoredImage {
   layers: string[]
   /** Its own `config.json`. */
   config: string
+  /** Who has supplied all files of a private image. Absent if every requester may use it. */
+  requesters?: PeerId[] | undefined
 }
 
 interface Layer {
@@ -116,10 +118,11 @@ export class LayerStore {
     }
   }
 
-  /** An image whose layers are all here. They stay until `release(holder)`. */
-  async find(list: Digest, holder: string): Promise<StoredImage | undefined> {
+  /** An image whose layers are all here, unless it is private to other requesters. They stay until `release(holder)`. */
+  async find(list: Digest, holder: string, requester?: PeerId): Promise<StoredImage | undefined> {
     return await this.#changes.run(async () => {
       const image = this.#images.get(list)
+      if (image?.requesters?.every((other) => other !== requester)) return undefined
       for (const key of image?.layers ?? []) await this.#hold(key, holder)
       return image
     })
@@ -127,7 +130,7 @@ export class LayerStore {
 
   /**
    * Unpacks a layer unless it is here. Returns its key. It stays until `release(holder)`. @throws ImageUseError
-   * @param content identifies it by digests
+   * @param content identifies it by digests. All requesters share layers, so the caller must have verified them
    */
   async add(
     content: string,
@@ -173,10 +176,17 @@ export class LayerStore {
     }
   }
 
-  /** Remembers what a complete image consists of. */
-  async save(list: Digest, image: StoredImage): Promise<void> {
-    await replaceFile(join(this.#options.dir, 'images', list), JSON.stringify(image))
-    this.#images.set(list, image)
+  /** Remembers what a complete image consists of. @param privateTo the requester, unless the image is public */
+  async save(list: Digest, image: StoredImage, privateTo?: PeerId): Promise<void> {
+    await this.#changes.run(async () => {
+      const earlier = this.#images.get(list)?.requesters ?? []
+      const saved = {
+        ...image,
+        requesters: privateTo === undefined ? undefined : [...new Set([...earlier, privateTo])]
+      }
+      await replaceFile(join(this.#options.dir, 'images', list), JSON.stringify(saved))
+      this.#images.set(list, saved)
+    })
     this.#options.onChange?.()
   }
 

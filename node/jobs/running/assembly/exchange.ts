@@ -67,6 +67,7 @@ export function openExchange(
       const owner = leases[lease] ?? gangs[lease] ?? copies[lease]
       if (owner === undefined) throw new Error(`${lease} is no longer known here`)
       await parts.claims.addKept(owner, manifest, untilAt)
+      return owner.requester
     }
   })
   const client = new TransferClient(p2p, local, metrics, emit)

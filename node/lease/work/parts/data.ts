@@ -44,7 +44,9 @@ export interface LeaseDataOptions
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
   /** The registries of images, and the mirror of packages. Absent on a node that runs no images. */
-  images?: { registries: Pick<Images, 'source' | 'takesAny'>; packages: Pick<DebianPackages, 'source'> } | undefined
+  images?:
+    | { registries: Pick<Images, 'source' | 'takesAny' | 'isPublic'>; packages: Pick<DebianPackages, 'source'> }
+    | undefined
   /** Called once if a data set cannot be fetched. The message names the set, the file and the source. */
   onFailed: (error: Error) => void
 }
@@ -113,8 +115,9 @@ export class LeaseData {
     // An owner who names registries wants no layers that a requester made up.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
-    // The unpacked layers are shared by digest too.
-    const isShared = async (): Promise<boolean> => true
+    const isShared = async (manifest: Manifest): Promise<boolean> =>
+      images?.packages.source(manifest) !== undefined ||
+      (await images?.registries.isPublic(manifest, this.#stopping.signal)) === true
     this.#image = this.#start(dataset, join(folder, '.image'), {
       hub,
       gate: async () => undefined,

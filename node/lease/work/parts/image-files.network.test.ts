@@ -10,7 +10,7 @@ import { LeaseData } from './data.ts'
 const IMAGE = miniImage([layerOf({ 'opt/run': '#!/bin/sh\n' })])
 
 /** A lease at a provider whose owner chose these registries. @param isListed whether the list says where its files are */
-async function fetched(t: ExecutionContext, registries: string, isInRegistry = true): Promise<string> {
+async function lease(t: ExecutionContext, registries: string, isInRegistry = true, needsLogin = false) {
   const registry = await testRegistry()
   const own = new Images({ dir: await scratch(t) })
   const images = new Images({
@@ -27,6 +27,8 @@ async function fetched(t: ExecutionContext, registries: string, isInRegistry = t
   const kept = await copy.hold(list, 'me')
   for (const { index } of list.chunks) await kept.write(index, (await holding.read(index))!)
   if (!isInRegistry) registry.repositories.clear()
+  if (needsLogin) registry.login = { username: 'anna', password: 'secret' }
+  const cache = await cacheOf(t)
   const failed = Promise.withResolvers<Error>()
   const data = new LeaseData({
     ...{ lease: 'j-0123456789abcdef/1', epoch: 7, job: 'j-0123456789abcdef', attempt: 1, name: '0123456789' },
@@ -34,7 +36,7 @@ async function fetched(t: ExecutionContext, registries: string, isInRegistry = t
     images: { registries: images, packages: { source: () => undefined } },
     privileged: { connect: async () => await Promise.reject(new Error('nobody is there')) },
     bulk: {
-      cache: await cacheOf(t),
+      cache,
       dataSource: () => (isInRegistry ? requester : new LocalSource('requester', async () => kept, true)),
       keptSource: () => requester
     },
@@ -45,8 +47,14 @@ async function fetched(t: ExecutionContext, registries: string, isInRegistry = t
   t.teardown(async () => await data.stop())
   const manifest = { sha256: list.digest, sizeBytes: list.bytes.length }
   const set = data.beginImage({ name: 'a', manifest, sizeBytes: list.sizeBytes })!
-  return await Promise.race([set.whenComplete().then(() => 'complete'), failed.promise.then(({ message }) => message)])
+  const outcome = await Promise.race([
+    set.whenComplete().then(() => 'complete'),
+    failed.promise.then(({ message }) => message)
+  ])
+  return { outcome, privateTo: set.privateTo, chunksOfOthers: (await cache.hold(list, 'other', 'ben')).have }
 }
+
+const fetched = async (...args: Parameters<typeof lease>): Promise<string> => (await lease(...args)).outcome
 
 test('a provider takes layers of its requester, unless its owner named the registries', async (t) => {
   t.is(await fetched(t, 'on,REGISTRY'), 'complete')
@@ -54,4 +62,11 @@ test('a provider takes layers of its requester, unless its owner named the regis
   t.is(await fetched(t, 'on,REGISTRY', false), 'complete')
   t.not(await fetched(t, 'REGISTRY', false), 'complete')
   t.regex(await fetched(t, 'ghcr.io'), /owner of this provider does not allow downloads from that source/)
+})
+
+test('other requesters reuse cached layers only if the registry serves the image without a login', async (t) => {
+  const open = await lease(t, 'on,REGISTRY')
+  t.deepEqual([open.outcome, open.privateTo, open.chunksOfOthers.isFull], ['complete', undefined, true])
+  const closed = await lease(t, 'on,REGISTRY', true, true)
+  t.deepEqual([closed.outcome, closed.privateTo, closed.chunksOfOthers.count], ['complete', 'requester', 0])
 })

@@ -30,6 +30,8 @@ interface Kind {
   command: string[]
   gpus?: number
   hasFiles?: boolean
+  /** For a private image, whose list has this digest. */
+  owned?: { digest: string; requester: string; onFetch: () => void }
   /** The layers arrive only once the lease has reported that they are on their way. */
   onPreparing?: (line: string) => void
 }
@@ -37,7 +39,7 @@ interface Kind {
 /** Runs a command in an image of these layers, and resolves with what it printed. */
 const run = async (
   tars: Buffer[],
-  { config = {}, architecture = 'amd64', command, gpus = 0, hasFiles, onPreparing }: Kind
+  { config = {}, architecture = 'amd64', command, gpus = 0, hasFiles, owned, onPreparing }: Kind
 ) => {
   const { name, spec } = await sandboxes.create()
   const folder = sandboxes.newFolder()
@@ -47,7 +49,7 @@ const run = async (
   const chunks = contents.map((bytes) => ({ sha256: bytes.toString('base64') }))
   contents.forEach((bytes, number) => writeFileSync(join(folder, String(number)), bytes))
   const manifest = {
-    digest: name,
+    digest: owned?.digest ?? name,
     chunks,
     files: paths.map((path, firstChunk) => ({ path, firstChunk, chunkCount: 1 }))
   }
@@ -55,10 +57,20 @@ const run = async (
   if (onPreparing === undefined) reported.resolve()
   const image = new LeaseImage({
     ...{ lease: name, name, privileged, layers, workDir: hasFiles === false ? sandboxes.newFolder() : spec.workDir },
-    info: () => ({ requester: 'asker', driver: 'me', command, image: { manifest: { sha256: name } } }) as never,
+    info: () =>
+      ({
+        requester: owned?.requester ?? 'asker',
+        driver: 'me',
+        command,
+        image: { manifest: { sha256: manifest.digest } }
+      }) as never,
     fetch: () =>
       ({
-        manifest: async () => manifest,
+        privateTo: owned?.requester,
+        async manifest() {
+          owned?.onFetch()
+          return manifest
+        },
         whenComplete: async () => await reported.promise,
         sizeBytes: 4e9,
         haveBytes: () => 1e9,
@@ -89,6 +101,16 @@ const run = async (
 }
 
 const system = () => hostLayer()
+
+real(`${NEEDS} each requester supplies a private image once, although it is unpacked already`, async (t) => {
+  const fetched: string[] = []
+  const tars = [system()]
+  for (const requester of ['anna', 'ben', 'anna', 'ben']) {
+    const owned = { digest: 'private', requester, onFetch: () => void fetched.push(requester) }
+    t.like(await run(tars, { command: ['sh', '-c', ':'], owned }), { code: 0 })
+  }
+  t.deepEqual(fetched, ['anna', 'ben'])
+})
 
 real(`${NEEDS} scratch: one static file is a whole image`, async (t) => {
   // The linker's tool has no libraries itself. Ubuntu has a script in its place.

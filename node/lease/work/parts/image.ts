@@ -85,12 +85,12 @@ export class LeaseImage {
 
   async #attachImage(): Promise<ImageSettings | undefined> {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
-    const { image: asked, command = [], data = [], gpus, cards } = info() ?? {}
+    const { image: asked, command = [], data = [], gpus, cards, requester } = info() ?? {}
     if (asked === undefined) return undefined
     if (layers === undefined || privileged.attachImage === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
-      (await layers.find(asked.manifest.sha256, lease)) ??
+      (await layers.find(asked.manifest.sha256, lease, requester)) ??
       (await timeStep('image', () => whileSaying(this.#say, () => this.#fetchImage(layers, asked))))
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: own, files } = readSettings(stored.config, folders)
@@ -146,7 +146,7 @@ export class LeaseImage {
     tell()
     for (const [file, { path }] of files.entries()) if (file !== at) keys.push(add(path, file, [...keys]))
     const stored = { layers: await Promise.all(keys), config }
-    await layers.save(digest, stored)
+    await layers.save(digest, stored, set.privateTo)
     return stored
   }
 
