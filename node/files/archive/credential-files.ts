@@ -3,14 +3,14 @@ import { readFile, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, shownName } from './byte-names.ts'
-import { credentialNames, isCredential, isCredentialPath, MAX_SUSPECT_BYTES, NamedCredentials } from './credentials.ts'
+import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, NamedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 
 /** @param file an absolute path, since the folders above an upload matter too, as for `~/.docker/config.json` */
 export async function isCredentialFile(file: string): Promise<boolean> {
-  return await isCredential(file, async () => {
+  return await isCredential(file, async (maxBytes) => {
     const found = await stat(bytesOf(file)).catch(() => undefined)
-    if (found?.isFile() !== true || found.size > MAX_SUSPECT_BYTES) return ''
+    if (found?.isFile() !== true || found.size > maxBytes) return ''
     // What cannot be read cannot be uploaded either.
     return await readFile(bytesOf(file), 'latin1').catch(() => '')
   })
@@ -20,6 +20,8 @@ export async function isCredentialFile(file: string): Promise<boolean> {
 export function credentialNotes(paths: readonly string[]): string[] {
   return credentialNames(paths).map((path) => {
     const name = shownName(path)
+    if (IS_REQUIREMENTS.test(path) && !isCredentialPath(path))
+      return `${name}: a URL in it has a password. Swarm still reads it on this machine; if the job needs the file itself, write the password as \${VARIABLE}, or include it with !${belowTop(name)} in .swarmignore`
     const instead = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
     return `${name}: it may contain secrets; ${instead}include it with !${belowTop(name)} in .swarmignore`
   })

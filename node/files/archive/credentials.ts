@@ -32,8 +32,16 @@ const SUSPECTS = `
 const SECRET_TEXT =
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/(?:[^\s/:@"]{1,256}:[^\s/@"]{1,4096}|[\w-]{32,256}:?)@|extraheader\s*=|npmAuthToken:|(?:(?:API|ACCESS|SECRET)_?KEY|TOKEN|SECRET|PASSWORD) ?= ?["']?[\w/+]/
 
+const REQUIREMENTS = '*requirements*.txt *requirements*.in requirements/*.txt requirements/*.in constraints*.txt'
+
+/** A password or token in a URL, other than a variable or a placeholder such as `<password>`. */
+const LITERAL_LOGIN =
+  /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|x-oauth-basic@)[^\s/@]{1,4096}|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
+
 /** Keys are much smaller. Larger files are not read. */
-export const MAX_SUSPECT_BYTES = 64 * 1024
+const MAX_SUSPECT_BYTES = 64 * 1024
+/** Hashes make a requirements file long. */
+const MAX_REQUIREMENTS_BYTES = 2 << 20
 const MAX_NAMED_IN_FOLDER = 3
 
 function anyOf(list: string, end: string): RegExp {
@@ -44,6 +52,7 @@ function anyOf(list: string, end: string): RegExp {
 const IN_FOLDER = anyOf(FOLDERS, '(?=/)')
 const IS_FILE = anyOf(FILES, '$')
 const IS_SUSPECT = anyOf(SUSPECTS, '$')
+export const IS_REQUIREMENTS: RegExp = anyOf(REQUIREMENTS, '$')
 
 /** Whether the path of a file alone shows that it is a credential file. */
 export function isCredentialPath(path: string): boolean {
@@ -52,10 +61,11 @@ export function isCredentialPath(path: string): boolean {
 
 /**
  * @param path with as many of its folders as are known
- * @param read the file's text, or '' if it is larger than `MAX_SUSPECT_BYTES`. Few files are read
+ * @param read the file's text, or '' if it is larger than `maxBytes`. Few files are read
  */
-export async function isCredential(path: string, read: () => Promise<string>): Promise<boolean> {
-  return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read()))
+export async function isCredential(path: string, read: (maxBytes: number) => Promise<string>): Promise<boolean> {
+  if (IS_REQUIREMENTS.test(path) && LITERAL_LOGIN.test(await read(MAX_REQUIREMENTS_BYTES))) return true
+  return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read(MAX_SUSPECT_BYTES)))
 }
 
 /** The credential files that the `!` lines of ignore files name. A broad line such as `!*.json` or `!data/` names none. */

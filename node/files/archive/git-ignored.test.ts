@@ -1,17 +1,23 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { selectEntries } from './select.ts'
 
-/** The names in each sentence about what was left out. */
-async function reported(t: ExecutionContext, files: Record<string, string>, apart: string[] = []): Promise<string[]> {
+function folder(t: ExecutionContext, files: Record<string, string>): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-ignored-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(dir, name)), { recursive: true })
     writeFileSync(join(dir, name), text)
   }
+  return dir
+}
+
+/** The names in each sentence about what was left out. */
+async function reported(t: ExecutionContext, files: Record<string, string>, apart: string[] = []): Promise<string[]> {
+  const dir = folder(t, files)
   const { leftOut } = await selectEntries(dir, { maxEntries: 100, without: apart.map((path) => join(dir, path)) })
   return leftOut.map((line) => line.split(':', 1)[0] ?? '')
 }
@@ -71,4 +77,40 @@ test('the .swarmignore at the top includes the names that a deeper .gitignore le
     t.deepEqual(await reported(t, { ...files, '.swarmignore': '!data/a.csv\n!data/images/\n' }), ['data/b.csv'])
     t.deepEqual(await reported(t, { ...files, '.swarmignore': '!data/**\n' }), [])
   }
+})
+
+test('files that git tracks are uploaded despite .gitignore, unless .swarmignore lists them or they are secrets', async (t) => {
+  const kept = ['.gitignore', '.swarmignore', 'best.pt', 'data/.gitignore', 'data/deep/ä b.csv']
+  const tracked = [...kept, '.env', 'data/private.csv']
+  const top = folder(t, {
+    ...Object.fromEntries([...tracked, 'last.pt', 'data/deep/new.csv'].map((name) => [`p/${name}`, ''])),
+    'p/.gitignore': PROJECT['.gitignore'],
+    'p/data/.gitignore': '!*.csv',
+    'p/.swarmignore': 'private.csv'
+  })
+  const dir = join(top, 'p')
+  symlinkSync('/elsewhere', join(dir, 'link.pt'))
+  execFileSync('git', ['init', '--quiet', top])
+  execFileSync('git', ['add', '--force', 'link.pt', ...tracked], { cwd: dir })
+  const { entries, leftOut } = await selectEntries(dir, { maxEntries: 100 })
+  t.deepEqual(
+    entries.flatMap(({ type, path }) => (type === 'folder' ? [] : path)),
+    kept
+  )
+  t.deepEqual(
+    leftOut.map((line) => line.split(':')[0]),
+    ['.env', 'last.pt, link.pt, data/deep/new.csv']
+  )
+})
+
+test('a requirements file with a literal password is left out, unless .swarmignore names it', async (t) => {
+  const files = (login: string) => ({
+    'requirements.txt': `${'# a hash\n'.repeat(10_000)}lab @ git+https://${login}lab.example:8443/lab@v1`,
+    '.gitignore': '*.txt\n!requirements.txt\n'
+  })
+  for (const login of ['anna:s3cret@', 'anna@lab.example:s3cret@', `${'a'.repeat(40)}@`])
+    t.deepEqual(await reported(t, files(login)), ['requirements.txt'], login)
+  for (const login of ['', 'git@', `anna:\${TOKEN}@`, `\${TOKEN}:x-oauth-basic@`, 'anna:<password>@'])
+    t.deepEqual(await reported(t, files(login)), [], login)
+  t.deepEqual(await reported(t, { ...files('anna:s3cret@'), '.swarmignore': '!requirements.txt' }), [])
 })

@@ -31,7 +31,9 @@ export class IgnoreRules {
     const text = pastedPatterns(texts.join('\n'))
     this.#own = patternsOf(text)
     this.#forSwarm = patternsOf(pastedPatterns(texts[1] ?? ''))
-    this.#named = new NamedCredentials(text)
+    // `!requirements.txt` follows `*.txt` in many a `.gitignore`, and is no consent to upload a password.
+    const forGit = (texts[0] ?? '').replaceAll(/^!.*\.(txt|in)\s*$/gm, '')
+    this.#named = new NamedCredentials(pastedPatterns(`${forGit}\n${texts[1] ?? ''}`))
     this.#above = above
   }
 
@@ -40,10 +42,13 @@ export class IgnoreRules {
     return new IgnoreRules(texts, above)
   }
 
-  /** Whether an entry of this folder is left out. A folder that is left out is not searched, as in git. */
-  ignores(name: string, isFolder: boolean): boolean {
+  /**
+   * Whether an entry of this folder is left out. A folder that is left out is not searched, as in git.
+   * @param byGit whether git ignores it, where the patterns of `.gitignore` do not decide that
+   */
+  ignores(name: string, isFolder: boolean, byGit?: boolean): boolean {
     const path = isFolder ? `${name}/` : name
-    return NEVER_PACKED.includes(name) || (this.#verdictForSwarm(path) ?? this.#verdict(path) ?? false)
+    return NEVER_PACKED.includes(name) || (this.#verdictForSwarm(path) ?? byGit ?? this.#verdict(path) ?? false)
   }
 
   /** Whether a `.swarmignore` leaves this path out, so that it was meant for jobs and not only for git. */

@@ -8,6 +8,7 @@ import { credentialNotes, isCredentialFile } from './credential-files.ts'
 import { isCredentialPath } from './credentials.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { GitIgnored } from './git-ignored.ts'
+import { trackedPaths } from './git-tracked.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
@@ -62,7 +63,14 @@ export async function selectEntries(
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
   const ignored = new GitIgnored(top, never)
-  const walk = async (path: string, rules: IgnoreRules): Promise<void> => {
+  let tracked: Set<string> | undefined
+  const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules): Promise<boolean> => {
+    if (rules.ignores(child.name, child.isFolder, false)) return false
+    tracked ??= await trackedPaths(top)
+    return tracked.has(path) && !(child.entry.isSymbolicLink() && (await leadsOut(dir, path)))
+  }
+  /** @param isInIgnored set if the folder is searched only for its tracked files */
+  const walk = async (path: string, rules: IgnoreRules, isInIgnored?: true): Promise<void> => {
     const children = await list(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {
       // The folder itself was added last.
@@ -72,12 +80,13 @@ export async function selectEntries(
     }
     // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself. Users mark data that way.
     const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
-    const isGenerated = path !== '' && isMarked && (await ignored.isOfTool(path, true))
+    const isGenerated = path !== '' && (isInIgnored ?? isMarked) && (await ignored.isOfTool(path, true))
     for (const child of children) {
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
-      if (rules.ignores(child.name, child.isFolder)) {
+      const isIgnored = rules.ignores(child.name, child.isFolder, isInIgnored)
+      if (isIgnored && !(await isKeptByGit(name, child, rules))) {
         if (isOwn && !isGenerated) await ignored.add(name, child.isFolder, rules)
         continue
       }
@@ -90,7 +99,7 @@ export async function selectEntries(
       if (selection.entries.length > maxEntries) throw tooMany(dir, maxEntries, selection)
       if (!added || !child.isFolder) continue
       try {
-        await walk(name, await readRules(join(dir, name), { rules, name: child.name }))
+        await walk(name, await readRules(join(dir, name), { rules, name: child.name }), isIgnored || undefined)
         // Nothing is left of a folder such as `.ssh`, unless a file in it was named.
         if (isCredentialPath(`${name}/`) && selection.entries.length === before + 1) selection.entries.pop()
       } catch (error) {
@@ -171,6 +180,11 @@ export function unreadable(dir: string, path: string, cause: unknown): ArchiveEr
     `'${shownName(join(dir, path))}' cannot be read (${code}); make it readable, or list it in .swarmignore`,
     { cause }
   )
+}
+
+async function leadsOut(dir: string, link: string): Promise<boolean> {
+  const target = await readlink(pathIn(dir, link), { encoding: 'buffer' }).catch(() => undefined)
+  return target !== undefined && targetProblem(link, nameOf(target)) !== undefined
 }
 
 async function isVirtualEnvironment(dir: string): Promise<boolean> {

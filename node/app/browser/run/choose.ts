@@ -1,5 +1,5 @@
 /** Chooses what is sent of a folder: what `swarm run` sends too. */
-import { credentialNames, isCredential, MAX_SUSPECT_BYTES } from '../../../files/archive/credentials.ts'
+import { credentialNames, isCredential } from '../../../files/archive/credentials.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 
 /** A file, and its path in the folder that was dropped or chosen. */
@@ -38,7 +38,7 @@ export async function chooseFiles(all: readonly Dropped[]): Promise<Chosen> {
   for (const { path, file } of all) {
     const own = rulesOf(folderOf(path))
     if (own === undefined || own.ignores(nameOf(path), false)) continue
-    const read = async (): Promise<string> => (file.size > MAX_SUSPECT_BYTES ? '' : await file.text())
+    const read = async (maxBytes: number): Promise<string> => (file.size > maxBytes ? '' : await file.text())
     // A chosen folder may itself be `.aws`, which only this path shows.
     const isSecret = await isCredential(file.webkitRelativePath || path, read)
     if (isSecret && !own.namesCredential(nameOf(path))) credentials.push(path)

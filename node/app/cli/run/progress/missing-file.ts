@@ -3,6 +3,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../../../files/archive/credential-files.ts'
+import { trackedPaths } from '../../../../files/archive/git-tracked.ts'
 import { readRules } from '../../../../files/archive/select.ts'
 import { Inside } from '../../../../lease/sandbox/spec.ts'
 import { shellWord } from '../../format/text.ts'
@@ -64,13 +65,14 @@ async function whyLeftOut(dir: string, inside: string): Promise<string | undefin
   const info = statSync(join(dir, inside))
   if (info.isFile() && (await isCredentialFile(join(dir, inside))))
     return `${inside} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inside}\` to .swarmignore`
+  const byGit = info.isFile() && (await trackedPaths(dir)).has(inside) ? false : undefined
   const ignored: string[] = []
   let rules = await readRules(dir)
   let path = ''
   for (const name of inside.split('/')) {
     if (name === '' || name === '.git') return undefined
     path = join(path, name)
-    if (rules.ignores(name, path !== inside || info.isDirectory())) ignored.push(path)
+    if (rules.ignores(name, path !== inside || info.isDirectory(), byGit)) ignored.push(path)
     rules = await readRules(join(dir, path), { rules, name })
   }
   if (ignored.length === 0) return undefined

@@ -1,0 +1,25 @@
+/** Asks git which files it tracks. `.gitignore` does not apply to those. */
+import { execFile } from 'node:child_process'
+import { dirname } from 'node:path/posix'
+import { promisify } from 'node:util'
+import { nameOf } from './byte-names.ts'
+
+const TIMEOUT_MS = 30_000
+const MAX_LIST_BYTES = 256 << 20
+/** A repository's settings can name a program as its monitor. */
+const LIST = ['-c', 'core.fsmonitor=false', 'ls-files', '-z', '--recurse-submodules']
+
+/**
+ * The tracked files below a folder and their parents, relative to it. Empty if git is missing or fails, as outside a
+ * repository: the upload then lists what `.gitignore` leaves out.
+ */
+export async function trackedPaths(dir: string): Promise<Set<string>> {
+  // A node that a git hook has started has these of another repository.
+  const env = { ...process.env, GIT_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined }
+  const options = { cwd: dir, env, encoding: 'latin1', timeout: TIMEOUT_MS, maxBuffer: MAX_LIST_BYTES } as const
+  const { stdout } = await promisify(execFile)('git', LIST, options).catch(() => ({ stdout: '' }))
+  const paths = new Set<string>()
+  for (const file of stdout.split('\0').slice(0, -1))
+    for (let path = nameOf(Buffer.from(file, 'latin1')); !paths.has(path); path = dirname(path)) paths.add(path)
+  return paths
+}
