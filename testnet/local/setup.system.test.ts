@@ -117,3 +117,13 @@ it(`${NEEDS} nothing is kept after a deletion, with --forget, or of a script tha
   t.not(await run(dir, ['--setup', RANDOM, '--forget']), first)
   await until('the deletion', () => kept().every((path) => before.includes(path)) || undefined, TIMEOUT_MS)
 })
+
+it(`${NEEDS} the script's temporary files may exceed /tmp, and the program finds those that stay`, async (t) => {
+  await leaveOneProvider()
+  const large = 'f=$(mktemp); fallocate -l $(($(df -k --output=size /tmp | tail -1) + 1024))K $f; rm $f'
+  const flags = ['--setup', `${large}; cat /proc/sys/kernel/random/uuid > $TMPDIR/id`]
+  const dir = stage.folder('')
+  const first = await run(dir, flags, 'cat $TMPDIR/id')
+  t.regex(first, /^[\da-f-]{36}$/m)
+  t.is(await run(dir, flags, 'cat $TMPDIR/id'), first)
+})

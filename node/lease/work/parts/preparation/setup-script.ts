@@ -11,8 +11,14 @@ import { Inside } from '../../../sandbox/spec.ts'
 import type { Setup } from '../../setup-variables.ts'
 import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
-/** Many images have no bash. */
-const SHELL = 'command -v bash >/dev/null && exec bash -e -o pipefail -c "$1" setup; exec /bin/sh -ec "$1" setup'
+/** pip and uv unpack in `$TMPDIR`. This one is on disk, since /tmp is a small part of the job's memory. */
+const SCRATCH = `${Inside.ray}/.setup-tmp`
+/** Many images have no bash. The links let the program find in its own `$TMPDIR` what the script left there. */
+const SHELL = `mkdir -p ${SCRATCH}
+if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin/sh -ec "$1" setup; fi || exit
+for path in ${SCRATCH}/* ${SCRATCH}/.[!.]*; do
+  [ ! -e "$path" ] || [ -e "/tmp/\${path##*/}" ] || ln -s "$path" /tmp/
+done`
 /** These differ between jobs, so a script that could read them could never be reused. */
 const OF_ONE_JOB = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
 /** The routes of the job API whose answers the key of a result covers. */
@@ -87,6 +93,7 @@ export class SetupScript {
         ...indexVariables(),
         // Their caches would double the size of the result.
         ...{ PIP_NO_CACHE_DIR: '1', UV_NO_CACHE: '1' },
+        TMPDIR: SCRATCH,
         SWARM_NODE_RANK: String(network.members.find(({ peer }) => peer === self)?.rank ?? 0),
         SWARM_NUM_NODES: String(network.members.length),
         ...own
