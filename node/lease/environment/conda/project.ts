@@ -11,7 +11,6 @@ import { programNeeds } from '../project/imports.ts'
 import { filesOf } from '../project/packages.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { pythonWithin } from '../project/python-version.ts'
-import { hasSources } from '../project/sources.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
 /** With YAML's failsafe schema `1.10` stays as it is written, and a key without a value is ''. */
@@ -30,11 +29,7 @@ const Environment = z.object({
 const CONDA_FORGE = /^(https:\/\/[^@]*\/)?conda-forge(\/(linux-64|linux-aarch64|noarch)?)?$/
 /** `bioconda::samtools`, `samtools[channel=bioconda]`, or the URL of a package. */
 const OWN_CHANNEL = /^(.*)::|\b(?:channel|url)\s*=\s*["']?([^"',\]]+)|^(.*)\//
-const OWN_FOLDER = /^(?:-e *|--editable[ =]+)?(?:file:)?\.\/?(?=\[|\s|$)/gm
 const BINARY_OPTION = /^--(?:(?:no|only)-binary[ =]+\S+|prefer-binary)/gm
-const PYTHON_MARKER = /; *(?=[^;\n]*\bpython_(?:full_)?version\b)/g
-/** Makes the marker after it true. */
-const ALWAYS = 'os_name != "any" or '
 
 export interface CondaOptions extends Pick<Additions, 'added'>, Pick<CondaSpec, 'isRequired'> {
   /** The directory that is uploaded, or ''. */
@@ -82,25 +77,13 @@ function channelName(channel: string): string {
 
 async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
   const text = (await Promise.all(section.map(async (line) => await withIncluded(line, folder)))).join('\n')
-  const own = await readPipLines(leftToPip(text, folder), folder, { extras: [], groups: [], uses: [] })
+  const own = await readPipLines(text, folder, { extras: [], groups: [], uses: [] }, { isForPip: true })
   // The file's paths start from its own directory, and those of `--with` from the working directory.
   for (const each of own.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
-  const added = options.added?.map((line) => leftToPip(line, options.dir))
-  const file = await withAdditions(own, options.dir, { added })
+  const file = await withAdditions(own, options.dir, { added: options.added, isForPip: true })
   const packages = file.packages.filter(({ name }) => name !== 'swarm-client')
   const wanted = new Set(packages.map((each) => pipLine(each, options.dir)))
-  const lines = wanted.size === 0 ? [] : [...wanted, ...file.options, ...(text.match(BINARY_OPTION) ?? [])]
-  return lines.map((line) => line.replace(ALWAYS, ''))
-}
-
-/**
- * `readPipLines` drops lines for Pythons that providers lack, and replaces `.` by its dependencies. Here Python can be
- * any version, so pip has to decide both.
- */
-function leftToPip(text: string, folder: string): string {
-  const kept = text.replaceAll(PYTHON_MARKER, `; ${ALWAYS}`)
-  // pip ignores the sources of uv and Poetry, and would take namesakes from the index.
-  return hasSources(folder) ? kept : kept.replaceAll(OWN_FOLDER, './.')
+  return wanted.size === 0 ? [] : [...wanted, ...file.options, ...(text.match(BINARY_OPTION) ?? [])]
 }
 
 function pipLine({ name, line, folder, origin = {}, problem, indexes = {}, isMention }: Declared, dir: string): string {

@@ -100,3 +100,7 @@ for (const [what, files, message] of [
     t.is(error?.code, LayerErrorCode.requirements)
   })
 }
+
+test('setup.py is refused with the flag that installs its dependencies', async (t) => {
+  await t.throwsAsync(readRequirementsFile('/lab/setup.py'), { message: /not a requirements file.*`--with \.`/ })
+})

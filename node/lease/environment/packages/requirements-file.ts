@@ -41,6 +41,8 @@ export async function readRequirementsFile(path: string): Promise<string> {
   for (const file of queue) {
     const other = OTHER_TOOLS.find(([name]) => name.test(basename(file.path)))
     if (other !== undefined) throw refusal(`${file.path} is not a requirements file; create one with ${other[1]}`)
+    if (/^setup\.(py|cfg)$/.test(basename(file.path)))
+      throw refusal(`${file.path} is not a requirements file; use \`--with .\` instead, or \`--with ./ITS_DIRECTORY\``)
     // Two files can name each other, also by other paths.
     const id = `${file.isConstraint} ${await realpath(file.path).catch(() => file.path)}`
     if (known.has(id)) continue

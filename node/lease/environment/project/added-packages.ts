@@ -5,14 +5,14 @@ import { rangeIn } from '../packages/version-ranges.ts'
 import { type Declared, extrasAndMarker, type Origin, type ProjectFile } from './declared.ts'
 import { CUDA_LIBRARY } from './download-size.ts'
 import { holds, MACHINES } from './machines.ts'
-import { readPipLines } from './pip-lines.ts'
+import { type PipLineOptions, readPipLines } from './pip-lines.ts'
 import type { ScriptMetadata } from './script-metadata.ts'
 import { hasSources, Sources } from './sources.ts'
 
 export interface Additions {
   /** Requirement lines. One with a version or a source replaces the project's line. */
   added?: readonly string[] | undefined
-  /** Its packages are added unless the project has them. */
+  /** Its packages are added unless the project has them. Those get only its extras. */
   script?: ScriptMetadata | undefined
 }
 
@@ -20,15 +20,17 @@ export interface Additions {
 export async function withAdditions(
   project: ProjectFile,
   dir: string,
-  { added = [], script }: Additions
+  { added = [], script, isForPip }: Additions & PipLineOptions
 ): Promise<ProjectFile> {
   const inline = await read(script?.dependencies ?? [], dir)
-  const own = await read(added, dir)
+  const own = await read(added, dir, { isForPip })
   const asked = [...inline.packages, ...own.packages]
   // The provider's index must not stand in where the marker of a package's only source is false.
-  const listed = project.packages.map((each) =>
-    has(asked, each) && hasSource(each) && linesFor(project.packages, each).length === 1 ? withoutMarker(each) : each
-  )
+  const listed = project.packages
+    .map((each) =>
+      has(asked, each) && hasSource(each) && linesFor(project.packages, each).length === 1 ? withoutMarker(each) : each
+    )
+    .map((each) => withExtrasOf(linesFor(inline.packages, each), each))
   const missing = inline.packages.filter((each) => !hasEverywhere(listed, each))
   if (missing.length > 0 && script?.problem !== undefined)
     throw new LayerError(LayerErrorCode.requirements, script.problem)
@@ -50,8 +52,8 @@ export async function withAdditions(
 }
 
 /** The packages keep the sources that the project gives them, and are installed as written. */
-async function read(lines: readonly string[], dir: string): Promise<ProjectFile> {
-  const file = await readPipLines(lines.join('\n'), dir, { extras: [], groups: [], uses: [] })
+async function read(lines: readonly string[], dir: string, options?: PipLineOptions): Promise<ProjectFile> {
+  const file = await readPipLines(lines.join('\n'), dir, { extras: [], groups: [], uses: [] }, options)
   const sources = lines.length > 0 && hasSources(dir) ? new Sources(dir) : undefined
   const placed = file.packages.flatMap((each) => (each.indexes === undefined && sources?.place(each, [])) || each)
   return {
@@ -62,11 +64,18 @@ async function read(lines: readonly string[], dir: string): Promise<ProjectFile>
 
 /** Another version of a package keeps the extras and the indexes of the lines that it replaces. */
 function inPlaceOf(replaced: readonly Declared[], added: Declared): Declared {
-  const extras = [...new Set([added, ...replaced].flatMap((each) => termsOf(each).extras ?? []))]
-  if (added.origin !== undefined) return { ...added, origin: { ...added.origin, extras } }
-  const line = extras.length === 0 ? added.line : added.line.replace(/^([\w.-]+)\s*(\[.*?\])?/, `$1[${extras.join()}]`)
-  const searched = hasSource(added) || line.includes('+') ? undefined : replaced.find(({ indexes }) => indexes?.main)
-  return { ...added, line, indexes: (searched ?? added).indexes }
+  const keepsOwn = hasSource(added) || added.origin !== undefined || added.line.includes('+')
+  const searched = keepsOwn ? undefined : replaced.find(({ indexes }) => indexes?.main)
+  return { ...withExtrasOf(replaced, added), indexes: (searched ?? added).indexes }
+}
+
+function withExtrasOf(others: readonly Declared[], declared: Declared): Declared {
+  const more = others.flatMap((each) => termsOf(each).extras ?? [])
+  if (more.length === 0) return declared
+  const extras = [...new Set([...(termsOf(declared).extras ?? []), ...more])]
+  const { origin, line } = declared
+  if (origin !== undefined) return { ...declared, origin: { ...origin, extras } }
+  return { ...declared, line: line.replace(/^([\w.-]+)\s*(\[.*?\])?/, `$1[${extras.join()}]`) }
 }
 
 function termsOf({ origin, line }: Declared): Pick<Origin, 'extras' | 'marker'> {

@@ -2,9 +2,20 @@
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
+import { rangeIn, satisfies } from '../packages/version-ranges.ts'
 
 /** The packages that make up most of a CUDA build of torch. */
 export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/
+
+/** Versions that go together, from PyTorch 2.13 down to 2.1. Not every patch exists, so the first comes first. */
+const RELEASES: ReadonlyArray<Record<string, string>> = Array.from({ length: 13 }, (_, age) => 13 - age).flatMap(
+  (minor) =>
+    [0, 1, 2].map((patch) => ({
+      torch: `2.${minor}.${patch}`,
+      torchvision: `0.${minor + 15}.${patch}`,
+      torchaudio: `2.${minor}.${patch}`
+    }))
+)
 
 const File = z.looseObject({ url: z.string().default(''), hash: z.string().default(''), size: z.number().optional() })
 const Lock = z.looseObject({
@@ -30,13 +41,23 @@ export function lockedBytes(path: string, requirements: string): number | undefi
   return sizes.size === 0 ? undefined : [...sizes.values()].reduce((sum, size) => sum + size)
 }
 
-/** The requirements that replace CUDA builds of PyTorch with CPU builds. Empty if these lines ask for no CUDA build. */
+/**
+ * The requirements that replace CUDA builds of PyTorch with CPU builds. Empty if these lines ask for no CUDA build, or
+ * for a range without a known version.
+ */
 export function cpuBuilds(requirements: string): string[] {
   if (/^torch\s*==\S+\+cpu\b|^-.*\/whl\/cpu\b/m.test(requirements)) return []
-  const lines = requirements.matchAll(/^(torch(?:vision|audio)?)(?![\w.-])(?:\s*==\s*(\d+(?:\.\d+)+)(?![\d.*]))?/gm)
-  const versions = new Map([...lines].map(([, name, version]) => [name, version]))
-  if (versions.size === 0) return []
-  return [...new Map([['torch', undefined], ...versions])].map(
-    ([name, version = 'VERSION']) => `${name}==${version}+cpu`
+  const lines = [
+    ...requirements.matchAll(/^(torch(?:vision|audio)?)(?![\w.-])(?:\s*==\s*(\d+(?:\.\d+)+)(?![\d.*]))?.*/gm)
+  ]
+  if (lines.length === 0) return []
+  const release = RELEASES.find((each) =>
+    lines.every(([line, name = '', pin]) => satisfies(each[name] ?? '', pin ? `==${pin}` : rangeIn(line)))
   )
+  const versions = new Map([['torch', release?.['torch']]])
+  // Not every torch has a torchaudio of its version, so the resolver chooses that.
+  for (const [, name = '', pin] of lines)
+    versions.set(name, pin ?? (name === 'torchaudio' ? undefined : release?.[name]))
+  if (versions.get('torch') === undefined) return []
+  return [...versions].flatMap(([name, version]) => (version === undefined ? [] : `${name}==${version}+cpu`))
 }

@@ -34,6 +34,7 @@ const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /** The file of a release begins with its package's name. The archive of a repository does not. */
 const RELEASE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
 const SUBDIRECTORY = /[#&]subdirectory=([^&]+)/
+const PYTHON_MARKER = /\bpython_(?:full_)?version\b/
 const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
 const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
@@ -90,17 +91,29 @@ export function hasSetupDependencies(dir: string): boolean {
   )
 }
 
+export interface PipLineOptions {
+  /** Set if pip gets the lines, with any Python. It then evaluates markers about Python's version, and builds `.`. */
+  isForPip?: boolean | undefined
+}
+
 /** @param dir the folder that paths start from */
-export async function readPipLines(text: string, dir: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readPipLines(
+  text: string,
+  dir: string,
+  wanted: Wanted,
+  { isForPip }: PipLineOptions = {}
+): Promise<ProjectFile> {
   const lines = logicalLines(text.replaceAll(FROZEN_EDITABLE, '$1 @ ')).map((each) =>
     each.text.replace(EDITABLE, '').replace(CONDA_BUILD, '$1')
   )
   const { options, linked, indexUses, ...indexes } = placesIn(lines, dir)
   const file: ProjectFile = { packages: [], options, indexUses }
+  // pip ignores the sources of uv and Poetry, and would take namesakes from the index.
+  const keepsOwnFolder = isForPip === true && !hasSources(dir)
   for (const line of lines) {
     const isConstraint = line.startsWith('-c ')
     if (OPTIONS.test(line)) continue
-    const own = OWN_FOLDER.exec(line)
+    const own = keepsOwnFolder ? null : OWN_FOLDER.exec(line)
     if (own !== null && existsSync(join(dir, 'pyproject.toml'))) {
       const { readPyproject } = await import('./pyproject.ts')
       const extras = own[1]?.split(',').map((name) => name.trim()) ?? []
@@ -112,8 +125,10 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
     else if (own !== null) file.packages.push({ ...dynamicProject(dir, []), origin: undefined })
     else if (isConstraint && requirementOf(line) !== undefined) file.options.push(line)
     else if (isConstraint)
-      file.packages.push(...declaredBy(line.slice(3), dir).map((each) => ({ ...each, isMention: true as const })))
-    else file.packages.push(...declaredBy(line, dir))
+      file.packages.push(
+        ...declaredBy(line.slice(3), dir, { isForPip }).map((each) => ({ ...each, isMention: true as const }))
+      )
+    else file.packages.push(...declaredBy(line, dir, { isForPip }))
   }
   if (lines.some((line) => PRERELEASES.test(line)) && file.packages.some(({ line }) => /^[^=]+$|[<>~!]=/.test(line)))
     throw new Error('providers do not accept --pre; pin the versions you want, like torch==2.14.0rc1')
@@ -129,10 +144,11 @@ export async function readPipLines(text: string, dir: string, wanted: Wanted): P
 }
 
 /** The package of one line. Empty if it is for other systems. */
-export function declaredBy(line: string, dir: string): Declared[] {
+export function declaredBy(line: string, dir: string, { isForPip }: PipLineOptions = {}): Declared[] {
   const requirement = requirementOf(line)
   const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
-  if (marker !== undefined && !MACHINES.some((machine) => holds(marker, machine))) return []
+  const isDecided = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
+  if (isDecided && !MACHINES.some((machine) => holds(marker, machine))) return []
   if (requirement === undefined) return [askedAs(fromPlace(line, dir), line)]
   const { name, version, hashes } = requirement
   // PyPI has no builds such as 2.9.0+cu126.

@@ -76,3 +76,10 @@ test('a module of an extra is answered with that extra', async (t) => {
   })
   t.regex(await advice("ModuleNotFoundError: No module named 'torch'"), /add `--extra hf`$/)
 })
+
+test('a module that an unused setup.py requires is installed by --with .', async (t) => {
+  const setup = 'setup(install_requires=["einops>=0.7"], extras_require={"plots": ["seaborn"]})'
+  const { advice } = desk(t, { 'p/requirements.txt': 'rich', 'p/setup.py': setup })
+  t.regex(await advice("No module named 'einops'"), /setup\.py.*add `--with \.`$/)
+  t.regex(await advice("No module named 'seaborn'"), /`--with seaborn`/)
+})

@@ -1,5 +1,5 @@
 /** Advice for a failed program that depends on what this machine has and the job had not: files, variables, packages. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { parse } from 'smol-toml'
 import * as z from 'zod'
@@ -17,7 +17,8 @@ import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 
 const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
-const PROJECT_FILES = [...PACKAGE_FILES, 'requirements.txt', 'environment.yml', 'environment.yaml']
+const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
+const PROJECT_FILES = [...PACKAGE_FILES, ...LIST_FILES]
 
 const Extras = z.object({ project: z.object({ 'optional-dependencies': z.record(z.string(), z.array(z.string())) }) })
 
@@ -26,6 +27,8 @@ export interface LocalRun extends LocalFiles {
   /** The variables of this shell that the job did not get. */
   unsent: readonly string[]
   hasImage: boolean
+  /** The values of `--with`. */
+  added?: readonly unknown[]
 }
 
 export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
@@ -40,6 +43,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
     earlier: jobs.filter((each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
+    added: [flags['with']].flat(),
     hasImage: view.image !== undefined
   })
 }
@@ -66,6 +70,9 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   if (hasImage) return undefined
   const extras = extrasWith(dir, module).map((name) => `\`--extra ${shellWord(name)}\``)
   if (extras.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${extras.join(' or ')}`
+  const isSetupUnused = hasAny(dir, LIST_FILES) && local.added?.includes('.') !== true
+  const setup = isSetupUnused && ['setup.py', 'setup.cfg'].find((name) => setupLists(join(dir, name), module))
+  if (setup) return `\`${module}\` is listed in ${setup}, whose dependencies were not installed: add \`--with .\``
   const file = [...folders, 'requirements']
     .flatMap((folder) => requirementFiles(dir, folder))
     .find((path) => lists(readTextFile(join(dir, path)), module))
@@ -111,6 +118,13 @@ function extrasWith(dir: string, module: string): string[] {
   const { data } = Extras.safeParse(existsSync(file) && parse(readTextFile(file)))
   const extras = Object.entries(data?.project['optional-dependencies'] ?? {})
   return extras.filter(([, lines]) => lists(lines.join('\n'), module)).map(([name]) => name)
+}
+
+/** Whether a string or an indented line outside the extras names the module's package. */
+function setupLists(file: string, module: string): boolean {
+  const text = existsSync(file) ? readFileSync(file, 'latin1') : ''
+  const main = text.replaceAll(/extras_require[^]*?(?=install_requires|$)/g, '')
+  return main.includes('install_requires') && lists(main.replaceAll(/["']|^[ \t]+/gm, '\n'), module)
 }
 
 function lists(text: string, module: string): boolean {

@@ -74,3 +74,17 @@ test('the size of a lock counts one wheel of each installed package', async (t) 
   ]
   t.regex((await submitted(t, { 'uv.lock': lock.join('') }, 'python a.py')).said, /a download of about 500 B/)
 })
+
+test("inline metadata adds its extras to the project's version of a package", async (t) => {
+  const { lines } = await submitted(t, { ...PROJECT, ...script('dependencies = ["rich[jupyter]"]') }, 'python a.py')
+  t.deepEqual(lines, ['rich[jupyter]==13.0.0', 'tqdm==4.60.0'])
+})
+
+test('the flag that avoids CUDA has versions that fit the project’s ranges and each other', async (t) => {
+  const flag = async (text: string) =>
+    /--with (\S+)/.exec((await submitted(t, { 'requirements.txt': text }, 'python a.py')).said)?.[1]
+  t.is(await flag('torch'), 'torch==2.13.0+cpu')
+  t.is(await flag('torch>=2,<2.6\ntorchvision'), 'torch==2.5.0+cpu,torchvision==0.20.0+cpu')
+  t.is(await flag('torchvision==0.19.1'), 'torch==2.4.1+cpu,torchvision==0.19.1+cpu')
+  t.is(await flag('torch<1'), undefined)
+})
