@@ -239,12 +239,11 @@ export interface JobView {
   image?: string
   /** The packages of Debian that are added to the systems of its providers, with their versions. Absent if it needs none. */
   apt?: string
-  /** Set if no provider could run the Python version of its project, such as `python 3.11 instead of 3.12`. */
-  pythonChange?: string
-  /** Set if the job has wheels in place of its conda environment. */
-  condaChange?: string
-  /** Set if a provider is too old to install the project itself. */
-  projectChange?: string
+  /**
+   * How its environment differs from its project's, such as `python 3.11 instead of 3.12`. `withPackageChanges` adds
+   * what providers report.
+   */
+  packageChanges?: string[]
   /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
   restrictedBy?: string[]
   /** Names of the providers that still run it, although a later ban or change of friends excludes them. */

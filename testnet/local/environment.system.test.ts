@@ -209,9 +209,10 @@ it(`${NEEDS} wrong lines are refused before a job is offered, and the refusal co
 })
 
 /** A build backend that needs no packages, and writes to the project as real ones do. */
-const BACKEND = `import os, zipfile
+const BACKEND = `import os, socket, zipfile
 def build_editable(folder, config_settings=None, metadata_directory=None):
     assert "BREAK" not in os.environ, "no compiler"
+    assert "ONLY_LEAD" not in os.environ or socket.gethostbyname(socket.gethostname()) == socket.gethostbyname("rank0"), "no linker"
     os.makedirs("build/empty", exist_ok=True)
     os.makedirs("lib", exist_ok=True)
     for path in ("build/mine.o", "lib/mine.py", "rewritten.txt"):
@@ -252,5 +253,13 @@ for node in ray.nodes():
   const broken = await start(stage.output(), '--ray', 'none', '-e', 'BREAK=1', '--', 'python', '-c', 'pass')
   t.is(broken.code, 0, broken.stderr)
   t.regex(broken.stdout + broken.stderr, /the project itself is not installed[^]*no compiler/)
+  for (const flags of [[], ['--per-node']]) {
+    const words = ['--nodes', '2', '--ray', 'none', '-e', 'ONLY_LEAD=1', '--json', ...flags]
+    const partly = await start(stage.output(), ...words, '--', 'python', '-c', 'pass')
+    const { result } = JSON.parse(partly.stdout) as { result: { job: string; log: string } }
+    t.regex(readFileSync(result.log, 'utf8'), /no linker/)
+    const shown = await stage.swarm(stage.requester, 'job', 'show', result.job)
+    for (const { stdout } of [partly, shown]) t.regex(stdout, /not installed: its build failed on rank 1 /)
+  }
   await stage.expectNothingLeft(t)
 })

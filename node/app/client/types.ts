@@ -435,10 +435,8 @@ export interface JobState {
   command: Array<string>
   image?: string | undefined
   apt?: string | undefined
-  pythonChange?: string | undefined
-  condaChange?: string | undefined
-  projectChange?: string | undefined
   preparing?: string | undefined
+  packageChanges?: Array<string> | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined
   members: Array<{

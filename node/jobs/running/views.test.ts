@@ -26,7 +26,7 @@ test('a job says so if its provider is too old to install the project', (t) => {
     const script = new Script().running(['p1'])
     const plan = script.job().plan.map((row) => ({ ...row, versions: { ...versions, features } }))
     const state = { requester: script.state } as PeerState
-    return jobView(state, { ...script.job(), plan }, record as JobRecord).projectChange
+    return jobView(state, { ...script.job(), plan }, record as JobRecord).packageChanges?.join()
   }
   t.regex(change([], { installsProject: true }) ?? '', /not installed/)
   t.is(change(['mpi'], { installsProject: true }), undefined)
@@ -61,8 +61,8 @@ test("a job that gave up its project's Python names the one that it got", (t) =>
   script.candidates([])
   for (let step = 0; step < 1000 && (script.job().attempt === 1 || script.job().state !== 'offered'); step++)
     script.pass(10)
-  t.is(view().pythonChange, undefined)
+  t.is(view().packageChanges, undefined)
   script.candidates(['p1'])
   script.receive('p1', bidOf({ attempt: script.job().attempt, name: 'p1' }))
-  t.is(view().pythonChange, 'python 3.11 instead of 3.13')
+  t.deepEqual(view().packageChanges, ['python 3.11 instead of 3.13'])
 })

@@ -46,10 +46,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     command: job.spec.command,
     ...systemOf(job.spec),
     ...given({
-      projectChange: record?.installsProject && projectChange(job),
-      condaChange:
-        job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables',
-      pythonChange: pythonChange(job),
+      packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)
     }),
     ...noLongerAllowed(state, job),
@@ -69,6 +66,15 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
   const members = job.state === JobState.running ? (gangOf(job)?.members ?? []) : []
   const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, rulesOf(requester, job), peer))
   return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
+}
+
+function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
+  const changes = [
+    job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables',
+    pythonChange(job),
+    record?.installsProject && projectChange(job)
+  ].filter((change) => typeof change === 'string')
+  return changes.length === 0 ? undefined : changes
 }
 
 function pythonChange({ projectPython, plan, spec }: Job): string | undefined {

@@ -189,6 +189,7 @@ export class LeaseWork {
   }
 
   async #startProgram(effect: StartProgram): Promise<void> {
+    await this.parts.project.report()
     const outcome = await this.parts.program.run(effect, async (logFile) => await this.parts.setup.run(logFile))
     await this.parts.saving.programEnded(outcome)
     this.parts.door.flush()

@@ -21,7 +21,7 @@ import { LeaseNetwork } from './parts/network.ts'
 import { LeasePorts } from './parts/ports.ts'
 import { LeasePreparation } from './parts/preparation/preparation.ts'
 import { LeaseProgram } from './parts/program.ts'
-import { projectStep } from './parts/preparation/project.ts'
+import { LeaseProject } from './parts/preparation/project.ts'
 import { leasePython, type OtherPython } from './parts/python.ts'
 import { LeaseRay } from './parts/ray.ts'
 import { LeaseReports } from './parts/reports.ts'
@@ -36,6 +36,7 @@ import type { LeaseParts, LeaseSignals, LeaseWorkOptions } from './parts/parts.t
 export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
+  project: LeaseProject
 }
 
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
@@ -89,7 +90,6 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
   const preparation = new LeasePreparation({ ...context, program, files })
-  preparation.add('project', projectStep(preparation))
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   door.own.add(
     new PackageIndex({
@@ -103,6 +103,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     })
   )
   preparation.add('conda', new LeaseConda({ ...context, preparation, program, door, network }))
+  const project = new LeaseProject({ ...context, preparation, door, network })
+  preparation.add('project', project)
   // The program and the other members get data sets through the door.
   const data =
     bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
@@ -118,6 +120,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock })
   const parts: ConnectedParts = {
     setup,
+    project,
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
     egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),

@@ -91,8 +91,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
     command: view.command.map(plain).join(' '),
     image: plain(view.image ?? ''),
     packages: plain(view.apt ?? ''),
-    conda: plain(view.condaChange ?? ''),
-    python: plain(view.pythonChange?.replace(/^python /, '') ?? ''),
+    differences: view.packageChanges?.map(plain).join('\n') ?? '',
     flags: flags,
     submitted: dateTime(view.submittedAt),
     started:

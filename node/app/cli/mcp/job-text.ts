@@ -2,7 +2,6 @@
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { answer, type ApiClient, bytes } from '../../http/client.ts'
-import { plain } from '../format/text.ts'
 import { credits, duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../run/progress/labels.ts'
 import { exitCodeOf, outcomeText } from '../run/progress/outcome.ts'
@@ -102,8 +101,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
   const providers = view.members.map((member) => withRelation(nameText(member.name), member))
   const log = [
     ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
-    ...(view.condaChange === undefined ? [] : [`warning: differs from the project: ${plain(view.condaChange)}`]),
-    ...(view.pythonChange === undefined ? [] : [`warning: differs from the project: ${plain(view.pythonChange)}`]),
+    ...(view.packageChanges === undefined ? [] : quoted('warning: differences from the project', view.packageChanges)),
     ...quoted(`last lines of the program's output`, lines)
   ]
   if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')

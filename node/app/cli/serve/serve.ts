@@ -73,13 +73,11 @@ function withFlagsAfterFile(given: Invocation<ServeFlags>): Invocation<ServeFlag
   return { ...given, flags, args: [file, ...args], output: processOutput(flags.json === true) }
 }
 
-async function printPythonChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {
+async function printReplicaChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {
   // A replica's job may be gone by now, which does not make the service fail.
   const viewOf = (job: string) => answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
   const views = await Promise.all(replicas.map(({ job }) => viewOf(job)))
-  printPackageChanges(err, [
-    ...new Set(views.flatMap((view) => [view?.condaChange ?? [], view?.pythonChange ?? []].flat()))
-  ])
+  printPackageChanges(err, [...new Set(views.flatMap((view) => view?.packageChanges ?? []))])
 }
 
 async function untilReady(client: ApiClient, output: Output, first: ServiceView, isDetached: boolean): Promise<number> {
@@ -132,7 +130,7 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     }
     return ExitCode.notStarted
   }
-  await printPythonChanges(client, err, view)
+  await printReplicaChanges(client, err, view)
   if (output.json) return ExitCode.ok
   err.line(
     `${plain(view.name)} ${isDetached ? 'is starting' : `is ready: ${view.replicas.map(replicaText).join(', ')}`}`

@@ -4,6 +4,7 @@ import { Hono } from 'hono'
 import type { TypedResponse } from 'hono/types'
 import type { LogEvent } from '../../../core/events/events.ts'
 import { type JobPage, JobPhase, type LogChunk } from '../../../jobs/job.ts'
+import { withPackageChanges } from '../../../jobs/package-changes.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { Forwarding } from '../forward/forwarding.ts'
@@ -47,7 +48,9 @@ export function jobRoutes(context: ApiContext) {
       c.json(await submitJob(node, c.req.valid('json'), c.req.raw.signal), 201)
     )
     .post('/forecast', accept('json', ForecastAskSchema), async (c) => c.json(await node.forecast(c.req.valid('json'))))
-    .get('/:job', job, async (c) => c.json(await node.findJob(c.req.valid('param').job)))
+    .get('/:job', job, async (c) =>
+      c.json(await withPackageChanges(node, await node.findJob(c.req.valid('param').job)))
+    )
     .get('/:job/submission', job, async (c) => c.json(await node.submission(c.req.valid('param').job)))
     .get('/:job/advice', job, async (c) => {
       const [view, { peer }] = await Promise.all([node.findJob(c.req.valid('param').job), node.status()])
@@ -59,7 +62,8 @@ export function jobRoutes(context: ApiContext) {
     })
     .get('/:job/story', job, async (c) => {
       const { receipts, ...story } = await node.story(c.req.valid('param').job)
-      return c.json({ ...story, receipts: receipts.map(receiptJson) })
+      const view = await withPackageChanges(node, story.view)
+      return c.json({ ...story, view, receipts: receipts.map(receiptJson) })
     })
     .get('/:job/reports', job, async (c) =>
       c.json({ reports: reportsIn(await node.history((await node.findJob(c.req.valid('param').job)).job)) })
@@ -75,7 +79,8 @@ export function jobRoutes(context: ApiContext) {
     })
     .get('/:job/wait', job, accept('query', WaitQuery), async (c) => {
       const { until } = c.req.valid('query')
-      return c.json(await node.wait(c.req.valid('param').job, { until, signal: c.req.raw.signal }))
+      const view = await node.wait(c.req.valid('param').job, { until, signal: c.req.raw.signal })
+      return c.json(await withPackageChanges(node, view))
     })
     .post('/:job/stop', job, async (c) => {
       await node.stop(c.req.valid('param').job)

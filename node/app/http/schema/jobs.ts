@@ -212,9 +212,7 @@ const ProgressSchema: z.ZodType<ProgressView> = z.object({
 type Absent =
   | 'image'
   | 'apt'
-  | 'pythonChange'
-  | 'condaChange'
-  | 'projectChange'
+  | 'packageChanges'
   | 'startedAt'
   | 'endedAt'
   | 'outcome'
@@ -230,8 +228,8 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   startedAt: Count.optional(),
   endedAt: Count.optional(),
   command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'projectChange', 'preparing'),
-  ...all(z.array(z.string()).optional(), 'restrictedBy', 'noLongerAllowed'),
+  ...all(z.string().optional(), 'image', 'apt', 'preparing'),
+  ...all(z.array(z.string()).optional(), 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
   funnel: FunnelSchema,

@@ -84,8 +84,7 @@ class Job(Generic[T]):
                 self._ended = node.wait_for(f"jobs/{node.part(self.id)}/wait", timeout, until="ended")
             except TimeoutError:
                 raise TimeoutError(f"{self.id} did not finish within {timeout} s and is still running") from None
-            if changes := [self._ended[key] for key in ("condaChange", "pythonChange") if key in self._ended]:
-                notices.say(notices.of_packages({"packageChanges": changes}))
+            notices.say(notices.of_packages(self._ended))
         return self
 
     def result(self, timeout: float | None = None) -> T:

@@ -1,9 +1,14 @@
 /** Installs the job's working directory into its venv, as `pip install -e . --no-deps` does. */
+import { z } from 'zod'
+import { ByteReader } from '../../../../files/blob/byte-reader.ts'
+import { reply } from '../../../../files/job-api/route.ts'
+import { release } from '../../../../files/web/web-client.ts'
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { PROJECT_NOTE, PROJECT_VARIABLE } from '../../../environment/layer-names.ts'
 import { lastLines } from '../../../runtime/tail.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import type { LeaseContext, LeaseParts } from '../parts.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
 const INSTALL = [
@@ -17,6 +22,8 @@ const INSTALL = [
 
 /** Leaves the attempt time to go on without the project. */
 const TIMEOUT_MS = 10 * 60_000
+const ASK_TIMEOUT_MS = 15_000
+const MAX_ANSWER_BYTES = 256 * 1024
 
 /** How build backends learn a version for which they would ask git. */
 const VERSION_VARIABLES = [
@@ -27,23 +34,67 @@ const VERSION_VARIABLES = [
   'PBR_VERSION'
 ]
 
+const Build = z.object({ failure: z.object({ summary: z.string(), lastLines: z.array(z.string()) }).optional() })
+type Build = z.infer<typeof Build>
+
+export interface LeaseProjectOptions
+  extends Pick<LeaseContext, 'self' | 'info' | 'signal'>,
+    Pick<LeaseParts, 'door' | 'network'> {
+  preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
+}
+
 /** Most programs run without their project being installed, so a failure is a notice and the job goes on. */
-export function projectStep(preparation: Pick<LeasePreparation, 'tryRun' | 'note'>): PreparationStep {
-  return {
-    isWanted: (env) => PROJECT_VARIABLE in env,
-    async run(own) {
-      const version = own[PROJECT_VARIABLE]
-      const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
-      const env = { ...versions, ...indexVariables(), ...own }
-      const result = await preparation.tryRun({
-        doing: 'installing the project',
-        argv: INSTALL,
-        env,
-        timeoutMs: TIMEOUT_MS
-      })
-      if (result.code === 0) return
-      preparation.note(`${PROJECT_NOTE}its build failed (${result.summary})`)
-      for (const line of await lastLines(result.logFile)) preparation.note(`${NOTE}  ${line}`)
-    }
+export class LeaseProject implements PreparationStep {
+  readonly #options: LeaseProjectOptions
+  #build: Build | undefined
+
+  constructor(options: LeaseProjectOptions) {
+    this.#options = options
+    options.door.mesh.add({ prefix: '/project', handle: (_, response) => reply(response, 200, this.#build ?? null) })
+  }
+
+  isWanted(env: Record<string, string>): boolean {
+    return PROJECT_VARIABLE in env
+  }
+
+  async run(own: Record<string, string>): Promise<void> {
+    const version = own[PROJECT_VARIABLE]
+    const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
+    const { code, summary, logFile } = await this.#options.preparation.tryRun({
+      doing: 'installing the project',
+      argv: INSTALL,
+      env: { ...versions, ...indexVariables(), ...own },
+      timeoutMs: TIMEOUT_MS
+    })
+    this.#build = code === 0 ? {} : { failure: { summary, lastLines: await lastLines(logFile) } }
+  }
+
+  /** The lead begins the log with the failures of all members. Call it once they are ready. */
+  async report(): Promise<void> {
+    const { self, info, network, preparation, signal } = this.#options
+    if (this.#build === undefined || info()?.driver !== self) return
+    const builds = await Promise.all(
+      network.members.map(async ({ peer, rank, address }) => ({
+        rank,
+        build: peer === self ? this.#build : await this.#ask(address).catch(() => undefined)
+      }))
+    )
+    signal.throwIfAborted()
+    for (const { rank, build } of builds)
+      if (build === undefined) preparation.note(`${NOTE}rank ${rank} did not report whether it installed the project`)
+    const failed = builds.filter(({ build }) => build?.failure !== undefined)
+    const first = failed[0]?.build?.failure
+    if (first === undefined) return
+    const where = failed.length === builds.length ? '' : ` on ${failed.map(({ rank }) => `rank ${rank}`).join(', ')}`
+    const lines = [`${PROJECT_NOTE}its build failed${where} (${first.summary})`, ...first.lastLines]
+    preparation.note(lines.join('\n').replaceAll('\n', `\n${NOTE}  `))
+  }
+
+  async #ask(address: string): Promise<Build> {
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ASK_TIMEOUT_MS)])
+    const answer = await this.#options.door.agent.ask(address, { method: 'GET', path: '/project', signal })
+    using _ = { [Symbol.dispose]: () => release(answer) }
+    if (answer.statusCode !== 200) throw new Error(`status ${answer.statusCode}`)
+    return Build.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString()))
   }
 }
