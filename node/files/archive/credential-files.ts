@@ -12,7 +12,9 @@ export async function isCredentialFile(file: string): Promise<boolean> {
     const found = await stat(bytesOf(file)).catch(() => undefined)
     if (found?.isFile() !== true || found.size > maxBytes) return ''
     // What cannot be read cannot be uploaded either.
-    return await readFile(bytesOf(file), 'latin1').catch(() => '')
+    const text = await readFile(bytesOf(file), 'latin1').catch(() => '')
+    // PowerShell writes UTF-16.
+    return text.replaceAll('\0', '')
   })
 }
 

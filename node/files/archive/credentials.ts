@@ -32,11 +32,12 @@ const SUSPECTS = `
 const SECRET_TEXT =
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----|"refresh_token"\s*:|:\/\/(?:[^\s/:@"]{1,256}:[^\s/@"]{1,4096}|[\w-]{32,256}:?)@|extraheader\s*=|npmAuthToken:|(?:(?:API|ACCESS|SECRET)_?KEY|TOKEN|SECRET|PASSWORD) ?= ?["']?[\w/+]/
 
-const REQUIREMENTS = '*requirements*.txt *requirements*.in requirements/*.txt requirements/*.in constraints*.txt'
+const REQUIREMENTS =
+  '*requirements*.txt *requirements*.in requirements/*.txt requirements/*.in *constraints*.txt *reqs*.txt'
 
 /** A password or token in a URL, other than a variable or a placeholder such as `<password>`. */
 const LITERAL_LOGIN =
-  /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|x-oauth-basic@)[^\s/@]{1,4096}|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
+  /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|(?:\$[A-Z_]+|x-oauth-basic|password|pass|token)@)[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
 
 /** Keys are much smaller. Larger files are not read. */
 const MAX_SUSPECT_BYTES = 64 * 1024

@@ -108,9 +108,34 @@ test('a requirements file with a literal password is left out, unless .swarmigno
     'requirements.txt': `${'# a hash\n'.repeat(10_000)}lab @ git+https://${login}lab.example:8443/lab@v1`,
     '.gitignore': '*.txt\n!requirements.txt\n'
   })
-  for (const login of ['anna:s3cret@', 'anna@lab.example:s3cret@', `${'a'.repeat(40)}@`])
+  for (const login of ['anna:s3cret@', 'anna@lab.example:s3cret@', `${'a'.repeat(40)}@`, `${'a'.repeat(20)}:@`])
     t.deepEqual(await reported(t, files(login)), ['requirements.txt'], login)
-  for (const login of ['', 'git@', `anna:\${TOKEN}@`, `\${TOKEN}:x-oauth-basic@`, 'anna:<password>@'])
+  for (const login of [
+    '',
+    'git@',
+    `anna:\${TOKEN}@`,
+    `\${TOKEN}:x-oauth-basic@`,
+    'anna:<password>@',
+    'a:$TOKEN@',
+    'a:password@'
+  ])
     t.deepEqual(await reported(t, files(login)), [], login)
+  t.deepEqual(await reported(t, { 'reqs.txt': '-i https://anna:s3cret@lab.example'.replaceAll(/./g, '$&\0') }), [
+    'reqs.txt'
+  ])
   t.deepEqual(await reported(t, { ...files('anna:s3cret@'), '.swarmignore': '!requirements.txt' }), [])
+})
+
+test('an ignored file is left out if it is modified, or is untracked beside a tracked one', async (t) => {
+  const tracked = { 'a.yaml': '', 'b.yaml': '', 'out/.gitkeep': '' }
+  const dir = folder(t, { ...tracked, 'out/own.json': '', '.gitignore': '*.yaml\nout/', '.swarmignore': '!*.json' })
+  execFileSync('git', ['init', '--quiet', dir])
+  execFileSync('git', ['add', '--force', ...Object.keys(tracked)], { cwd: dir })
+  execFileSync('git', ['update-index', '--skip-worktree', 'b.yaml'], { cwd: dir })
+  for (const name of ['a.yaml', 'b.yaml']) writeFileSync(join(dir, name), 'key: mine')
+  const { entries } = await selectEntries(dir, { maxEntries: 100 })
+  t.deepEqual(
+    entries.map(({ path }) => path),
+    ['.gitignore', '.swarmignore', 'out', 'out/.gitkeep']
+  )
 })

@@ -85,7 +85,7 @@ export async function selectEntries(
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
-      const isIgnored = rules.ignores(child.name, child.isFolder, isInIgnored)
+      const isIgnored = isInIgnored ?? rules.ignores(child.name, child.isFolder)
       if (isIgnored && !(await isKeptByGit(name, child, rules))) {
         if (isOwn && !isGenerated) await ignored.add(name, child.isFolder, rules)
         continue
