@@ -23,7 +23,7 @@ export async function withPinnedNames(node: PinningNode, job: ProgramJob): Promi
   return { ...(await withPinnedModels(node, job)), ...given(pinned) }
 }
 
-export async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
+async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
   if (job.data === undefined) return job
   const data = job.data.map(async (set) => {
     const { path = '', hub } = set

@@ -7,7 +7,7 @@ import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { filesBeside, type PinningNode, withPinnedModels, withPinnedNames } from '../base/program-job.ts'
+import { filesBeside, type PinningNode, withPinnedNames } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
@@ -147,14 +147,9 @@ export class Services extends Workloads<Service, ServiceSetup> {
   /** Pins the models, the image and the packages, so that later replicas get the same. @throws SwarmError */
   async #pinned(plan: ServicePlan & { name: string }, dir: string): Promise<typeof plan> {
     const { node } = this.#options
-    const { name, tuning } = plan
     // An update resolves names anew, and a rollback needs the earlier commits.
-    const job = this.withPins(name, await withPinnedNames(node, plan.job), `hub-pins-${randomUUID()}.json`)
-    return {
-      ...plan,
-      job: withOrigin(node, job, dir),
-      ...(tuning && { tuning: { ...tuning, job: await withPinnedModels(node, tuning.job) } })
-    }
+    const job = this.withPins(plan.name, await withPinnedNames(node, plan.job), `hub-pins-${randomUUID()}.json`)
+    return { ...plan, job: withOrigin(node, job, dir) }
   }
 
   async list(): Promise<ServiceList> {
