@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -22,5 +22,8 @@ test('so does mpirun in a script that another script calls', (t) => {
   }
   for (const flag of ['--hostfile hosts', '-f hosts', '-H localhost:4'])
     t.regex(warning(`mpirun -n 4 \\\n  ${flag} ./a.out`), /stay idle/)
+  mkdirSync(join(dir, 'bin'))
+  writeFileSync(join(dir, 'bin/go.sh'), 'mpirun -f hosts ./a.out')
+  for (const text of ['cd bin && ./go.sh', 'bash /work/bin/go.sh']) t.regex(warning(text), /stay idle/)
   for (const text of ['# mpirun -f hosts ./a.out', 'mpirun -n 4 ./a.out -f input']) t.is(warning(text), '')
 })

@@ -17,9 +17,14 @@ export function isMpiLauncher([program = '']: readonly string[]): boolean {
 /** The lines with `mpirun` in the command, in the shell scripts that it names in `dir`, and in those that they name. */
 export function mpiLaunches(command: readonly string[], dir: string): string[] {
   const texts = new Set([command.join(' ')])
-  for (const text of texts)
-    for (const word of new Set(wordsOf(text)))
-      if (dir !== '' && texts.size <= MAX_SCRIPTS) texts.add(shellScript(dir, word))
+  const folders = new Set(['.'])
+  for (const text of dir === '' ? [] : texts) {
+    const words = wordsOf(text).map((word) => word.replace(/^\/work\//, ''))
+    for (const folder of words.filter((_, at) => words[at - 1] === 'cd')) folders.add(folder)
+    for (const word of new Set(words))
+      for (const folder of folders)
+        if (texts.size <= MAX_SCRIPTS) texts.add(shellScript(dir, resolve(dir, folder, word)))
+  }
   return [...texts]
     .flatMap((text) => text.replaceAll('\\\n', ' ').split('\n'))
     .filter((line) => wordsOf(line).some((word) => LAUNCHER.test(word)))

@@ -101,9 +101,9 @@ export interface PackedParts {
 }
 
 /** On an older provider, `mpirun` would use that provider alone and succeed. */
-function withMpi({ needs, command, env, source }: JobSubmission): JobSubmission['needs'] {
-  const spansProviders =
-    needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, 'dir' in source ? source.dir : '').length > 0
+function withMpi({ needs, command, env, source, origin }: JobSubmission): JobSubmission['needs'] {
+  const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
+  const spansProviders = needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir).length > 0
   return spansProviders ? { ...needs, features: [...(needs.features ?? []), Feature.mpi] } : needs
 }
 
