@@ -53,7 +53,14 @@ export interface JobSubmission extends PartOf<'job'> {
    * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
    */
   packages?:
-    | { text: string; python?: string | undefined; otherPythons?: string[] | undefined; conda?: CondaSpec | undefined }
+    | {
+        text: string
+        python?: string | undefined
+        otherPythons?: string[] | undefined
+        conda?: CondaSpec | undefined
+        /** The project has a conda environment, which these packages replace. */
+        lostConda?: boolean | undefined
+      }
     | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
@@ -211,6 +218,8 @@ export interface JobFunnel {
   answered: number
   bids: number
   refusals: Array<{ code: string; count: number; example: string }>
+  /** Set if providers are busy and the job asks for a whole machine, because it states no memory. */
+  couldShare?: boolean | undefined
 }
 
 /** The program's newest report (`swarm.report`). It is the job's own claim, and is forgotten when this node restarts. */

@@ -106,3 +106,28 @@ it(`${NEEDS} a link script that fails ends the job`, async (t) => {
   t.not(code, 0)
   t.regex(stderr, /the post-link script of broken exited with 3/)
 })
+
+it(`${NEEDS} scripts can activate the job's environment, and end if they ask for another`, async (t) => {
+  const own = [
+    'source activate demo',
+    'conda activate demo',
+    'eval "$(conda shell.bash hook)" && conda activate demo',
+    '. "$(conda info --base)/etc/profile.d/conda.sh" && conda deactivate && mamba activate $CONDA_PREFIX',
+    'conda run -n demo tool >&2'
+  ]
+  const others = ['source activate other', 'conda activate other', 'conda run -n other tool', 'conda install tool']
+  const scripts = [...own.map((line) => `${line} && which python`), ...others.map((line) => `${line}; which python`)]
+  const program = `import subprocess
+for script in ${JSON.stringify(scripts)}:
+    done = subprocess.run(["bash", "-uc", script], stdout=subprocess.PIPE, text=True)
+    print("seen", done.returncode, *done.stdout.split())`
+  const { stdout, stderr } = await run('name: demo\ndependencies: [python, tool]', program, '--ray', 'none')
+  const expected = [...own.map(() => 'seen 0 /ray/conda/bin/python'), ...others.map(() => 'seen 1')]
+  t.deepEqual(stdout.match(/seen .*/g), expected, stderr)
+  t.regex(stdout + stderr, /the job has no environment 'other'/)
+})
+
+it(`${NEEDS} --json names a fallback to wheels that precedes the submission`, async (t) => {
+  const { stdout } = await run('dependencies: ["bioconda::samtools"]', '', '--ray', 'none', '--json')
+  t.regex(stdout, /wheels instead of the conda environment/)
+})

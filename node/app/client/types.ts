@@ -340,6 +340,7 @@ export interface ProgramJob {
         python?: string | undefined
         conda?:
           | {
+              name?: string | undefined
               specs: Array<string>
               pip: Array<string>
               variables: Record<string, string>
@@ -348,6 +349,7 @@ export interface ProgramJob {
               isRequired: boolean
             }
           | undefined
+        lostConda?: boolean | undefined
         otherPythons?: Array<string> | undefined
       }
     | undefined
@@ -475,6 +477,7 @@ export interface JobState {
     asked: number
     answered: number
     bids: number
+    couldShare?: boolean | undefined
     refusals: Array<{
       code: string
       count: number
@@ -1555,6 +1558,7 @@ export interface Operations {
             python?: string | undefined
             conda?:
               | {
+                  name?: string | undefined
                   specs: Array<string>
                   pip: Array<string>
                   variables: Record<string, string>
@@ -1563,6 +1567,7 @@ export interface Operations {
                   isRequired: boolean
                 }
               | undefined
+            lostConda?: boolean | undefined
             otherPythons?: Array<string> | undefined
           }
         | undefined
@@ -2465,6 +2470,7 @@ export interface Operations {
                 python?: string | undefined
                 conda?:
                   | {
+                      name?: string | undefined
                       specs: Array<string>
                       pip: Array<string>
                       variables: Record<string, string>
@@ -2473,6 +2479,7 @@ export interface Operations {
                       isRequired: boolean
                     }
                   | undefined
+                lostConda?: boolean | undefined
                 otherPythons?: Array<string> | undefined
               }
             | undefined

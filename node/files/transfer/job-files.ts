@@ -72,6 +72,8 @@ export interface JobRecord {
   variables?: string[]
   /** Providers are asked to install its working directory as a package. */
   installsProject?: true
+  /** It was submitted with wheels in place of its conda environment. */
+  lostConda?: true
   /** How to ask for the same again. Absent if the job was not submitted by the command line. */
   recipe?: JobRecipe
   /** The attempt whose log is at the end of the log file. */

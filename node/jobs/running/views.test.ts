@@ -66,3 +66,15 @@ test("a job that gave up its project's Python names the one that it got", (t) =>
   script.receive('p1', bidOf({ attempt: script.job().attempt, name: 'p1' }))
   t.deepEqual(view().packageChanges, ['python 3.11 instead of 3.13'])
 })
+
+test('only a job that asks for a whole busy machine could share it', (t) => {
+  const couldShare = (code: RefusalCode, packed: boolean) => {
+    const script = new Script().input(submitOf(specOf({}, { nodes: 1, gpus: undefined, packed })))
+    const found = { peers: [], seen: 1, matched: 0, unfit: [{ code, count: 1, example: '' }], failed: [] }
+    script.report({ type: 'candidates', job: JOB, attempt: 1, ...found }).pass(5_000)
+    return jobView({ requester: script.state } as PeerState, script.job(), undefined).funnel.couldShare
+  }
+  t.true(couldShare(RefusalCode.busy, false))
+  t.is(couldShare(RefusalCode.busy, true), undefined)
+  t.is(couldShare(RefusalCode.price, false), undefined)
+})

@@ -53,13 +53,18 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? record?.logParts : undefined }),
-    funnel: funnelView(job, live),
+    funnel: withSharing(job, funnelView(job, live)),
     outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
     ...progressOf(state.requester.progress[job.job]),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)
   }
+}
+
+function withSharing({ spec: { needs } }: Job, funnel: JobFunnel): JobFunnel {
+  const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
+  return isBusy && needs.gpus === undefined && needs.packed !== true ? { ...funnel, couldShare: true } : funnel
 }
 
 function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
@@ -70,7 +75,8 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
 
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
   const changes = [
-    job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables',
+    (job.lostConda ?? record?.lostConda) &&
+      'wheels instead of the conda environment, without its own Python, programs and variables',
     pythonChange(job),
     record?.installsProject && projectChange(job)
   ].filter((change) => typeof change === 'string')

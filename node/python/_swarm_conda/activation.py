@@ -6,6 +6,7 @@ import re
 import subprocess
 
 from _swarm_conda import PREFIX, PYTHON, Failure, Json
+from _swarm_conda.commands import install_commands
 
 SOURCE_SCRIPTS = """
 for swarm_script in "$CONDA_PREFIX"/etc/conda/activate.d/*.sh; do [ -f "$swarm_script" ] && . "$swarm_script"; done >&2
@@ -17,9 +18,11 @@ SHELL_VARIABLES = ("_", "SHLVL", "PWD", "OLDPWD")
 def activated(job: Json) -> dict[str, str]:
     """All variables of this process after activation, without Swarm's part of `PYTHONPATH`."""
     env = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
-    env.update(
-        PATH=f"{PREFIX}/bin:{env['PATH']}", CONDA_PREFIX=str(PREFIX), CONDA_DEFAULT_ENV=str(PREFIX), CONDA_SHLVL="1"
-    )
+    own_name = job.get("name", str(PREFIX))
+    base = install_commands(PREFIX, own_name)
+    env["PATH"] = f"{base}/bin:{PREFIX}/bin:{env['PATH']}"
+    env.update(CONDA_PREFIX=str(PREFIX), CONDA_DEFAULT_ENV=own_name, CONDA_SHLVL="1")
+    env.setdefault("BASH_ENV", f"{base}/etc/profile.d/conda.sh")
     declared = {}
     for file in sorted(PREFIX.glob("etc/conda/env_vars.d/*")):
         declared.update(json.loads(file.read_text()))

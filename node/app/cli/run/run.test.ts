@@ -214,6 +214,11 @@ test('a request that the state of a job forbids is wrong usage and not a fault o
   t.is(describeFailure(new Error('oops')).exitCode, 120)
 })
 
+test('a job that could share a busy machine is told to state its memory', (t) => {
+  const funnel = { seen: 1, matched: 1, asked: 1, answered: 1, bids: 0, refusals: [], couldShare: true }
+  t.regex(funnelAdvice(funnel, 1), /set --memory/)
+})
+
 test('every kind of refusal says what to do', (t) => {
   const refusals = Object.values(RefusalCode).map((code) => ({ code, count: 1, example: '' }))
   const lines = refusalLines({ refusals }, 'me')

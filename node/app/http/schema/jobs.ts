@@ -100,6 +100,7 @@ const SubmitFields = z.object({
       text: z.string().max(MAX_REQUIREMENTS_BYTES),
       python: PythonVersion.optional(),
       conda: CondaSpec.refine((spec) => !isTooLarge(spec), 'is too large').optional(),
+      lostConda: z.boolean().optional(),
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
@@ -198,6 +199,7 @@ const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.en
 
 const FunnelSchema: z.ZodType<JobFunnel> = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
+  couldShare: z.boolean().optional(),
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
 })
 

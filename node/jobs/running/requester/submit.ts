@@ -121,6 +121,7 @@ async function packAndKeep(
       ...more,
       ...marks,
       ...(PROJECT_VARIABLE in variables ? { installsProject: true as const } : {}),
+      ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       logAttempt: 0,
       unpacked: []
     }

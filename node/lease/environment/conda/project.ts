@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Additions, withAdditions } from '../project/added-packages.ts'
-import { condaPython, PUBLIC_CHANNEL, withIncluded } from '../project/conda.ts'
+import { condaPython, PUBLIC_CHANNEL, selected, withIncluded } from '../project/conda.ts'
 import type { Declared } from '../project/declared.ts'
 import { programNeeds } from '../project/imports.ts'
 import { filesOf } from '../project/packages.ts'
@@ -21,8 +21,11 @@ function optional<T>(schema: z.ZodType<T>): z.ZodType<T | undefined> {
 }
 
 const Environment = z.object({
+  name: optional(z.string()),
   channels: optional(z.array(z.string())),
-  dependencies: optional(z.array(z.union([z.string(), z.strictObject({ pip: optional(z.array(z.string())) })]))),
+  dependencies: optional(
+    z.preprocess(selected, z.array(z.union([z.string(), z.strictObject({ pip: optional(z.array(z.string())) })])))
+  ),
   variables: optional(CondaSpec.shape.variables)
 })
 
@@ -65,7 +68,7 @@ export async function readCondaProject(
   const { dir, command, without, isRequired } = options
   const usesRay =
     dir !== '' && (await programNeeds(dir, command, async () => await filesOf(dir, without))).firmImports.has('ray')
-  const spec = { specs, pip, variables, replaced: replaced.map(channelName), usesRay, isRequired }
+  const spec = { name: data.name, specs, pip, variables, replaced: replaced.map(channelName), usesRay, isRequired }
   if (isTooLarge(spec)) throw new Error(`it has more than ${MAX_SPEC_BYTES} bytes, with the files that it includes`)
   return { spec, python: pythonWithin(condaPython(path)) }
 }

@@ -7,6 +7,8 @@ export const CONDA_VARIABLE = 'SWARM_CONDA'
 export const MAX_SPEC_BYTES = 100_000
 
 export const CondaSpec = z.object({
+  /** The name by which the job's scripts activate the environment. */
+  name: z.string().optional(),
   /** Match specs without a channel, such as `numpy=1.26`. */
   specs: z.array(z.string()),
   /** Lines of a requirements file. Those that begin with `-c ` are constraints. */

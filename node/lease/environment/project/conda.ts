@@ -14,9 +14,21 @@ import { declaredBy, readPipLines } from './pip-lines.ts'
 import { provides } from './python-modules.ts'
 import { pythonWithin } from './python-version.ts'
 
+/** Resolves micromamba's selectors, such as `- sel(win): pywin32`, for Linux. */
+export function selected(dependencies: unknown): unknown {
+  if (!Array.isArray(dependencies)) return dependencies
+  return dependencies.flatMap((each) => {
+    const key = Object.keys(each ?? {}).join()
+    if (/^sel\((win|osx)\)$/.test(key)) return []
+    return /^sel\((linux|unix)\)$/.test(key) ? each[key] : [each]
+  })
+}
+
 const Environment = z.looseObject({
   channels: z.array(z.string()).nullish(),
-  dependencies: z.array(z.union([z.string(), z.looseObject({ pip: z.array(z.string()).nullish() })])).nullish()
+  dependencies: z
+    .preprocess(selected, z.array(z.union([z.string(), z.looseObject({ pip: z.array(z.string()).nullish() })])))
+    .nullish()
 })
 
 /** Names that differ. */

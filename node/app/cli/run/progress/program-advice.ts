@@ -37,6 +37,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
+  [
+    /\b(conda|mamba|micromamba): (?:command )?not found$/,
+    'the job has no conda environment: name its file with `--requirements environment.yml`',
+    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+  ],
   [/\b(srun|sbatch): (?:command )?not found$/, 'run a Slurm batch script with `swarm run sbatch FILE`'],
   [
     /not enough slots available in the system|number of available slots when deciding/,

@@ -96,10 +96,12 @@ export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[
  * @param elsewhere advice about other regions or GPUs, which goes before the general one
  */
 export function funnelAdvice(
-  { seen, matched, asked, answered, bids }: JobFunnel,
+  { seen, matched, asked, answered, bids, couldShare }: JobFunnel,
   nodes: number,
   elsewhere = ''
 ): string {
+  if (couldShare === true && bids < nodes)
+    return 'the job needs a provider with no other CPU job or service; set --memory to share a machine'
   if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
   if (elsewhere !== '') return elsewhere
   if (seen === 0 && answered > 0)

@@ -3,14 +3,21 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { findConda } from './conda.ts'
+import { readExtras } from './extras.ts'
+import { withProject } from './packages.ts'
 
-async function find(t: ExecutionContext, text: string, files: Record<string, string> = {}, isNamed = false) {
+function folder(t: ExecutionContext, text: string, files: Record<string, string> = {}): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-conda-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   for (const [name, content] of Object.entries({ 'environment.yml': text, ...files })) {
     mkdirSync(dirname(join(dir, name)), { recursive: true })
     writeFileSync(join(dir, name), content)
   }
+  return dir
+}
+
+async function find(t: ExecutionContext, text: string, files: Record<string, string> = {}, isNamed = false) {
+  const dir = folder(t, text, files)
   return await findConda(
     { command: ['python', 'main.py'], ...(isNamed ? { requirements: join(dir, 'environment.yml') } : {}) },
     dir
@@ -74,4 +81,23 @@ test('pip gets the markers, subdirectories and options of the pip section', asyn
 test("the provider's index does not replace a private one for the dependencies of a local package", async (t) => {
   const text = 'dependencies:\n- pip:\n  - --extra-index-url https://index.example/simple\n  - ./lib'
   await t.throwsAsync(find(t, text, { 'lib/setup.py': '' }, true), { message: /it uses another index/ })
+})
+
+test('selectors choose the packages for Linux, also among the wheels', async (t) => {
+  const text = 'dependencies:\n- sel(linux): python=3.12\n- sel(unix): tqdm\n- sel(win): pywin32\n- sel(osx): appnope'
+  const dir = folder(t, text, { 'main.py': 'import tqdm' })
+  const { job } = await withProject({ command: ['python', 'main.py'], ...readExtras({}) }, dir)
+  t.like(job.packages, { python: '3.12', conda: { specs: ['python=3.12', 'tqdm'] } })
+  t.regex(job.packages?.text ?? '', /tqdm/)
+  t.notRegex(JSON.stringify(job), /pywin32|appnope/)
+})
+
+test('conda run selects the conda file of that name over requirements.txt', async (t) => {
+  const dir = folder(t, 'name: demo\ndependencies: [jq]', { 'requirements.txt': 'tqdm' })
+  const packages = async (line: string) =>
+    (await withProject({ command: ['jq'], ...readExtras({}, undefined, line.split(' ')) }, dir)).job.packages
+  for (const line of ['conda run --live-stream -n demo jq', 'mamba run jq -n 1'])
+    t.like(await packages(line), { conda: { name: 'demo' }, lostConda: undefined })
+  t.like(await packages('jq'), { conda: undefined, lostConda: true })
+  await t.throwsAsync(packages('conda run -n other jq'), { message: /'other', but environment.yml describes 'demo'/ })
 })

@@ -28,26 +28,35 @@ export function isCondaFile(requirements: string | undefined): boolean {
   return /\.ya?ml$/i.test(requirements ?? '')
 }
 
-/** @throws UsageError if `--requirements` names a conda file that cannot be installed */
+/** @throws UsageError if `--requirements` names a conda file that cannot be installed, or `conda run` another environment */
 export async function findConda(job: CondaFields, dir = '', isNotebook = false): Promise<FoundConda | undefined> {
-  const { sets, added, prefersScript } = (job.packages as Extras['packages']) ?? {}
+  const { sets, added, prefersScript, condaName } = (job.packages as Extras['packages']) ?? {}
   const isRequired = isCondaFile(job.requirements)
-  const isPlain = sets === undefined ? job.packages === undefined : sets.extras.length + sets.groups.length === 0
-  const detects = dir !== '' && isPlain && prefersScript !== true && (job.requirements === undefined || isNotebook)
+  const readsProject = sets !== undefined || job.packages === undefined
+  const detects = dir !== '' && readsProject && prefersScript !== true && (job.requirements === undefined || isNotebook)
   const names = detects ? ['environment.yml', 'environment.yaml'] : []
   const path = isRequired ? job.requirements : names.map((name) => join(dir, name)).find(existsSync)
   if (path === undefined || job.image !== undefined) return undefined
   const from = plain(relative(dir, path))
   try {
     if (isNotebook) throw new Error('notebooks use only wheels')
-    const first = isRequired ? undefined : precedingFile(dir, path)
+    if (sets !== undefined && sets.extras.length + sets.groups.length > 0)
+      throw new Error('--extra and --group select from pyproject.toml')
+    const first = isRequired || condaName !== undefined ? undefined : precedingFile(dir, path)
     if (first !== undefined) throw new Error(`${first} comes first; to change that, add --requirements ${from}`)
     const { readCondaProject } = await import('../../../../lease/environment/conda/project.ts')
     const without = (job.data ?? []).flatMap((set) => set.path ?? []).filter(isPlace)
     const found = await readCondaProject(path, { dir, command: job.command, without, added, isRequired })
+    const { name } = found.spec
+    if (!isRequired && condaName && name !== undefined && name !== condaName)
+      throw new UsageError(
+        `the command runs in the conda environment '${plain(condaName)}', but ${from} describes '${plain(name)}'`,
+        "name the environment's file with --requirements FILE"
+      )
     const others = plain(listed(found.spec.replaced))
     return { from, ...found, differences: others === '' ? [] : [`providers use conda-forge instead of ${others}`] }
   } catch (cause) {
+    if (cause instanceof UsageError) throw cause
     const why = plain((cause as Error).message.split('\n')[0] ?? '')
     if (!isRequired) return { from, differences: [`not installed from conda-forge, because ${why}`] }
     throw new UsageError(

@@ -11,6 +11,7 @@ import { PHASES } from '../../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
 import { type LabelOf, flagLabel, readPart } from './needs.ts'
 import { readAs } from './values.ts'
+import { condaRunName, readsScriptMetadata } from './typed-command.ts'
 
 /** A part of the submission to the node. Paths are absolute. */
 export interface Extras extends PartOf<'job'> {
@@ -28,6 +29,8 @@ export interface PackageChoice {
   added?: string[] | undefined
   /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
   prefersScript?: true | undefined
+  /** Set by `conda run`: the environment's name, or ''. */
+  condaName?: string | undefined
 }
 
 /** The extras and dependency groups that the user asks for. */
@@ -39,11 +42,16 @@ export interface PackageSets {
 const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 
 /** @throws UsageError for a value that is not accepted, and for a file that does not exist */
-export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, prefersScript = false): Extras {
+export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
+  const [prefersScript, condaName] = [readsScriptMetadata(typed), condaRunName(typed)]
   const { requirements } = flags
   const added = readAdded(flags, label('with'))
-  const choice = { ...(added.length > 0 && { added }), ...(prefersScript && { prefersScript }) }
-  const hasChoice = added.length > 0 || prefersScript
+  const choice = {
+    ...(added.length > 0 && { added }),
+    ...(prefersScript && { prefersScript }),
+    ...(condaName !== undefined && { condaName })
+  }
+  const hasChoice = Object.keys(choice).length > 0
   const detects = hasChoice && !isNone(requirements ?? '')
   const sets = readSets(flags, label) ?? (detects ? { extras: [], groups: [] } : undefined)
   return {

@@ -50,7 +50,11 @@ export async function withProject<T extends ProjectFields>(
   const { from, spec, python, differences } = conda
   const notes = differences.map((text) => `${from}: ${text}`)
   if (spec === undefined)
-    return { ...found, project: { ...found.project, condaLines: notes }, notes: [...found.notes, ...notes] }
+    return {
+      job: { ...found.job, packages: { text: '', ...found.job.packages, lostConda: true } },
+      project: { ...found.project, condaLines: notes },
+      notes: [...found.notes, ...notes]
+    }
   const packages = { ...(spec.isRequired ? { text: '', python } : { text: '', ...found.job.packages }), conda: spec }
   const { notInstalled } = found.project
   const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }

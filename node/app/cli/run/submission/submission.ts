@@ -18,7 +18,7 @@ import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
 import { outputFolder } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, jobName, workingFolder } from './source.ts'
-import { readsScriptMetadata, typedCommand } from './typed-command.ts'
+import { typedCommand } from './typed-command.ts'
 import { readAs } from './values.ts'
 
 /** The flags as commander returns them. */
@@ -95,7 +95,7 @@ export function readSubmission(
     confirm: asks,
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),
     ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
-    ...withHub(readExtras(flags, label, image === undefined && readsScriptMetadata(typed)), env)
+    ...withHub(readExtras(flags, label, image === undefined ? typed : []), env)
   }
 }
 

@@ -40,6 +40,13 @@ export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[
   )
 }
 
+/** The environment that `conda run` and its like name, or '' if they name none. Undefined for other commands. */
+export function condaRunName([tool = '', verb, ...rest]: readonly string[]): string | undefined {
+  if (verb !== 'run' || !/^(conda|mamba|micromamba)$/.test(tool)) return undefined
+  const [flag = '', name = ''] = rest.filter((word) => !SWITCHES.test(word))
+  return flag === '-n' || flag === '--name' ? name : ''
+}
+
 function withoutRunner(command: readonly string[], folder: string, hasInternet: boolean): string[] {
   const [tool = '', run] = command
   if (run !== 'run' || !RUNNERS.test(tool)) return [...command]

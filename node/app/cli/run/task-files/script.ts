@@ -119,7 +119,7 @@ export function noteDifferences(task: Conversion, script: string, ports: unknown
   if (/^[^#\n]*\b(sudo|apt-get|apt install)\b/m.test(script))
     notes.push('sudo and apt-get fail, because jobs do not run as root; name Debian packages with --apt')
   if (!task.hasImage && /^[^#\n]*\bconda\s/m.test(script))
-    notes.push('a job has one environment and no conda command; use --python, or --requirements environment.yml')
+    notes.push('a job has one environment and cannot create others; use --python, or --requirements environment.yml')
   if (job.image !== undefined) notes.push('if the image has an ENTRYPOINT, it receives the command as its arguments')
   if (isSet(ports)) notes.push('ports are not opened; connect with: swarm job forward JOB PORT')
 }

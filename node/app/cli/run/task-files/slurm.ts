@@ -54,7 +54,7 @@ export function convertSlurm(task: Conversion): void {
   job.command = ['bash', '-c', lines.join('\n')]
   if (/^\s*(module|ml|(conda|mamba|source) activate)\s/m.test(text))
     task.notes.push(
-      "module and conda activate do nothing; packages come from the project's files, --requirements, --with and --apt"
+      "module and conda activate load nothing; packages come from the project's files, --requirements, --with and --apt"
     )
   if (task.nodes > 1)
     task.notes.push(
