@@ -54,7 +54,14 @@ export interface JobSubmission extends PartOf<'job'> {
    * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
    */
   packages?:
-    | { text: string; python?: string | undefined; otherPythons?: string[] | undefined; conda?: CondaSpec | undefined }
+    | {
+        text: string
+        python?: string | undefined
+        otherPythons?: string[] | undefined
+        conda?: CondaSpec | undefined
+        /** The project has a conda environment, which these packages replace. */
+        lostConda?: boolean | undefined
+      }
     | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
@@ -216,6 +223,8 @@ export interface JobFunnel {
   answered: number
   bids: number
   refusals: Array<{ code: string; count: number; example: string }>
+  /** Set if providers are busy and the job asks for a whole machine, because it states no memory. */
+  couldShare?: boolean | undefined
 }
 
 /** The program's newest report (`swarm.report`). It is the job's own claim, and is forgotten when this node restarts. */
@@ -244,12 +253,11 @@ export interface JobView {
   image?: string
   /** The packages of Debian that are added to the systems of its providers, with their versions. Absent if it needs none. */
   apt?: string
-  /** Set if no provider could run the Python version of its project, such as `python 3.11 instead of 3.12`. */
-  pythonChange?: string
-  /** Set if the job has wheels in place of its conda environment. */
-  condaChange?: string
-  /** Set if a provider is too old to install the project itself. */
-  projectChange?: string
+  /**
+   * How its environment differs from its project's, such as `python 3.11 instead of 3.12`. `withPackageChanges` adds
+   * what providers report.
+   */
+  packageChanges?: string[]
   /** The rules that limit its providers, such as `--only mine`. Absent if it may go to anyone. */
   restrictedBy?: string[]
   /** Names of the providers that still run it, although a later ban or change of friends excludes them. */

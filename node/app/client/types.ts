@@ -343,6 +343,7 @@ export interface ProgramJob {
         python?: string | undefined
         conda?:
           | {
+              name?: string | undefined
               specs: Array<string>
               pip: Array<string>
               variables: Record<string, string>
@@ -351,6 +352,7 @@ export interface ProgramJob {
               isRequired: boolean
             }
           | undefined
+        lostConda?: boolean | undefined
         otherPythons?: Array<string> | undefined
       }
     | undefined
@@ -438,10 +440,8 @@ export interface JobState {
   command: Array<string>
   image?: string | undefined
   apt?: string | undefined
-  pythonChange?: string | undefined
-  condaChange?: string | undefined
-  projectChange?: string | undefined
   preparing?: string | undefined
+  packageChanges?: Array<string> | undefined
   restrictedBy?: Array<string> | undefined
   noLongerAllowed?: Array<string> | undefined
   sync?:
@@ -489,6 +489,7 @@ export interface JobState {
     asked: number
     answered: number
     bids: number
+    couldShare?: boolean | undefined
     refusals: Array<{
       code: string
       count: number
@@ -1571,6 +1572,7 @@ export interface Operations {
             python?: string | undefined
             conda?:
               | {
+                  name?: string | undefined
                   specs: Array<string>
                   pip: Array<string>
                   variables: Record<string, string>
@@ -1579,6 +1581,7 @@ export interface Operations {
                   isRequired: boolean
                 }
               | undefined
+            lostConda?: boolean | undefined
             otherPythons?: Array<string> | undefined
           }
         | undefined
@@ -2540,6 +2543,7 @@ export interface Operations {
                 python?: string | undefined
                 conda?:
                   | {
+                      name?: string | undefined
                       specs: Array<string>
                       pip: Array<string>
                       variables: Record<string, string>
@@ -2548,6 +2552,7 @@ export interface Operations {
                       isRequired: boolean
                     }
                   | undefined
+                lostConda?: boolean | undefined
                 otherPythons?: Array<string> | undefined
               }
             | undefined

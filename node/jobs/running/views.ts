@@ -48,10 +48,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     command: job.spec.command,
     ...systemOf(job.spec),
     ...given({
-      projectChange: record?.installsProject && projectChange(job),
-      condaChange:
-        job.lostConda && 'wheels instead of the conda environment, without its own Python, programs and variables',
-      pythonChange: pythonChange(job),
+      packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)
     }),
     ...noLongerAllowed(state, job),
@@ -59,7 +56,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
-    funnel: funnelView(job, live),
+    funnel: withSharing(job, funnelView(job, live)),
     outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
     ...progressOf(state.requester.progress[job.job]),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
@@ -75,10 +72,25 @@ function logPartsOf(job: Job, record: JobRecord | undefined): LogPart[] | undefi
   return members && last ? record?.logParts?.with(-1, { ...last, members }) : record?.logParts
 }
 
+function withSharing({ spec: { needs } }: Job, funnel: JobFunnel): JobFunnel {
+  const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
+  return isBusy && needs.gpus === undefined && needs.packed !== true ? { ...funnel, couldShare: true } : funnel
+}
+
 function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
   const members = job.state === JobState.running ? (gangOf(job)?.members ?? []) : []
   const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, rulesOf(requester, job), peer))
   return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
+}
+
+function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
+  const changes = [
+    (job.lostConda ?? record?.lostConda) &&
+      'wheels instead of the conda environment, without its own Python, programs and variables',
+    pythonChange(job),
+    record?.installsProject && projectChange(job)
+  ].filter((change) => typeof change === 'string')
+  return changes.length === 0 ? undefined : changes
 }
 
 function pythonChange({ projectPython, plan, spec }: Job): string | undefined {

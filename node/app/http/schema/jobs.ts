@@ -102,6 +102,7 @@ const SubmitFields = z.object({
       text: z.string().max(MAX_REQUIREMENTS_BYTES),
       python: PythonVersion.optional(),
       conda: CondaSpec.refine((spec) => !isTooLarge(spec), 'is too large').optional(),
+      lostConda: z.boolean().optional(),
       otherPythons: z.array(PythonVersion).max(8).optional()
     })
     .optional(),
@@ -202,6 +203,7 @@ const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.en
 
 const FunnelSchema: z.ZodType<JobFunnel> = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
+  couldShare: z.boolean().optional(),
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
 })
 
@@ -216,9 +218,7 @@ const ProgressSchema: z.ZodType<ProgressView> = z.object({
 type Absent =
   | 'image'
   | 'apt'
-  | 'pythonChange'
-  | 'condaChange'
-  | 'projectChange'
+  | 'packageChanges'
   | 'startedAt'
   | 'endedAt'
   | 'outcome'
@@ -234,8 +234,8 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   startedAt: Count.optional(),
   endedAt: Count.optional(),
   command: z.array(z.string()),
-  ...all(z.string().optional(), 'image', 'apt', 'pythonChange', 'condaChange', 'projectChange', 'preparing'),
-  ...all(z.array(z.string()).optional(), 'restrictedBy', 'noLongerAllowed'),
+  ...all(z.string().optional(), 'image', 'apt', 'preparing'),
+  ...all(z.array(z.string()).optional(), 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
   sync: z.object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) }).optional(),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
