@@ -20,6 +20,7 @@ train(50, 1)
 count = torch.tensor(10)
 dist.all_reduce(count)
 if rank == 0: torch.save(net.state_dict(), "model.pt")
+if rank == 1: assert 0.45 < torch.load("swarm-checkpoint.pt")["weight"].mean() < 0.8
 dist.destroy_process_group()
 saved = torch.load("swarm-weights.pt")["weight"] if rank == 1 else net.weight
 result([saved.mean().item(), count.item()])`)

@@ -8,7 +8,8 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import torch
@@ -181,8 +182,10 @@ def _build(initialize: Callable[..., torch.nn.Module]) -> None:
 
 
 def _before_forward(*_: object, **__: object) -> None:
-    if torch.is_grad_enabled() and (training := _training()):
+    if torch.is_grad_enabled() and _session is not None and (training := _training()):
         training.before_forward()
+        with _without_flush():
+            _session.checkpoint()
 
 
 def _on_step(hook: Callable[[Training, torch.optim.Optimizer], None]) -> Callable[..., None]:
@@ -203,9 +206,15 @@ def _read_module(original: Callable[..., Any], module: torch.nn.Module, /, *args
     if torch.compiler.is_compiling() or getattr(_reading, "is_active", False):
         return original(module, *args, **named)
     _read(torch.nn.Module.parameters(module))
+    with _without_flush():
+        return original(module, *args, **named)
+
+
+@contextmanager
+def _without_flush() -> Iterator[None]:
     _reading.is_active = True
     try:
-        return original(module, *args, **named)
+        yield
     finally:
         _reading.is_active = False
 

@@ -22,20 +22,26 @@ _PROJECT = os.getcwd()
 directories: set[str] = set()
 
 
-def save(models: Sequence[Model], changed: Iterable[torch.Tensor]) -> None:
+def write(models: Sequence[Model], changed: Iterable[torch.Tensor], stem: str) -> str:
+    """Returns the names of the files."""
     names = []
     for number, model in enumerate(models, 1):
-        names.append("swarm-weights.pt" if len(models) == 1 else f"swarm-weights-{number}.pt")
+        names.append(f"{stem}.pt" if len(models) == 1 else f"{stem}-{number}.pt")
         frozen = set(model.frozen.values()) - set(changed)
         state = {
             name.replace("_orig_mod.", ""): value.detach().cpu()
             for name, value in model.module.state_dict(keep_vars=True).items()
             if torch.is_tensor(value) and value not in frozen
         }
-        torch.save(state, os.path.join(os.environ.get("SWARM_OUTPUT", _PROJECT), names[-1]))
-    note(
-        f"rank 0 was lost, so Swarm saved the final weights as {', '.join(names)}: a state_dict without frozen weights"
-    )
+        path = os.path.join(os.environ.get("SWARM_OUTPUT", _PROJECT), names[-1])
+        torch.save(state, f"{path}.tmp")
+        os.replace(f"{path}.tmp", path)
+    return ", ".join(names)
+
+
+def save(models: Sequence[Model], changed: Iterable[torch.Tensor]) -> None:
+    names = write(models, changed, "swarm-weights")
+    note(f"rank 0 was lost, so Swarm saved the final weights as {names}: a state_dict without frozen weights")
     missing = [*(f"checkpoints in {each}" for each in sorted(directories)), *_saving_calls()]
     note("what only rank 0 writes is missing or outdated" + (f", such as: {'; '.join(missing[:8])}" if missing else ""))
     tell_node("saved")

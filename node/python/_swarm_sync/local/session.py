@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import sys
+import time
 from contextlib import suppress
 
-from ..notices import SyncError, say, tell_node
+from ..notices import SyncError, say, say_once, tell_node
 from ..place import Place
 from . import rescue
 from .channel import Channel
@@ -20,6 +21,7 @@ from .waiting import wait
 _MAX_RECORDED_BYTES = 1 << 24
 _MAX_RECORDED_MESSAGES = 4096
 _LEAVE_TIMEOUT_S = 30
+_CHECKPOINT_S = 300
 
 
 class Session:
@@ -32,6 +34,7 @@ class Session:
         # The collectives before the first step, such as a broadcast seed. A replacement replays them.
         self._recorded: list[tuple[str, int, bytearray]] = []
         self._recorded_bytes = 0
+        self._checkpoint_at = 0.0
         self._reported: set[int] = set()
         self._welcomed: set[int] = set()
         expected = set(place.siblings(place.id) if place.replacement else range(place.world))
@@ -57,6 +60,13 @@ class Session:
             if self._recorded_bytes < _MAX_RECORDED_BYTES and len(self._recorded) < _MAX_RECORDED_MESSAGES:
                 self._recorded += [(key, rank, part) for rank, part in parts.items()]
         return parts
+
+    def checkpoint(self) -> None:
+        """Without rank 0, a job that is stopped would otherwise return no weights."""
+        if self.mesh.place.id != 0 and self.summary.is_speaker and time.monotonic() > self._checkpoint_at:
+            names = rescue.write(self.training.models, self.training.changed_frozen(), "swarm-checkpoint")
+            say_once(f"without rank 0, Swarm saves this provider's weights as {names} every {_CHECKPOINT_S} s")
+            self._checkpoint_at = time.monotonic() + _CHECKPOINT_S
 
     def end(self, has_failed: bool, timeout_s: float) -> None:
         mesh, training = self.mesh, self.training
