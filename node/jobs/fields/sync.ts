@@ -2,7 +2,7 @@
 import { Feature } from '../../../protocol/fit/features.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
-import { namesMpiLauncher } from '../../lease/mpi/command.ts'
+import { mpiLaunches } from '../../lease/mpi/command.ts'
 
 type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
 
@@ -25,7 +25,7 @@ interface SyncJob {
 /** Why a job cannot run with its `sync`, and what to do. */
 export function syncProblem({ needs, command, env, image }: SyncJob): [problem: string, fix: string] | undefined {
   if (needs.sync === undefined) return undefined
-  if (namesMpiLauncher(command)) return ['--sync does not work with mpirun', 'start the script with torchrun']
+  if (mpiLaunches(command, '').length > 0) return ['--sync does not work with mpirun', 'start the script with torchrun']
   if (env['WORLD_SIZE'] === '1')
     return ['--sync joins the providers in one training run, but WORLD_SIZE=1 separates them', 'remove one of the two']
   if (image !== undefined)
