@@ -4,6 +4,7 @@ import type { Message, Signed } from '../messages/messages.ts'
 import { noteHeard } from './gang/heartbeat.ts'
 import { settleExits } from './gang/exits.ts'
 import { settleFinish } from './gang/finish.ts'
+import { settleTraining } from './gang/verdict.ts'
 import { settleOutcome, settleStart } from './gang/gang.ts'
 import { settleMesh } from './lease/mesh.ts'
 import { settleReady, settleWork } from './lease/start.ts'
@@ -102,7 +103,8 @@ function settle(turn: Turn, lease: LeaseKey): void {
   settleWork(turn, lease)
   settleReady(turn, lease)
   settleStart(turn, lease)
-  settleExits(turn, lease)
+  if (turn.row(lease)?.resilient === true) settleTraining(turn, lease)
+  else settleExits(turn, lease)
   settleOutcome(turn, lease)
   settleFinish(turn, lease)
 }

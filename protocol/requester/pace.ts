@@ -74,7 +74,7 @@ export function gangPace(turn: Turn, job: Job, gang: Gang): GangPace | undefined
 function paceFrom(turn: Turn, job: Job, gang: Gang, paces: Readonly<Record<PeerId, MemberPace>>): GangPace | undefined {
   const computeMs: Record<PeerId, number> = {}
   let slowest: MemberPace | undefined
-  // Nobody waits for a replacement.
+  // A replacement follows the rounds at its own pace.
   for (const { peer } of gang.members.filter(isOriginal)) {
     if (gang.lost?.[peer] !== undefined) continue
     const pace = paces[peer]

@@ -16,7 +16,6 @@ import { epochOf } from '../lease/mesh.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { noteSync, syncOf } from '../lease/sync.ts'
-import { settleTraining } from './verdict.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
 /**
@@ -67,7 +66,6 @@ export function recordExit(turn: Turn, gang: Gang, peer: PeerId, outcome: Outcom
 export function settleExits(turn: Turn, lease: string): void {
   const gang = turn.gang(lease)
   if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
-  if (turn.row(lease)?.resilient === true) return settleTraining(turn, lease)
   const exits = exitsOf(gang)
   const first = firstFailure(gang)
   const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
