@@ -173,6 +173,8 @@ test('mpi4py without mpirun stops a program that runs on each provider, and warn
   const message = /put `mpirun -n 2` before the command/
   await t.throwsAsync(launch('a.py', { files, env }), { code: 1, message })
   t.regex((await launch('a.py', { files, env, isPerNode: false })).stderr, message)
+  const optional = { ...files, 'a.py': `try: ${program}\nexcept ImportError: pass` }
+  t.regex((await launch('a.py', { files: optional, env })).stderr, message)
   t.regex((await launch('site-packages/b.py', { files, env })).stderr, message)
   t.is((await launch('a.py', { files, env: { ...IN_MPI, MPI_LOCALNRANKS: '2' } })).stderr, '')
 })

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import os
 import sys
 import traceback
@@ -54,12 +55,18 @@ def report_missing_launcher() -> None:
         f"put `mpirun -n {nodes}` before the command. If this is intended, pass --env SWARM_MPI=local"
     )
     # Libraries such as Lightning import it only to look for a launcher, and torchrun connects its workers itself.
-    if "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_imported_by_program():
+    if "SWARM_NODE_RANK" in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and _is_required_by_program():
         sys.exit(message)
     print(message, file=sys.stderr, flush=True)
 
 
-def _is_imported_by_program() -> bool:
-    files = (frame.filename for frame in reversed(traceback.extract_stack()))
-    importer = next((file for file in files if not file.startswith(("<frozen", os.path.dirname(__file__)))), "")
-    return os.path.isfile(importer) and not {"site-packages", "dist-packages"} & set(importer.split(os.sep))
+def _is_required_by_program() -> bool:
+    """False for the import of a library, and for an optional one inside `try`."""
+    own = ("<frozen", os.path.dirname(__file__))
+    frames = (frame for frame in reversed(traceback.extract_stack()) if not frame.filename.startswith(own))
+    path, line = next(((frame.filename, frame.lineno) for frame in frames), ("", 0))
+    if not os.path.isfile(path) or {"site-packages", "dist-packages"} & set(path.split(os.sep)):
+        return False
+    with open(path, "rb") as file:
+        blocks = (node.body for node in ast.walk(ast.parse(file.read())) if isinstance(node, ast.Try))
+    return all(statement.lineno != line for block in blocks for statement in block)
