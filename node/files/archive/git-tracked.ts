@@ -21,7 +21,7 @@ export async function trackedPaths(dir: string): Promise<Set<string>> {
   const paths = new Set<string>()
   // A modified file is listed a second time, and one that git does not check has another tag than H.
   const lines = Map.groupBy(stdout.split('\0').slice(0, -1), (line) => line.slice(2))
-  for (const [file] of lines.entries().filter(([, own]) => own.every((line) => line.startsWith('H'))))
+  for (const [file] of [...lines].filter(([, own]) => own.every((line) => line.startsWith('H'))))
     for (let path = nameOf(Buffer.from(file, 'latin1')); !paths.has(path); path = dirname(path)) paths.add(path)
   return paths
 }
