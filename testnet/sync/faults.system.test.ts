@@ -31,7 +31,10 @@ result([saved.mean().item(), count.item()])`)
   t.is(results[0]?.[1], 30)
   t.regex(ranks[1]!.log, /lost rank 0, so about 17% of the data was not seen/)
   t.regex(ranks[1]!.log, /approximated: all_reduce at train\.py:\d+ was scaled up/)
-  t.regex(ranks[1]!.log, /missing or outdated, such as: train\.py:\d+ torch\.save\(net\.state_dict\(\), 'model\.pt'\)/)
+  t.regex(
+    ranks[1]!.log,
+    /not among the results, such as: train\.py:\d+ torch\.save\(net\.state_dict\(\), 'model\.pt'\)/
+  )
 })
 
 for (const channel of ['round', 'group'])

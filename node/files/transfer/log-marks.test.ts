@@ -28,13 +28,13 @@ test('the log of a new lead adds each missing line once, however it is ordered, 
   t.teardown(async () => await rm(dir, { recursive: true }))
   const file = join(dir, 'log')
   const earlier = line(1, 'of another attempt')
-  const known = earlier + line(0, 'lost') + line(1, 'same') + line(2, 'a')
+  const known = earlier + line(0, 'lost') + line(1, 'same') + line(2, 'a') + line(1, 'sa').trimEnd()
   await writeFile(file, known)
   const warning = markAsStderr(Buffer.from(line(1, 'é'))).toString()
   const merged = Buffer.from(line(2, 'a') + warning + line(1, 'same') + line(1, 'same'))
   const byBytes = (): Readable => Readable.from([...merged].map((byte) => Buffer.of(byte)))
   for (const _ of [1, 2]) {
     for await (const piece of missingLines(file, earlier.length, byBytes)) await appendFile(file, piece)
-    t.is(await readFile(file, 'utf8'), known + warning + line(1, 'same'))
+    t.is(await readFile(file, 'utf8'), `${known} [cut off: the lead was lost]\n${warning}${line(1, 'same')}`)
   }
 })

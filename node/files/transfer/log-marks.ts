@@ -92,6 +92,8 @@ export async function copyLogFile(file: string, target: string, hasMarks: boolea
 }
 
 const RANK_PREFIX = /^\(rank \d{1,3}, ip=[\d.]{1,15}\) /
+/** Ends an unfinished line of a lost lead. It is not counted, so that the whole line follows. */
+const CUT = ' [cut off: the lead was lost]'
 /** Leads cut lines far below this. */
 const MAX_LINE_BYTES = 1024 * 1024
 
@@ -107,7 +109,7 @@ class RankLines {
       const lines = (this.rest + bytes.toString('latin1')).split('\n')
       this.rest = lines.pop()?.slice(0, MAX_LINE_BYTES) ?? ''
       this.isStderr = isStderr
-      for (const line of lines) {
+      for (const line of lines.filter((each) => !each.endsWith(CUT))) {
         const whole = Buffer.from(`${line}\n`, 'latin1')
         onLine(`${isStderr} ${RANK_PREFIX.exec(line)?.[0] ?? ''}`, isStderr ? markAsStderr(whole) : whole)
       }
@@ -128,11 +130,7 @@ export async function* missingLines(
   const known = new RankLines((source) => counts.set(source, (counts.get(source) ?? 0) + 1))
   for await (const piece of createReadStream(file, { start: base })) known.splitter.write(piece as Buffer)
   // The old lead may have broken off within a line, or within stderr.
-  if (known.rest !== '') {
-    const end = Buffer.from('\n')
-    known.splitter.write(end)
-    yield end
-  }
+  if (known.rest !== '') yield Buffer.from(`${CUT}\n`)
   const missing: Buffer[] = known.isStderr ? [STDOUT_MARK] : []
   const { splitter } = new RankLines((source, bytes) => {
     const count = counts.get(source) ?? 0

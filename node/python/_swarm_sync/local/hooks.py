@@ -149,7 +149,7 @@ def _end(has_failed: bool = False) -> None:
     if _session is None or _training() is None:
         return
     session, _session = _session, None
-    if session.training.is_dirty and not has_failed:
+    if session.training.is_dirty and session.mesh.peers and not has_failed:
         session.summary.say(
             "the last steps are synchronized only now. If the script has used the final weights, they were this "
             "provider's own: call model.eval() or state_dict() first"

@@ -43,7 +43,7 @@ def save(models: Sequence[Model], changed: Iterable[torch.Tensor]) -> None:
     names = write(models, changed, "swarm-weights")
     note(f"rank 0 was lost, so Swarm saved the final weights as {names}: a state_dict without frozen weights")
     missing = [*(f"checkpoints in {each}" for each in sorted(directories)), *_saving_calls()]
-    note("what only rank 0 writes is missing or outdated" + (f", such as: {'; '.join(missing[:8])}" if missing else ""))
+    note("what only rank 0 writes is not among the results" + (f", such as: {'; '.join(missing[:8])}" if missing else ""))
     tell_node("saved")
 
 
