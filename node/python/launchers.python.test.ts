@@ -153,6 +153,15 @@ test('a command that joins a process group and then calls accelerate gives its w
   t.deepEqual(joined.argv, [...PLACE.slice(0, -1), '20051', ...rest])
 })
 
+test('so does one that starts its worker directly, or through torchrun as a library', async (t) => {
+  const worker = 'import os, torch.distributed.distributed_c10d; print(os.environ["MASTER_PORT"])'
+  const before = `init_process_group()
+import os, subprocess, sys
+print(json.dumps([subprocess.check_output([sys.executable, '-c', '${worker}'], text=True).strip(), os.environ['PET_MASTER_PORT']]))
+sys.exit()`
+  t.deepEqual((await launch('trl sft', { files: tool(before) })).argv, ['20051', '20051'])
+})
+
 const IN_MPI = { SWARM_MPI_HOSTS: '100.64.0.1,100.64.0.2', PMI_RANK: '3', PMI_SIZE: '4', MPI_LOCALRANKID: '1' }
 
 test('a process of MPICH has its own RANK, and not the copy of its launcher', async (t) => {

@@ -53,18 +53,24 @@ def prepare_embedded_accelerate(module):
 def note_process_group(module):
     """A command that parses Transformers' `TrainingArguments` joins a process group before it launches its workers."""
     original = module.init_process_group
+    # A worker that such a command starts without a launcher.
+    if _USED_PORT in os.environ and "TORCHELASTIC_RUN_ID" not in os.environ and os.environ.get("LOCAL_RANK", "0") == "0":
+        _avoid_used_port()
 
     @functools.wraps(original)
     def init_process_group(*args, **settings):
-        os.environ[_USED_PORT] = os.environ.get("MASTER_PORT", "")
+        port = os.environ[_USED_PORT] = os.environ.get("MASTER_PORT", "")
+        # For torchrun, if this process calls it as a library.
+        if port == os.environ.get("PET_MASTER_PORT"):
+            os.environ["PET_MASTER_PORT"] = str(int(port) + 1)
         return original(*args, **settings)
 
     module.init_process_group = init_process_group
 
 
 def _avoid_used_port():
-    port = os.environ["MASTER_PORT"]
-    if os.environ.get(_USED_PORT) == port:
+    port = os.environ.get("MASTER_PORT")
+    if port and os.environ.get(_USED_PORT) == port:
         os.environ["MASTER_PORT"] = os.environ["PET_MASTER_PORT"] = str(int(port) + 1)
 
 
