@@ -66,7 +66,11 @@ export function amend(turn: Turn, before: Job, gang: Amendable, { loss, replaced
   }
   const job = turn.job(before.job)
   const commit = nextCommit(turn, job, { ...gang, ...gangOf(job) }, added === undefined ? [] : [added])
-  const addedMs = elapsedMs(turn.state, job.job, turn.at.monoMs)
+  // The monotonic clock may not have caught up with a sleep yet, and a replacement is not paid for that time.
+  const addedMs = Math.max(
+    elapsedMs(turn.state, job.job, turn.at.monoMs),
+    turn.at.wallMs - (gang.startedAt ?? Infinity)
+  )
   const members = gangFrom(commit, job.spec.needs, turn.at.wallMs, undefined)
     .members.slice(gang.members.length)
     .map((member) => ({ ...member, replaces: added?.replaces ?? 0, addedMs }))

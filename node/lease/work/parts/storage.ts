@@ -77,8 +77,10 @@ export class LeaseStorage {
         const address = members.find(({ peer }) => peer === head)?.address
         return forwardRoute(door.agent, () => address, this.#room.path, moved)
       }
-      // A new head continues from the newest copy that any member has.
-      const present = members.map(({ peer }) => peer).filter((peer) => !this.#lost.has(peer))
+      // A new head continues from the newest copy that any member has, also of an earlier attempt.
+      const present = [...new Set([...members.map(({ peer }) => peer), ...info.holders])].filter(
+        (peer) => !this.#lost.has(peer)
+      )
       return this.#serve(door, members, info.head === self ? info : { ...info, holders: present }, store)
     }
     const moved = new AbortController()
