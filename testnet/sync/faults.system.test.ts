@@ -1,4 +1,6 @@
 /** `--sync local` when members die, hang and join. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import ava from 'ava'
 import { allEqual, near, SLOPE, suite } from './_scripts.ts'
 import { resultsOf } from './ranks.ts'
@@ -142,4 +144,43 @@ result(level())`)
   )
   allEqual(t, await resultsOf(ranks.slice(0, 2)))
   t.regex(ranks[0]!.log, /lost rank 2: it sent invalid or too much data/)
+})
+
+test("a replacement's edits of the weights do not count, and the others' count in full", async (t, lab) => {
+  const { ranks, replace } = lab.start(
+    tolerant(`
+if os.environ["SWARM_SYNC_REPLACEMENT"] == "1":
+    for step in range(5000): train(1, 0); net.weight.data.fill_(-3); print("edited", step); time.sleep(0.02)
+train(1, 0)
+dist.barrier()
+if rank == 2: die()
+told = torch.zeros(1)
+while not told:
+    train(1, 0)
+    time.sleep(0.02)
+    dist.broadcast(told.fill_(os.path.exists("go")), 0)
+before = level()
+net.load_state_dict({"weight": torch.ones(8)})
+train(10, 0)
+result([before, round(level(), 3)])`)
+  )
+  await ranks[0]!.printed(/lost rank/)
+  await replace(2)[0]!.printed(/edited 30/)
+  writeFileSync(join(ranks[0]!.dir, 'go'), '')
+  for (const levels of await resultsOf(ranks.slice(0, 2))) t.deepEqual(levels, [0, 1])
+})
+
+test('the saved weights are the trained ones, also if the script has rebuilt its model', async (t, lab) => {
+  const { ranks } = lab.start(
+    tolerant(`
+train(1)
+dist.barrier()
+if rank == 0: die()
+train(9)
+net.merged = net.eval().weight
+del net.weight
+dist.destroy_process_group()
+result(list(torch.load("swarm-weights.pt")) if rank == 1 else [])`)
+  )
+  t.deepEqual(await resultsOf(ranks.slice(1)), [['weight'], []])
 })

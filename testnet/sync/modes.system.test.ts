@@ -338,3 +338,8 @@ test('local: a training forward pass on one rank alone is refused at once', asyn
   const [, waiting] = lab.start({ mode: 'local', script: `${SLOPE}if rank == 0: model(1)\ndist.barrier()` }).ranks
   t.regex((await waiting!.ended()).log, /a forward pass with gradients on rank 0 alone/)
 })
+
+test('local: the summary says if rank 0 ended before the others had trained', async (t, lab) => {
+  const [first] = lab.start({ mode: 'local', script: `${SLOPE}train(5 + 45 * rank)\nlevel()` }).ranks
+  t.regex((await first!.ended()).log, /rank 0 ended after 5 batches and another after 50/)
+})

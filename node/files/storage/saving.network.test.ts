@@ -350,3 +350,20 @@ test('the last files of a program are saved although it ended while its saver st
   saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nfinish\n`)
   t.deepEqual((await saver).stdout.trim().split('\n'), ['{"saved": 1, "copies": 1}', '{"finished": true}'])
 })
+
+test("if training outlives a member, the next attempt gets all of rank 0's checkpoints and no others", async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+for rank, steps in enumerate([(1, 2), (1,), (1, 2, 3)]):
+    one = Member(str(rank), member=rank, members=3)
+    one.resilient = True
+    for step in steps:
+        one.write(f"checkpoint-{step}/" + (f"rng_state_{rank}.pth" if rank else "model.pt"))
+        one.rest()
+    assert not one.problems
+two = Member("next", attempt=2)
+two.restore()
+print(two.names())
+`
+  t.deepEqual(await run(t, member!, program), ["['work/checkpoint-1/model.pt', 'work/checkpoint-2/model.pt']"])
+})

@@ -33,6 +33,11 @@ def is_log(path):
     return _LOG.search(os.path.basename(path)) is not None
 
 
+def is_rng_state(path: str) -> bool:
+    """The only file that ranks other than 0 add to a checkpoint of the Trainer."""
+    return re.search(r"/checkpoint-\d+/rng_state_\d+\.pth$", path) is not None
+
+
 def is_begun(group, paths):
     """Whether this is a checkpoint of Hugging Face's Trainer without the file that comes last."""
     names = {path.rpartition("/")[2] for path in paths}

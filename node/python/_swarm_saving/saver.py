@@ -12,7 +12,7 @@ import time
 
 from _swarm_files.changes import LAYER, SENT, WORK
 from _swarm_saving import index, snapshot
-from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log
+from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
 from _swarm_saving.uploads import Uploads
@@ -38,10 +38,14 @@ _MOST_MISSES = 10
 class Saver:
     """Saves the files of one member."""
 
-    def __init__(self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir=""):
+    def __init__(
+        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False
+    ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
         self.max_bytes = max_bytes
+        # Whether training goes on without lost members.
+        self.resilient = resilient
         self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir)
         # What is saved, by path, and how these files looked on this disk when they were copied.
         self.saved, self.marks = {}, {}
@@ -216,6 +220,10 @@ class Saver:
 
     def _save(self, group, files, copies):
         """Uploads files of a group, from their `copies` where there are any. Returns whether they count."""
+        # Once this member is lost, later checkpoints would count as incomplete without it. The Trainer does not need it.
+        if self.resilient and all(map(is_rng_state, files)):
+            self.given_up[group] = self.watch.groups[group]
+            return True
         new = self._new(files)
         fitting, gone, problems = fit(group, new, self.saved, self.max_bytes)
         self.problems += problems

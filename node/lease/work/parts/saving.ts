@@ -133,7 +133,7 @@ export class LeaseSaving {
   async #startSaver(): Promise<SandboxProcess> {
     const { attempt, self, ray, info, maxBytes, ended, workdir } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver } = info() ?? {}
+    const { members = [], driver, sync } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const settings = {
@@ -142,7 +142,8 @@ export class LeaseSaving {
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,
-      workdir: workdir() ?? ''
+      workdir: workdir() ?? '',
+      ...(sync?.mode === 'local' && { resilient: true })
     }
     saver.stdin.write(`${JSON.stringify(settings)}\n`)
     if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))

@@ -121,9 +121,10 @@ def _new_group(original: Callable[..., Any], /, *args: Any, **named: Any) -> Any
 
 def _broadcast_object_list(original: Callable[..., None], /, *args: Any, **named: Any) -> None:
     """Lightning broadcasts paths and decisions that every rank has computed."""
-    given, caller = by_name(original, args, named), next(callers())
-    frames = [caller, caller.f_back or caller]
-    if all("lightning" in package_of(each) for each in frames) and given.get("group") is dist.group.WORLD:
+    given = by_name(original, args, named)
+    # The script's own `fabric.broadcast` passes through Lightning too.
+    caller = next((package_of(each) for each in callers() if each.f_code.co_name != "broadcast"), "")
+    if caller in ("lightning", "lightning_fabric", "pytorch_lightning") and given.get("group") is dist.group.WORLD:
         given["src"] = given["group"].substitute(given["src"])
     original(**given)
 

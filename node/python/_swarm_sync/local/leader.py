@@ -102,7 +102,14 @@ class Leader:
 
     def start(self, paused: bool = False, repeats: bool = False, asked_at: float = math.inf) -> None:
         self._finish()
-        self._weights.measure(self._adaptive - self._averaged, self._edits.find())
+        place, edited = self._mesh.place, self._edits.find()
+        if place.replacement and self._averaged:
+            # Its script is at another step than the others', so its edits are not theirs.
+            self._weights.restore(self._averaged)
+            self._edits.accept(edited)
+            self._averaged, self.has_changed = set(), True
+        shares = {each: 1 / len(self._mesh.present(place.leaders)) for each in self._averaged}
+        self._weights.measure(self._adaptive, shares, edited)
         self._steps.clear()
         self.rounds.start(Header(paused, repeats, self._is_dirty, asked_at, self.learning_rates))
 

@@ -33,6 +33,9 @@ def write(models: Sequence[Model], changed: Iterable[torch.Tensor], stem: str) -
             for name, value in model.module.state_dict(keep_vars=True).items()
             if torch.is_tensor(value) and value not in frozen
         }
+        trainable = {name.replace("_orig_mod.", ""): each.detach().cpu() for name, each in model.trainable.items()}
+        # The script has rebuilt the model, as by merging a LoRA adapter. Only the trained layout can be loaded again.
+        state = state if trainable.keys() <= state.keys() else trainable
         path = os.path.join(os.environ.get("SWARM_OUTPUT", _PROJECT), names[-1])
         torch.save(state, f"{path}.tmp")
         os.replace(f"{path}.tmp", path)
@@ -43,7 +46,9 @@ def save(models: Sequence[Model], changed: Iterable[torch.Tensor]) -> None:
     names = write(models, changed, "swarm-weights")
     note(f"rank 0 was lost, so Swarm saved the final weights as {names}: a state_dict without frozen weights")
     missing = [*(f"checkpoints in {each}" for each in sorted(directories)), *_saving_calls()]
-    note("what only rank 0 writes is not among the results" + (f", such as: {'; '.join(missing[:8])}" if missing else ""))
+    note(
+        "what only rank 0 writes is not among the results" + (f", such as: {'; '.join(missing[:8])}" if missing else "")
+    )
     tell_node("saved")
 
 

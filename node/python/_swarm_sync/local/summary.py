@@ -68,6 +68,11 @@ class Summary:
         pace = f" of {statistics.median_high(rounds)} steps" if rounds else ""
         say(f"--sync local: {len(rounds)} rounds{pace}; {place.name(place.id)} sent {usage.sent_bytes / 1e6:.1f} MB")
         own = mesh.status[place.id].position
+        most = max(mesh.status[each].position for each in range(place.world))
+        if most > own:
+            note(
+                f"rank {place.id} ended after {own} batches and another after {most}, so what it saved may lack their last steps. Put the loop under model.join()"
+            )
         lost = [each for each in range(place.world) if mesh.lost.get(each)]
         if lost:
             share = lambda batches: f"{batches / (own * place.world):.0%}"

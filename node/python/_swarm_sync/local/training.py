@@ -101,6 +101,7 @@ class Training:
             model.align(self._setup)
         self._identity.update(layout(model.trainable.values()) + digest([*model.frozen.values(), *model.buffers()]))
         self.models = [*(each for each in self.models if each.module is not model.module), model]
+        self._named = {each: name for kept in self.models for name, each in kept.trainable.items() if each.numel()}
 
     def _stop(self) -> None:
         """Ends the rounds of the present models, and lets go of those that the script no longer has."""
@@ -128,7 +129,6 @@ class Training:
 
     def _start(self) -> None:
         mesh, place = self.mesh, self.mesh.place
-        self._named = {each: name for model in self.models for name, each in model.trainable.items() if each.numel()}
         frozen = [(each, name) for model in self.models for name, each in model.frozen.items()]
         # Quantized weights cannot be sampled.
         self._frozen = [
@@ -162,6 +162,8 @@ class Training:
             # Any flush that the provider's processes need happens in this wait, before they block in DDP.
             self._forwards.gather()
             self._follow_leader()
+            # Lightning's forward pass runs inside the optimizer's step.
+            self._share_learning_rates()
             self.is_dirty = True
             mesh.update(announce=False, position=self.position + 1)
 
@@ -188,6 +190,11 @@ class Training:
 
     def before_step(self, optimizer: torch.optim.Optimizer) -> None:
         self.steps.setdefault(optimizer, 0)
+        self._share_learning_rates()
+        if self._leader is not None:
+            self._leader.before_step(optimizer)
+
+    def _share_learning_rates(self) -> None:
         groups = [group for each in self.steps for group in each.param_groups if group.get("lr") is not None]
         if self.mesh.place.replacement:
             # Its own schedule began late.
@@ -195,12 +202,10 @@ class Training:
                 group["lr"] = rate
         elif self._leader is not None:
             self._leader.learning_rates = [float(group["lr"]) for group in groups]
-        if self._leader is not None:
-            self._leader.before_step(optimizer)
 
     def after_step(self, optimizer: torch.optim.Optimizer) -> None:
         self.steps[optimizer] = self.steps.get(optimizer, 0) + 1
-        self.is_dirty = True
+        self.is_dirty = self.is_started
         if self._leader is not None:
             self._leader.after_step(optimizer)
 

@@ -32,6 +32,7 @@ class Weights:
         # Tensors whose correction has not been applied, because the script had edited them.
         self.deferred: set[int] = set()
         self._boosted: set[int] = set()
+        self._fixed_shares: Mapping[int, float] = {}
         self._boosts = [Boost(piece) for piece in self.pieces]
 
     def _base(self, index: int) -> torch.Tensor:
@@ -41,11 +42,12 @@ class Weights:
 
     def _shares(self, index: int, providers: int) -> Iterator[tuple[Span, float]]:
         for span, boost in zip(self.pieces[index].spans, self._boosts[index].factors):
-            yield span, (min(boost, providers**0.5) if span.tensor in self._boosted else 1) / providers
+            share = (min(boost, providers**0.5) if span.tensor in self._boosted else 1) / providers
+            yield span, self._fixed_shares.get(span.tensor, share)
 
-    def measure(self, boosted: set[int], edited: set[int]) -> None:
+    def measure(self, boosted: set[int], fixed_shares: Mapping[int, float], edited: set[int]) -> None:
         """Begins a round. The updates of tensors that are not `boosted` are plainly averaged."""
-        self._boosted = boosted
+        self._boosted, self._fixed_shares = boosted, fixed_shares
         for index, piece in enumerate(self.pieces):
             distance = piece.read(self._tensors).sub_(self._base(index))
             for span in piece.spans:
@@ -85,6 +87,11 @@ class Weights:
         self._delta[index].copy_(correction)
         self._boosts[index].observe(total, squares, providers)
         return rejected
+
+    def restore(self, tensors: set[int]) -> None:
+        others = set(range(len(self._tensors))) - tensors
+        for index, piece in enumerate(self.pieces):
+            piece.write(self._tensors, self._base(index), others)
 
     def cancel(self) -> None:
         """Ends a round without any update."""
