@@ -20,6 +20,8 @@ from .dialing import CONTROL, LANES, Dialer
 
 _BEAT_S = 0.5
 _SILENCE_S = float(os.environ.get("SWARM_SYNC_SILENCE", "10"))
+# An excluded process that still runs blames whoever closes its connection. The others must hear of its exclusion first.
+_CLOSE_AFTER_S = 3
 _MAX_UNREAD_BYTES = 3 * MAX_PAYLOAD_BYTES
 # What a message costs besides its payload, which also bounds their number.
 _MESSAGE_BYTES = 1 << 16
@@ -71,6 +73,7 @@ class Mesh:
         self.min_nodes = int(os.environ.get("SWARM_SYNC_MIN_NODES", "0"))
         self.progress_at = self._beat_at = time.monotonic()
         self._stalled_at = -float("inf")
+        self._closing: list[tuple[float, Connection]] = []
         self._dialer = Dialer(place, self._add)
         self._dialer.start()
         spawn(self._beat)
@@ -131,7 +134,7 @@ class Mesh:
             for each in [process] if has_left else place.siblings(process):
                 self.lost[each] = "" if has_left else reason
                 for lane in self.peers.pop(each, _Peer([])).lanes:
-                    lane.close()
+                    self._closing.append((time.monotonic() + _CLOSE_AFTER_S, lane))
             for key, messages in self.inbox.items():
                 for origin in messages.keys() & self.lost:
                     self.send(key, messages[origin], origin)
@@ -143,6 +146,8 @@ class Mesh:
     def close(self) -> None:
         self.fail(SyncError("the process group was destroyed"))
         self._dialer.close()
+        for _, lane in list(self._closing):
+            lane.close()
         for peer in list(self.peers.values()):
             for lane in peer.lanes:
                 lane.close(drain=True)
@@ -225,6 +230,8 @@ class Mesh:
                 if now - self._beat_at > _SILENCE_S - _BEAT_S:
                     self._stalled_at = now
                 self._beat_at = now
+                while self._closing and self._closing[0][0] < now:
+                    self._closing.pop(0)[1].close()
                 self.update()
                 for process, peer in list(self.peers.items()):
                     for lane in peer.lanes:
