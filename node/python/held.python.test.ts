@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
 import test, { type ExecutionContext } from 'ava'
 
 const HELD = new URL('./swarm/_held.py', import.meta.url).pathname
@@ -25,20 +26,21 @@ def main():
 /**
  * Starts a program through `_held.py`, in a working directory that has a module with the name of one of Python's own.
  */
-async function start(t: ExecutionContext, program = SCRIPT) {
+async function start(t: ExecutionContext, program = SCRIPT, command = 'tool', variables = {}) {
   const folder = await mkdtemp(join(tmpdir(), 'swarm-held-'))
   t.teardown(() => rm(folder, { recursive: true }))
   const work = join(folder, 'work')
   await Promise.all(['bin', 'tool', 'work'].map((name) => mkdir(join(folder, name))))
-  await writeFile(join(folder, 'bin', 'tool'), program, { mode: 0o755 })
+  await writeFile(join(folder, 'bin', command), program, { mode: 0o755 })
   await writeFile(join(folder, 'tool', 'cli.py'), MODULE)
   await writeFile(join(work, 'runpy.py'), 'print("the job runs")')
   const env = {
     PATH: `${join(folder, 'bin')}:${process.env['PATH']}`,
-    PYTHONPATH: folder,
+    PYTHONPATH: `${folder}:${import.meta.dirname}`,
+    ...variables,
     PYTHONDONTWRITEBYTECODE: '1'
   }
-  const child = spawn('python3', [HELD, 'tool', 'a', 'b'], { cwd: work, env })
+  const child = spawn('python3', [HELD, command, 'a', 'b'], { cwd: work, env })
   const output: string[] = []
   const lines = createInterface({ input: child.stdout }).on('line', (line) => output.push(line))
   return { child, output, firstLine: once(lines, 'line'), ended: once(child, 'close') }
@@ -70,4 +72,10 @@ test('a program does not start if its input ends without a line', async (t) => {
   child.stdin.end()
   t.deepEqual(await ended, [0, null])
   t.deepEqual(output, ['imports'])
+})
+
+test('torchrun without --per-node says that it uses one provider', async (t) => {
+  const { child } = await start(t, SCRIPT, 'torchrun', { SWARM_MPI_HOSTS: '100.64.0.1,100.64.0.2' })
+  child.stdin.end('\n')
+  t.regex(await text(child.stderr), /one provider only\. Add --per-node/)
 })

@@ -54,7 +54,7 @@ def main():
     os.chdir(work)
     if not is_ready:
         replace_process(program)
-    if "NNODES" in os.environ:
+    if "NNODES" in os.environ or "SWARM_MPI_HOSTS" in os.environ:
         from _swarm_ray import launchers
 
         launchers.prepare(sys.argv)
