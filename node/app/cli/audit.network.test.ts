@@ -109,11 +109,11 @@ test('a lost result no longer defers its deletion, but one that is only unreadab
   await node.wait(job)
   const download = async (): Promise<string> =>
     (await node.result(job, { output: join(network.dir, 'later') })).providers[0]!.reason
-  const { find } = cache
-  cache.find = async () => undefined
+  const { findKept } = cache
+  cache.findKept = async () => undefined
   t.regex(await download(), /cannot be read/)
   t.like(await node.audit.ofJob(job), [{ deletion: 'deferred' }])
-  cache.find = find
+  cache.findKept = findKept
   t.true(await cache.remove(partsOf(node).files.get(job)!.unpacked[0]!.kept!.manifest.sha256))
   t.regex(await download(), /^the provider no longer has the stored result; .*swarm job again/)
   await untilAll(node, job, 'confirmed')
