@@ -37,9 +37,11 @@ export const RELEASE: readonly string[] = [
   'testnet/local/churn.system.test.ts',
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
+  'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
   'testnet/soak/soak.system.test.ts',
   'testnet/sync/libraries.system.test.ts',
+  'testnet/sync/modes.system.test.ts',
   'testnet/sync/step-times.system.test.ts'
 ]
 
