@@ -46,6 +46,8 @@ const UNUSED_FILES = [
   // The same code again, for programs that are no modules or older than Node 20.
   'node_modules/@modelcontextprotocol/**/*.{cjs,cts}',
   'node_modules/@modelcontextprotocol/server/node_modules/@opentelemetry/api/build/esnext',
+  // Bundles for a browser's script tag.
+  'node_modules/@libp2p/*/dist/index.min.js',
   'node_modules/@fastify/busboy/{test,bench,benchmarks}',
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
 ]
