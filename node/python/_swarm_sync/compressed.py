@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import math
-import time
 import weakref
 from collections.abc import Callable
 from typing import Any
@@ -91,10 +90,8 @@ class _Bucket:
         usage.sent_bytes += len(own) * (len(received) - 1)
 
         def finish() -> None:
-            began = time.monotonic()
             work.wait()
             updates = self._accepted({rank: each.split(lengths) for rank, each in received.items()})
-            usage.waited_s += time.monotonic() - began
             for index, piece in enumerate(self._pieces):
                 total = torch.zeros(piece.size, dtype=torch.float32, device=piece.device)
                 for update in updates:

@@ -6,14 +6,13 @@ import atexit
 import http.client
 import json
 import os
-import sys
 import threading
 import time
 import urllib.parse
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 
-from _swarm_sync.notices import MODE, usage
+from _swarm_sync.notices import MODE, say, usage
 
 from .clocks import GpuClock, HostClock
 from .timeline import Mark, Period, Timeline
@@ -87,7 +86,7 @@ def _counters() -> Period:
     with open("/proc/net/dev") as file:
         rows = [line.partition(":") for line in file]
     sent = sum(int(counts.split()[8]) for interface, _, counts in rows if interface.strip() == name)
-    return Period(waited_s=usage.waited_s if MODE == "local" else 0, sent_bytes=sent)
+    return Period(waited_s=usage.waited_s, sent_bytes=sent)
 
 
 def _report(times: dict[str, object]) -> None:
@@ -101,5 +100,4 @@ def _report(times: dict[str, object]) -> None:
 
 def _say(text: str) -> None:
     with suppress(Exception):
-        sys.stderr.write(f"swarm: {text}\n")
-        sys.stderr.flush()
+        say(text)

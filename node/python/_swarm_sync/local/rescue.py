@@ -29,15 +29,15 @@ def write(models: Sequence[Model], changed: Iterable[torch.Tensor], stem: str) -
         names.append(f"{stem}.pt" if len(models) == 1 else f"{stem}-{number}.pt")
         frozen = set(model.frozen.values()) - set(changed)
         state = {
-            name.replace("_orig_mod.", ""): value.detach().cpu()
+            name.replace("_orig_mod.", ""): value
             for name, value in model.module.state_dict(keep_vars=True).items()
             if torch.is_tensor(value) and value not in frozen
         }
-        trainable = {name.replace("_orig_mod.", ""): each.detach().cpu() for name, each in model.trainable.items()}
+        trainable = {name.replace("_orig_mod.", ""): each for name, each in model.trainable.items()}
         # The script has rebuilt the model, as by merging a LoRA adapter. Only the trained layout can be loaded again.
         state = state if trainable.keys() <= state.keys() else trainable
         path = os.path.join(os.environ.get("SWARM_OUTPUT", _PROJECT), names[-1])
-        torch.save(state, f"{path}.tmp")
+        torch.save({name: each.detach().cpu() for name, each in state.items()}, f"{path}.tmp")
         os.replace(f"{path}.tmp", path)
     return ", ".join(names)
 
