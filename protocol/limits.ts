@@ -82,6 +82,9 @@ export const UNIT_TIME_SLACK_MS: number = 2 * MAX_SKEW_MS
  */
 export const RESTORED_GAP_MS: number = 2 * UNIT_TIME_SLACK_MS
 
+/** Details in a member list are cut to this length, so that 255 losses fit into a message. */
+export const MAX_LOSS_CHARS = 200
+
 // Silence: when a member counts as lost
 
 /** Pause between heartbeats of members. */

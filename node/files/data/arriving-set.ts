@@ -81,8 +81,8 @@ export class ArrivingSet implements ServedSet {
   #blob: CachedBlob | undefined
   #cachedBytes = 0
   #isComplete = false
-  /** Whether the files come from a model hub. Known once their list has arrived. */
   #privateTo: PeerId | undefined
+  /** Whether the files come from a model hub. Known once their list has arrived. */
   #isFromHub = false
   /** The model hub as a source. */
   #hub: BlobSource | undefined

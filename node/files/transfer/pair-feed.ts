@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
 import { Progressing } from '../../core/changes.ts'
-import { type CandidateView, type PairView, relayNameOf } from '../../network/paths/view.ts'
+import { type CandidateView, type PairView, relayNameOf, usedCandidate } from '../../network/paths/view.ts'
 
 /** Changes of paths come in bursts while a mesh forms. They are gathered for this long. */
 const GATHER_MS = 250
@@ -42,7 +42,7 @@ export class PairFeed {
 /** Keeps the candidate in use, which may be any. */
 function withFewCandidates(pair: PairView): PairView {
   if (pair.candidates.length <= MAX_CANDIDATES) return pair
-  const inUse = pair.used === undefined ? undefined : pair.candidates[pair.used]
+  const inUse = usedCandidate(pair)
   const others = pair.candidates.filter((each) => each !== inUse)
   const candidates = [...(inUse === undefined ? [] : [inUse]), ...others].slice(0, MAX_CANDIDATES)
   const { used: _, ...rest } = pair

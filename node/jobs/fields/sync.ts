@@ -2,6 +2,7 @@
 import { Feature } from '../../../protocol/fit/features.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
+import { survivesLosses } from '../../../protocol/messages/roster.ts'
 import { mpiLaunches } from '../../lease/mpi/command.ts'
 
 type SyncNeeds = Pick<Requirements, 'sync' | 'nodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
@@ -30,7 +31,7 @@ export function syncProblem({ needs, command, env, image }: SyncJob): [problem: 
     return ['--sync joins the providers in one training run, but WORLD_SIZE=1 separates them', 'remove one of the two']
   if (image !== undefined)
     return ['--sync does not work in container images', 'replace --image with --requirements and --apt']
-  if (needs.sync === 'local' && needs.minNodes > 0 && withSync(needs).ray !== NO_RAY)
+  if (survivesLosses(needs) && withSync(needs).ray !== NO_RAY)
     return ['--sync local with --min-nodes outlives any provider, but Ray ends with its head node', 'remove --ray']
   return undefined
 }

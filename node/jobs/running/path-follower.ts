@@ -7,7 +7,7 @@ import type { SwarmEvent } from '../../../protocol/machine.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
-import type { PairView } from '../../network/paths/view.ts'
+import { type PairView, usedCandidate } from '../../network/paths/view.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 
@@ -115,8 +115,9 @@ export class PathFollower {
     this.#write(followed, member, pair)
   }
 
-  #write(followed: Attempt, member: PeerId, { peer: other, used, ...pair }: PairView): void {
-    const { kind, rttMs, relay, relayName } = (used === undefined ? undefined : pair.candidates[used]) ?? {}
+  #write(followed: Attempt, member: PeerId, view: PairView): void {
+    const { peer: other, used, ...pair } = view
+    const { kind, rttMs, relay, relayName } = usedCandidate(view) ?? {}
     this.#emit(followed, member, { event: 'network:path', other, kind, rttMs, relay, relayName, used, ...pair })
   }
 
@@ -127,6 +128,6 @@ export class PathFollower {
 
 function wayOf(pair: PairView | undefined): string {
   if (pair === undefined) return ''
-  const { kind, address, port, relay } = (pair.used === undefined ? undefined : pair.candidates[pair.used]) ?? {}
+  const { kind, address, port, relay } = usedCandidate(pair) ?? {}
   return JSON.stringify([pair.state, kind, address, port, relay, pair.receiveMbps])
 }

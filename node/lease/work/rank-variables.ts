@@ -3,6 +3,7 @@
  * read them in place of flags, so that a command written for one machine makes one training of all members.
  */
 import type { SyncMode } from '../../../protocol/messages/messages.ts'
+import { survivesLosses } from '../../../protocol/messages/roster.ts'
 
 /** The port on which the process of rank 0 can listen for the others, at its mesh address. Ray does not use it. */
 export const MASTER_PORT = 20_050
@@ -89,7 +90,7 @@ export interface SyncPlace {
 export function syncVariables({ mode, minNodes, replacement }: SyncPlace): Record<string, string> {
   return {
     SWARM_SYNC: mode,
-    ...(mode === 'local' && minNodes > 0 ? { SWARM_SYNC_MIN_NODES: String(minNodes) } : {}),
+    ...(survivesLosses({ sync: mode, minNodes }) ? { SWARM_SYNC_MIN_NODES: String(minNodes) } : {}),
     ...(replacement > 0 ? { SWARM_SYNC_REPLACEMENT: String(replacement) } : {})
   }
 }

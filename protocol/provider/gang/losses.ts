@@ -3,7 +3,7 @@
  * lead journals the loss, closes its tunnel to that member and sends the new member list. The others close their
  * tunnels too. A lost member that comes back finds itself in the list and ends its lease.
  */
-import { BACKOFF_END_CAP_MS } from '../../limits.ts'
+import { BACKOFF_END_CAP_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import type { Gang, LeaseRow } from '../state.ts'
@@ -26,8 +26,6 @@ const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
   EndCause.dataFailed,
   EndCause.environmentFailed
 ])
-/** Details in a member list are cut to this length, so that 255 losses fit into a message. */
-const MAX_DETAIL_CHARS = 200
 
 /** Members that were lost while the program ran, in this order. Their number is the number of the list. */
 export function lossesOf(gang: Gang): readonly Loss[] {
@@ -72,7 +70,7 @@ export function canContinueWithout(turn: Turn, gang: Gang, peer: PeerId, cause: 
 /** Journals the loss of a member, and sends the new list until everybody has sent it back. */
 export function recordLoss(turn: Turn, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
   const { lease, epoch, commit } = gang
-  const why = { peer, cause, detail: detail.slice(0, MAX_DETAIL_CHARS) }
+  const why = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
   turn.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
   closeTunnelTo(turn, lease, peer)
   const now = turn.gang(lease) ?? gang

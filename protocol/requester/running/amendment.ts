@@ -1,5 +1,5 @@
 /** Changes the members and the lead of an attempt whose training outlives them (README, section 9.6). */
-import { HEARD_MS } from '../../limits.ts'
+import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { type Commit, EndCause, type Loss, type Member, type PeerId } from '../../messages/messages.ts'
 import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
 import { nameOf, release } from '../attempt.ts'
@@ -46,11 +46,9 @@ export function failOver(turn: Turn, job: Job, silence: string | undefined): boo
   // A lead that has decided the outcome packs its output.
   const detail = end !== undefined && end.output === undefined ? end.detail : silence
   if (detail === undefined || !canSpare(heardMembers(turn, job, gang), peer, job.spec.needs.minNodes)) return false
-  amend(turn, job, gang, { loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_DETAIL_CHARS) } })
+  amend(turn, job, gang, { loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) } })
   return true
 }
-
-const MAX_DETAIL_CHARS = 200
 
 interface Change {
   loss?: Loss | undefined

@@ -6,14 +6,14 @@ import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { outcomeFields, release } from '../attempt.ts'
 import { releaseIfLost } from './recovery.ts'
 import { type Headway, headwayOf } from '../headway.ts'
-import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
+import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { replaceIfStored } from './replace.ts'
 import { askForQuicker } from './slow-member.ts'
 import { elapsedMs } from '../phases.ts'
 import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
 import type { Turn } from '../turn.ts'
-import { hasNewLead } from './amendment.ts'
+import { hasNewLead, presentMembers } from './amendment.ts'
 
 /** States in which leases of the current attempt may work, so RenewAsks are answered. */
 const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
@@ -114,9 +114,7 @@ export function renewLeases(turn: Turn, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running) return
   const elapsed = elapsedMs(turn.state, job.job, turn.at.monoMs)
-  const isOpen = ({ peer }: { peer: PeerId }): boolean =>
-    job.ends[endKey(gang.attempt, peer)] === undefined && gang.lost?.[peer] === undefined
-  const open = gang.members.filter(isOpen)
+  const open = presentMembers(job, gang)
   const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
   sign(turn, job, gang, elapsed, unitMs)
   turn.timer(gang.terms.renewEveryMs, job.job, 'renew')

@@ -14,13 +14,13 @@ const SEARCH_LIMIT = 1024
 
 /** Finds the member by its name or peer id. Throws if the job cannot go on without it, or if nobody else fits. */
 export async function memberToReplace(
-  { job, state, spec, ...row }: Job,
+  row: Job,
   provider: string,
   contacts: Contacts,
   search: (needs: Job['spec']['needs'], limit: number) => Promise<ProviderQueryResult>
 ): Promise<PeerId> {
-  const whole = { ...row, job, state, spec }
-  const gang = gangOf(whole)
+  const { job, state, spec } = row
+  const gang = gangOf(row)
   const members = gang?.members ?? []
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
   const member = members.find(({ name, peer }) => name === provider || peer === provider)
@@ -30,7 +30,7 @@ export async function memberToReplace(
     )
   if (gang?.commit !== undefined && gang.lost?.[member.peer] !== undefined)
     throw refused(`${provider} has already left this job; \`swarm job show ${job}\` lists its providers`)
-  const isInPlace = canReplaceInPlace(whole, member.peer)
+  const isInPlace = canReplaceInPlace(row, member.peer)
   if (isInPlace && gang !== undefined && hasGivenUp(gang))
     throw refused(`too many replacements failed to join this job; \`swarm job show ${job}\` says why`)
   if (!isInPlace && (spec.needs.minNodes < 1 || spec.maxRestarts === 0))
