@@ -99,7 +99,7 @@ const UNSAFE: Record<string, RawEntry[]> = {
 }
 
 for (const [what, entries] of Object.entries(UNSAFE)) {
-  test(`refused before anything is written: ${what}`, async (t) => {
+  test(`refused, and nothing is left: ${what}`, async (t) => {
     const parts = what.startsWith('name that') ? [rawPax({ path: 'n'.repeat(256) }), ...entries] : entries
     const message = await refused(t, [{ path: 'fine', content: 'x' }, ...parts], ArchiveErrorCode.unsafe)
     t.regex(message, /^the archive was rejected because of its entry "/)
@@ -203,7 +203,7 @@ test('an abort in the middle of a file leaves nothing behind', async (t) => {
   assertUntouched(t, at)
 })
 
-test('no archive changes anything outside of its folder, and a refused one writes nothing', async (t) => {
+test('no archive changes anything outside of its folder, and a refused one leaves nothing', async (t) => {
   const name = fc.constantFrom('a', 'A', 'b', '..', '.', '', 'canary', 'ü', 'u\u0308')
   const path = fc.array(name, { minLength: 1, maxLength: 4 }).map((parts) => parts.join('/'))
   const type = fc.constantFrom('0', '0', '0', '1', '2', '2', '5', '3', '6', 'x', 'L', 'K', 'g')

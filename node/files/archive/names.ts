@@ -62,9 +62,9 @@ function fold(path: string): string {
   return path.normalize('NFC').toLowerCase()
 }
 
-function parentsOf(path: string): string[] {
-  const names = path.split('/').slice(0, -1)
-  return names.map((_, index) => names.slice(0, index + 1).join('/'))
+/** The folder that a path is in, or ''. */
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')))
 }
 
 /** The tree of an archive's entries, which are added one by one. */
@@ -82,7 +82,7 @@ export class ArchiveTree {
   add(entry: ArchiveEntry): string | undefined {
     const problem = this.#problem(entry)
     if (problem !== undefined) return problem
-    for (const parent of parentsOf(entry.path)) this.#set(parent, 'folder')
+    for (const parent of this.#newParents(entry.path)) this.#set(parent, 'folder')
     this.#set(entry.path, entry.type)
     return undefined
   }
@@ -90,7 +90,7 @@ export class ArchiveTree {
   #problem({ path, type, target = '' }: ArchiveEntry): string | undefined {
     const wrong = pathProblem(path) ?? (type === 'link' ? targetProblem(path, target) : undefined)
     if (wrong !== undefined) return wrong
-    for (const parent of parentsOf(path)) {
+    for (const parent of this.#newParents(path)) {
       const above = this.#types.get(parent)
       if ((above !== undefined && above !== 'folder') || this.#folded.get(fold(parent)) === 'link')
         return `it is inside ${shownName(parent)}, which is not a directory`
@@ -104,6 +104,13 @@ export class ArchiveTree {
     if (type === 'hardLink' && this.#types.get(trimPath(target)) !== 'file')
       return `it is a hard link to ${shownName(target)}, which is not an earlier file of the archive`
     return undefined
+  }
+
+  /** The parents of a path from the top down, without those that are folders of the tree and so were checked before. */
+  #newParents(path: string): string[] {
+    const parents: string[] = []
+    for (let at = parentOf(path); at !== '' && this.#types.get(at) !== 'folder'; at = parentOf(at)) parents.push(at)
+    return parents.reverse()
   }
 
   #set(path: string, type: EntryType): void {

@@ -83,8 +83,9 @@ async function* limitBytes(source: AsyncIterable<Buffer>, maxBytes: number): Asy
 /** Splits a stream into entries. */
 class TarStream {
   readonly #source: AsyncGenerator<Buffer>
-  /** Bytes that have arrived and are not read yet. */
-  #rest: Buffer = Buffer.alloc(0)
+  /** The latest bytes that have arrived, and how many of them are read. */
+  #chunk: Buffer = Buffer.alloc(0)
+  #at = 0
   /** What is left of the current entry, with the zeros behind it. */
   #left = { content: 0, padding: 0 }
 
@@ -94,10 +95,10 @@ class TarStream {
 
   /** The next entry, or undefined when the whole stream was read. */
   async next(): Promise<TarEntry | undefined> {
-    let overrides: TarOverrides = {}
+    const overrides: TarOverrides = {}
     for (let zeros = 0; zeros < 2; ) {
-      await this.#skipRest()
-      const block = await this.#exactly(BLOCK_BYTES)
+      if (!this.#skipArrived()) await this.#skipRest()
+      const block = this.#arrived(BLOCK_BYTES) ?? (await this.#exactly(BLOCK_BYTES))
       if (block === undefined) return undefined
       if (block.every((byte) => byte === 0)) {
         zeros += 1
@@ -106,27 +107,27 @@ class TarStream {
       zeros = 0
       const head = readHeader(block)
       if (head === undefined) throw damaged('a header is not valid')
-      const more = await this.#overridesOf(head)
-      if (more !== undefined) {
-        overrides = { ...overrides, ...more }
+      if (isOverride(head.flag)) {
+        Object.assign(overrides, await this.#overridesOf(head))
         continue
       }
       const entry = readHeader(block, overrides)
       if (entry === undefined) throw damaged('an extended header is not valid')
       this.#begin(entry.sizeBytes)
-      return { ...entry, content: () => this.#content() }
+      return Object.assign(entry, { content: () => this.#content() })
     }
     // The rest is read too, so that the limit holds for it and a file that was cut off is noticed.
     while (await this.#piece(Number.MAX_SAFE_INTEGER));
     return undefined
   }
 
-  /** Reads a header that describes the next entry. Undefined if this is an entry itself. */
-  async #overridesOf({ flag, sizeBytes }: TarHeader): Promise<TarOverrides | undefined> {
-    if (!isOverride(flag)) return undefined
+  /** Reads a header that describes the next entry. */
+  async #overridesOf({ flag, sizeBytes }: TarHeader): Promise<TarOverrides> {
     if (sizeBytes > MAX_META_BYTES) throw damaged(`an extended header of ${sizeBytes} bytes`)
     this.#begin(sizeBytes)
-    const fields = readOverrides(flag, Buffer.concat(await Array.fromAsync(this.#content())))
+    const content = this.#arrived(sizeBytes) ?? Buffer.concat(await Array.fromAsync(this.#content()))
+    this.#left.content = 0
+    const fields = readOverrides(flag, content)
     if (fields === undefined) throw damaged('an extended header is not valid')
     return fields
   }
@@ -144,6 +145,22 @@ class TarStream {
     }
   }
 
+  /** The next bytes, if all have arrived. That is the rule with small files, for which each `await` counts. */
+  #arrived(length: number): Buffer | undefined {
+    if (this.#at + length > this.#chunk.length) return undefined
+    this.#at += length
+    return this.#chunk.subarray(this.#at - length, this.#at)
+  }
+
+  /** Skips the rest of the current entry, if all of it has arrived. */
+  #skipArrived(): boolean {
+    const end = this.#at + this.#left.content + this.#left.padding
+    if (end > this.#chunk.length) return false
+    this.#at = end
+    this.#begin(0)
+    return true
+  }
+
   async #skipRest(): Promise<void> {
     for (let left = this.#left.content + this.#left.padding; left > 0; ) {
       const piece = await this.#piece(left)
@@ -155,14 +172,13 @@ class TarStream {
 
   /** The next bytes, at least one and at most `max`. Undefined at the end. */
   async #piece(max: number): Promise<Buffer | undefined> {
-    while (this.#rest.length === 0) {
+    while (this.#at === this.#chunk.length) {
       const { value, done } = await this.#source.next()
       if (done === true) return undefined
-      this.#rest = value
+      this.#chunk = value
+      this.#at = 0
     }
-    const piece = this.#rest.subarray(0, max)
-    this.#rest = this.#rest.subarray(piece.length)
-    return piece
+    return this.#arrived(Math.min(max, this.#chunk.length - this.#at))
   }
 
   async #exactly(length: number): Promise<Buffer | undefined> {

@@ -12,6 +12,10 @@ const TypeFlag = { pax: 'x', solarisPax: 'X', globalPax: 'g', longPath: 'L', lon
 /** Largest extended header. Two paths and a few numbers fit. */
 export const MAX_META_BYTES: number = 64 * 1024
 
+const SPACE = 0x20
+const ZERO = 0x30
+const OVERRIDE_FLAGS: ReadonlySet<string> = new Set(Object.values(TypeFlag))
+
 const PAX_TIME = /^\d{1,11}(\.\d+)?$/
 
 /** What one header block says. */
@@ -38,26 +42,28 @@ export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHead
   if (number(block, 148, 8) !== checksumOf(block) || !Number.isSafeInteger(sizeBytes) || sizeBytes < 0) return undefined
   const name = text(block, 0, 100)
   // GNU tar has other fields where ustar has the beginning of a long path.
-  const prefix = block.toString('latin1', 257, 263) === 'ustar\0' ? text(block, 345, 155) : ''
+  const prefix = block[345] !== 0 && block.toString('latin1', 257, 263) === 'ustar\0' ? text(block, 345, 155) : ''
   const path = overrides.path ?? (prefix === '' ? name : `${prefix}/${name}`)
-  const written = block.toString('latin1', 156, 157)
+  const written = String.fromCharCode(block[156] ?? 0)
   const flag = written === '\0' ? '0' : written
   const isFolder = flag === '5' || (flag === '0' && path.endsWith('/'))
-  return {
+  const mode = number(block, 100, 8) & 0o777
+  const header: TarHeader = {
     flag: isFolder ? '5' : flag,
     path,
     target: overrides.target ?? text(block, 157, 100),
     // Some programs give folders a size, but never a content.
     sizeBytes: isFolder ? 0 : sizeBytes,
-    isExecutable: (number(block, 100, 8) & 0o100) !== 0,
-    mode: number(block, 100, 8) & 0o777,
-    ...(overrides.mtime === undefined ? {} : { mtime: overrides.mtime })
+    isExecutable: (mode & 0o100) !== 0,
+    mode
   }
+  if (overrides.mtime !== undefined) header.mtime = overrides.mtime
+  return header
 }
 
 /** Whether an entry only describes the next one. */
 export function isOverride(flag: string): boolean {
-  return (Object.values(TypeFlag) as string[]).includes(flag)
+  return OVERRIDE_FLAGS.has(flag)
 }
 
 /** What such an entry says about the next one. Undefined if it is damaged. */
@@ -90,21 +96,28 @@ function readPax(content: Buffer): TarOverrides | undefined {
 
 /** Sum of all bytes, with spaces in place of the checksum itself. */
 function checksumOf(block: Buffer): number {
-  let sum = 8 * 0x20
-  for (let at = 0; at < BLOCK_BYTES; at++) if (at < 148 || at >= 156) sum += block[at] ?? 0
+  let sum = 0
+  for (let at = 0; at < BLOCK_BYTES; at++) sum += block[at] ?? 0
+  for (let at = 148; at < 156; at++) sum += SPACE - (block[at] ?? 0)
   return sum
 }
 
 function text(block: Buffer, from: number, length: number): string {
-  const field = block.subarray(from, from + length)
-  const end = field.indexOf(0)
-  return nameOf(end < 0 ? field : field.subarray(0, end))
+  let end = from
+  let bits = 0
+  while (end < from + length && block[end] !== 0) bits |= block[end++] ?? 0
+  if (end === from) return ''
+  return bits < 0x80 ? block.toString('latin1', from, end) : nameOf(block.subarray(from, end))
 }
 
 /** A number in octal digits, or in binary if the first bit is set. NaN if it is neither. */
 function number(block: Buffer, from: number, length: number): number {
-  const field = block.subarray(from, from + length)
-  if (((field[0] ?? 0) & 0x80) !== 0) return field.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
-  const [, digits] = /^ *([0-7]*)[ \0]*$/.exec(field.toString('latin1')) ?? []
-  return digits === undefined ? Number.NaN : Number.parseInt(`0${digits}`, 8)
+  const end = from + length
+  if (((block[from] ?? 0) & 0x80) !== 0) return block.subarray(from + 1, end).reduce((sum, byte) => sum * 256 + byte, 0)
+  let at = from
+  let value = 0
+  while (at < end && block[at] === SPACE) at++
+  while (at < end && ((block[at] ?? 0) & ~7) === ZERO) value = value * 8 + (block[at++] ?? 0) - ZERO
+  while (at < end && (block[at] === SPACE || block[at] === 0)) at++
+  return at === end ? value : Number.NaN
 }

@@ -1,7 +1,7 @@
-/** Unpacks an archive into a new folder, after all of its entries have been checked. */
+/** Unpacks an archive into a new folder. Each entry is checked before it is written. */
 import { chmod, mkdir, rm } from 'node:fs/promises'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
-import { type ArchiveContents, beginScan, type InspectOptions, inspectArchive } from './inspect.ts'
+import { type ArchiveContents, beginScan, type InspectOptions } from './inspect.ts'
 import { ARCHIVE_LIMITS, formatMib } from './limits.ts'
 import { trimPath } from './names.ts'
 import { readTar } from './read-tar.ts'
@@ -24,9 +24,7 @@ export interface UnpackOptions extends InspectOptions {
  * Unpacks into `dest`, which must not exist, in a folder that does. Folders and programs get mode 0755 and files 0644,
  * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. Entries keep their
  * modification times. If it fails, nothing is left.
- *
- * With `leaveOut` each entry is checked just before it is written: to read a result of many GB twice would take minutes.
- * @throws ArchiveError digest, tooLarge, damaged, unsafe (before anything is written), destination
+ * @throws ArchiveError digest, tooLarge, damaged, unsafe, destination
  */
 export async function unpackArchive(
   file: string,
@@ -34,8 +32,8 @@ export async function unpackArchive(
   options: UnpackOptions = {}
 ): Promise<UnpackedContents> {
   const { signal, unsafe, maxUnpackedBytes = ARCHIVE_LIMITS.maxUnpackedBytes, maxDataBytes = Infinity } = options
-  const scan = unsafe === 'leaveOut' ? await beginScan(file, options) : undefined
-  const contents = scan?.contents ?? (await inspectArchive(file, options))
+  const scan = await beginScan(file, options)
+  const { contents } = scan
   await mkdir(dest).catch((cause: unknown) => {
     throw destination(dest, cause)
   })
@@ -50,7 +48,7 @@ export async function unpackArchive(
       if (unsafe !== 'leaveOut') throw error
     })
     await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
-      scan?.add(entry)
+      scan.add(entry)
       const mode = (entry.mode & 0o755) | 0o400
       if (!contents.positions.has(position++)) return
       await writer.add({ ...entry, mode }).catch(fail)

@@ -1,10 +1,10 @@
 /** Writes the checked entries of an archive into a new folder, on whatever file system that lies. */
-import { chmod, copyFile, type FileHandle, link, lutimes, mkdir, open, symlink } from 'node:fs/promises'
+import { copyFile } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { writeAll } from '../../core/disk/file-bytes.ts'
+import { type FileCall, pooledCall, quickCalls } from '../../core/disk/file-calls.ts'
 import { bytesOf, pathIn, plainPath, shownName } from './byte-names.ts'
 import { entryOf } from './inspect.ts'
-import { trimPath } from './names.ts'
+import { parentOf, trimPath } from './names.ts'
 import type { TarEntry } from './read-tar.ts'
 
 /**
@@ -17,6 +17,8 @@ const NOT_SUPPORTED = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']
 const MAX_PLAIN_NAME_LENGTH = 100
 const MAX_EXTENSION_LENGTH = 20
 const MAX_TRIES = 10_000
+/** Writing or closing a larger file can wait for the disk. */
+const MAX_SMALL_BYTES = 1024 * 1024
 
 /**
  * It never follows or replaces anything that exists there. Folders and programs get mode 0755 and files 0644.
@@ -29,6 +31,7 @@ export class EntryWriter {
   /** One sentence for each entry that has another name here. */
   readonly renamed: string[] = []
   #dataBytes = 0
+  readonly #call = quickCalls()
   readonly #dest: string
   readonly #adapts: boolean
   readonly #keepsModes: boolean
@@ -58,7 +61,7 @@ export class EntryWriter {
 
   /** Sets the modification time of an entry that was added, in seconds. */
   async setTime(path: string, time: number): Promise<void> {
-    await lutimes(pathIn(this.#dest, this.#placeOf(path)), time, time).catch((error: unknown) => {
+    await this.#call('lutimes', pathIn(this.#dest, this.#placeOf(path)), time, time).catch((error: unknown) => {
       // A file system that refuses a time, or has refused the entry, must not cost the result.
       if (!this.#adapts) throw error
     })
@@ -66,22 +69,29 @@ export class EntryWriter {
 
   async #folder(path: string, mode = 0o755): Promise<void> {
     if (this.#places.has(path)) return
-    await this.#make(path, async (place) => await mkdir(place))
+    await this.#make(path, async (place) => await this.#call('mkdir', place))
     const made = this.#placeOf(path)
     this.#places.set(path, made)
-    await this.#setMode(async () => await chmod(pathIn(this.#dest, made), this.#keepsModes ? mode | 0o700 : 0o755))
+    await this.#setMode(
+      async () => await this.#call('chmod', pathIn(this.#dest, made), this.#keepsModes ? mode | 0o700 : 0o755)
+    )
   }
 
   async #file(raw: TarEntry, path: string): Promise<void> {
-    await using handle = await this.#make(path, async (place) => await open(place, 'wx'))
-    this.#dataBytes += await writeSparse(handle, raw.content())
+    const call = raw.sizeBytes > MAX_SMALL_BYTES ? pooledCall : this.#call
     const mode = this.#keepsModes ? raw.mode : raw.isExecutable ? 0o755 : 0o644
-    await this.#setMode(async () => await handle.chmod(mode))
+    const fd = await this.#make(path, async (place) => await call('open', place, 'wx'))
+    try {
+      this.#dataBytes += await writeSparse(call, fd, raw.content())
+      await this.#setMode(async () => await call('fchmod', fd, mode))
+    } finally {
+      await call('close', fd)
+    }
   }
 
   async #link(path: string, target: string): Promise<void> {
     try {
-      await this.#make(path, async (place) => await symlink(bytesOf(target), place))
+      await this.#make(path, async (place) => await this.#call('symlink', bytesOf(target), place))
     } catch (error) {
       if (!this.#tolerates(error)) throw error
       this.leftOut.push(
@@ -92,7 +102,7 @@ export class EntryWriter {
 
   async #hardLink(existing: string, place: string | Buffer): Promise<void> {
     const file = pathIn(this.#dest, existing)
-    await link(file, place).catch(async (error: unknown) => {
+    await this.#call('link', file, place).catch(async (error: unknown) => {
       if (!this.#tolerates(error)) throw error
       await copyFile(file, place)
     })
@@ -100,7 +110,7 @@ export class EntryWriter {
 
   /** Calls `make` with the place of an entry, and with other names if the file system refuses its own. */
   async #make<T>(path: string, make: (place: string | Buffer) => Promise<T>): Promise<T> {
-    await this.#folder(posix.dirname(path).replace(/^\.$/, ''))
+    await this.#folder(parentOf(path))
     const own = this.#placeOf(path)
     for (let tries = 0; ; tries++) {
       const place = tries === 0 ? own : posix.join(posix.dirname(own), plainName(posix.basename(path), tries))
@@ -121,9 +131,8 @@ export class EntryWriter {
   }
 
   #placeOf(path: string): string {
-    return (
-      this.#places.get(path) ?? posix.join(this.#placeOf(posix.dirname(path).replace(/^\.$/, '')), posix.basename(path))
-    )
+    if (this.renamed.length === 0) return path
+    return this.#places.get(path) ?? posix.join(this.#placeOf(parentOf(path)), posix.basename(path))
   }
 
   async #setMode(set: () => Promise<void>): Promise<void> {
@@ -153,17 +162,17 @@ const LEAST_HOLE_BYTES = 4096
  * Writes a file without the parts that are only zeros. It reads the same, and takes no more room than the original.
  * Resolves with the number of bytes that are no holes.
  */
-async function writeSparse(handle: FileHandle, pieces: AsyncIterable<Buffer>): Promise<number> {
+async function writeSparse(call: FileCall, fd: number, pieces: AsyncIterable<Buffer>): Promise<number> {
   let length = 0
   let written = 0
   for await (const piece of pieces) {
     for (const { start, end } of dataIn(piece)) {
-      await writeAll(handle, piece.subarray(start, end), length + start)
+      for (let at = start; at < end; ) at += await call('writev', fd, [piece.subarray(at, end)], length + at)
       written += end - start
     }
     length += piece.length
   }
-  await handle.truncate(length)
+  if (written < length) await call('ftruncate', fd, length)
   return written
 }
 
