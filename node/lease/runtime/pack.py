@@ -89,9 +89,9 @@ def pack_target(out, path, name, target):
     pack(out, real, name, real)
 
 
-def pack(out, path, name, top):
+def pack(out, path, name, top, info=None):
     """Sends what is at `path` as `name`. `top` is the folder in which links may stay links."""
-    info = os.lstat(path)
+    info = info or os.lstat(path)
     if stat.S_ISLNK(info.st_mode):
         pack_link(out, path, name, top)
     elif stat.S_ISREG(info.st_mode):
@@ -193,13 +193,12 @@ def pack_work(out, folder, aside, tops):
     """
     free = (f"{aside}{number}" for number in ["", *range(2, 9999)])
     aside = next(name for name in free if name not in tops and name not in out.names)
-    taken = dict(out.names)
+    taken, real_folder = dict(out.names), os.path.realpath(folder)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
-        files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
         left = Left()
         for _, path, size in sorted(found):
             try:
-                pack_changed(out, folder, path, aside, taken)
+                pack_changed(out, folder, real_folder, path, aside, taken)
             except FileNotFoundError:
                 continue
             except BrokenPipeError:
@@ -207,6 +206,7 @@ def pack_work(out, folder, aside, tops):
             except (TooMuch, OSError, ValueError) as error:
                 left.add(size, str(error.strerror if isinstance(error, OSError) else error))
         if left.files:
+            files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
             notes.leave_out(top, what + left.reason, LEFT_BEHIND)
 
@@ -222,7 +222,7 @@ def changes_meaning(folder, path, taken):
     return first in taken or last in taken or is_diverted
 
 
-def pack_changed(out, folder, path, aside, taken):
+def pack_changed(out, folder, real_folder, path, aside, taken):
     source = os.path.join(folder, path)
     info = os.lstat(source)
     is_folder = stat.S_ISDIR(info.st_mode)
@@ -236,7 +236,7 @@ def pack_changed(out, folder, path, aside, taken):
     if stat.S_ISLNK(info.st_mode) and (name != own_name(path) or changes_meaning(folder, path, taken)):
         outward.append((source, name, os.readlink(source)))
     elif not is_folder:
-        pack(out, source, name, os.path.realpath(folder))
+        pack(out, source, name, real_folder, info)
 
 
 # A path of 1024 bytes, the longest that a requester takes, can have 512 folders.

@@ -231,3 +231,16 @@ with open("hole", "wb") as file: file.truncate(3000000)
   t.is(sparse.replaceAll('\0', ''), 'beginend')
   t.is(read('hole').length, 3_000_000)
 })
+
+test("headers are those of Python's tarfile, on both sides of each field's limit", (t) => {
+  const script = `
+import itertools, tarfile
+from _swarm_files.tar_header import header_of
+names, numbers = ("a", "a b/c", "x" * 100, "x" * 101, "\\xe9"), (0, 1700000000, 8**11 - 1, 8**11)
+for name, size, mtime, mode in itertools.product(names, numbers, numbers, (0, 0o755)):
+    entry = tarfile.TarInfo(name)
+    entry.size, entry.mtime, entry.mode, entry.pax_headers = size, mtime, mode, {"mtime": f"{mtime}.000000001"}
+    if header_of(entry) != entry.tobuf(tarfile.PAX_FORMAT): print(ascii(name), size, mtime, mode)
+`
+  t.is(execFileSync('python3', ['-B', '-c', script], { cwd: PACKAGE, encoding: 'utf8' }), '')
+})

@@ -73,7 +73,12 @@ def deleted(work=WORK, sent=SENT):
     folders = [""]
     while folders:
         folder = folders.pop()
+        # One listing is much faster than an `lstat` of each file through the overlay.
+        place = os.path.join(work, folder)
+        present = set(os.listdir(place) if os.access(place, os.R_OK) else ())
         for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
+            if entry.name in present and not entry.is_dir(follow_symlinks=False):
+                continue
             now = _lstat(os.path.join(work, folder, entry.name))
             if now is None:
                 if prepared.mark_of(os.path.join(work, folder, entry.name)) != []:

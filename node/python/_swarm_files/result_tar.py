@@ -15,6 +15,7 @@ from typing import BinaryIO, Callable
 from _swarm_files import holes
 from _swarm_files.digging import Digger
 from _swarm_files.result_notes import LOST, Notes
+from _swarm_files.tar_header import header_of
 
 CHUNK = 1 << 20
 BLOCK = 512
@@ -104,7 +105,7 @@ class ResultTar:
 
     def _write_header(self, name: str, entry: tarfile.TarInfo, room: int = 0) -> None:
         """Sends the header of an entry whose content takes `room` bytes of a disk."""
-        header = entry.tobuf(tarfile.PAX_FORMAT, "utf-8", "surrogateescape")
+        header = header_of(entry)
         size = len(header) + entry.size + -entry.size % BLOCK
         counted = len(header) - _TIME_BYTES
         max_stream_bytes = _STREAM_FACTOR * self._max_bytes
