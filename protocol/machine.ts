@@ -36,6 +36,7 @@ import type { Hash } from './messages/envelope.ts'
 import type { Ledger } from './reputation/ledger.ts'
 import type { Rng } from './rng.ts'
 import type { SyncEvent } from './messages/sync.ts'
+import type { ScalarCurve } from './messages/scalars.ts'
 
 /** The time of a turn. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
 export interface Moment {
@@ -303,6 +304,8 @@ export type Report =
   | { type: 'programExited'; lease: LeaseKey; epoch: number; outcome: Outcome }
   /** The program reported its progress: at most 32 metrics (NaN for a diverged loss), about twice a second at most. */
   | { type: 'reported'; lease: LeaseKey; epoch: number; metrics: Record<string, number>; step: number }
+  /** The program logged scalars: the new points, and a summary of all so far. */
+  | { type: 'scalarsLogged'; lease: LeaseKey; epoch: number; curves: ScalarCurve[]; summary: ScalarCurve[] }
   | { type: 'syncReported'; lease: LeaseKey; epoch: number; reported: SyncEvent }
   /** The job's environment is being made. `line` says what is done now, for people. */
   | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }

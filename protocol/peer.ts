@@ -70,6 +70,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   statusAsk: 'provider',
   exited: 'provider',
   progress: 'requester',
+  scalars: 'requester',
   members: 'either:provider',
   syncStatus: 'either:provider',
   speedNote: 'nobody',

@@ -26,6 +26,7 @@ import type { JobRecipe } from '../files/transfer/job-files.ts'
 import type { PartOf } from './fields/parts.ts'
 import type { Idle } from '../core/usage/idle.ts'
 import type { MemberUsage } from '../core/usage/view.ts'
+import type { LatestScalar } from '../../protocol/messages/scalars.ts'
 
 /** A job as a user submits it, with fields of `fields/table.ts`. The node fills in the sizes and digests in `needs`. */
 export interface JobSubmission extends PartOf<'job'> {
@@ -249,6 +250,9 @@ export interface JobView {
   endedAt: number | undefined
   nodes: number
   command: string[]
+  /** What it asks of each provider, with `gpus` as in `--gpus`. 0 means any amount. Absent in jobs of older versions. */
+  requested?: { gpus?: string; cpus: number; memoryMib: number }
+  dryRun?: true
   /** The container image in which it runs, with its digest. Absent if it needs none. */
   image?: string
   /** The packages of Debian that are added to the systems of its providers, with their versions. Absent if it needs none. */
@@ -274,6 +278,8 @@ export interface JobView {
   outcome: Outcome | undefined
   /** Absent until the program reports something. */
   progress?: ProgressView
+  /** The latest scalars that a running program has logged with other libraries. Absent if it reports. */
+  scalars?: LatestScalar[]
   /** What a provider last said that it prepares, such as packages or a model. Only until the program runs. */
   preparing?: string
   /** Set while the sandbox of a program that failed is kept, so that one can look into it. `untilAt` is when that ends. */
@@ -298,6 +304,8 @@ export interface JobQuery {
   name?: string | undefined
   /** Part of the name or of the command, in upper or lower case. */
   text?: string | undefined
+  /** False leaves out dry runs, and plans that were declined or never confirmed. */
+  plans?: boolean | undefined
   /** The first characters of the id. */
   id?: string | undefined
 }

@@ -2664,6 +2664,9 @@ export namespace swarm {
         /** Commit amendment. */
         amendment?: (swarm.Amendment.$Properties|null);
 
+        /** Commit readsScalars. */
+        readsScalars?: (boolean|null);
+
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
          * @param message Commit message or plain object to encode
@@ -2761,6 +2764,9 @@ export namespace swarm {
 
             /** Commit amendment */
             amendment?: (swarm.Amendment.$Properties|null);
+
+            /** Commit readsScalars */
+            readsScalars?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4653,6 +4659,267 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a ScalarCurve.
+     * @deprecated Use swarm.ScalarCurve.$Properties instead.
+     */
+    interface IScalarCurve extends swarm.ScalarCurve.$Properties {
+    }
+
+    /** Represents a ScalarCurve. */
+    class ScalarCurve {
+
+        /**
+         * Constructs a new ScalarCurve.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.ScalarCurve.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** ScalarCurve run. */
+        run: string;
+
+        /** ScalarCurve tag. */
+        tag: string;
+
+        /** ScalarCurve steps. */
+        steps: number[];
+
+        /** ScalarCurve values. */
+        values: number[];
+
+        /**
+         * Encodes the specified ScalarCurve message. Does not implicitly {@link swarm.ScalarCurve.verify|verify} messages.
+         * @param message ScalarCurve message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.ScalarCurve.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ScalarCurve message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.ScalarCurve & swarm.ScalarCurve.$Shape} ScalarCurve
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ScalarCurve & swarm.ScalarCurve.$Shape;
+
+        /**
+         * Creates a plain object from a ScalarCurve message. Also converts values to other types if specified.
+         * @param message ScalarCurve
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.ScalarCurve, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this ScalarCurve to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace ScalarCurve {
+
+        /** Properties of a ScalarCurve. */
+        interface $Properties {
+
+            /** ScalarCurve run */
+            run?: (string|null);
+
+            /** ScalarCurve tag */
+            tag?: (string|null);
+
+            /** ScalarCurve steps */
+            steps?: (number[]|null);
+
+            /** ScalarCurve values */
+            values?: (number[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ScalarCurve. */
+        type $Shape = swarm.ScalarCurve.$Properties;
+    }
+
+    /**
+     * Properties of a ScalarBatch.
+     * @deprecated Use swarm.ScalarBatch.$Properties instead.
+     */
+    interface IScalarBatch extends swarm.ScalarBatch.$Properties {
+    }
+
+    /** Represents a ScalarBatch. */
+    class ScalarBatch {
+
+        /**
+         * Constructs a new ScalarBatch.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.ScalarBatch.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** ScalarBatch number. */
+        number: number;
+
+        /** ScalarBatch curves. */
+        curves: swarm.ScalarCurve.$Properties[];
+
+        /**
+         * Encodes the specified ScalarBatch message. Does not implicitly {@link swarm.ScalarBatch.verify|verify} messages.
+         * @param message ScalarBatch message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.ScalarBatch.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a ScalarBatch message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.ScalarBatch & swarm.ScalarBatch.$Shape} ScalarBatch
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.ScalarBatch & swarm.ScalarBatch.$Shape;
+
+        /**
+         * Creates a plain object from a ScalarBatch message. Also converts values to other types if specified.
+         * @param message ScalarBatch
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.ScalarBatch, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this ScalarBatch to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace ScalarBatch {
+
+        /** Properties of a ScalarBatch. */
+        interface $Properties {
+
+            /** ScalarBatch number */
+            number?: (number|null);
+
+            /** ScalarBatch curves */
+            curves?: (swarm.ScalarCurve.$Properties[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a ScalarBatch. */
+        type $Shape = swarm.ScalarBatch.$Properties;
+    }
+
+    /**
+     * Properties of a Scalars.
+     * @deprecated Use swarm.Scalars.$Properties instead.
+     */
+    interface IScalars extends swarm.Scalars.$Properties {
+    }
+
+    /** Represents a Scalars. */
+    class Scalars {
+
+        /**
+         * Constructs a new Scalars.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Scalars.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Scalars job. */
+        job: string;
+
+        /** Scalars attempt. */
+        attempt: number;
+
+        /** Scalars epoch. */
+        epoch: number;
+
+        /** Scalars number. */
+        number: number;
+
+        /** Scalars curves. */
+        curves: swarm.ScalarCurve.$Properties[];
+
+        /**
+         * Encodes the specified Scalars message. Does not implicitly {@link swarm.Scalars.verify|verify} messages.
+         * @param message Scalars message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Scalars.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Scalars message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Scalars & swarm.Scalars.$Shape} Scalars
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Scalars & swarm.Scalars.$Shape;
+
+        /**
+         * Creates a plain object from a Scalars message. Also converts values to other types if specified.
+         * @param message Scalars
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Scalars, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Scalars to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Scalars {
+
+        /** Properties of a Scalars. */
+        interface $Properties {
+
+            /** Scalars job */
+            job?: (string|null);
+
+            /** Scalars attempt */
+            attempt?: (number|null);
+
+            /** Scalars epoch */
+            epoch?: (number|null);
+
+            /** Scalars number */
+            number?: (number|null);
+
+            /** Scalars curves */
+            curves?: (swarm.ScalarCurve.$Properties[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Scalars. */
+        type $Shape = swarm.Scalars.$Properties;
+    }
+
+    /**
      * Properties of a Loss.
      * @deprecated Use swarm.Loss.$Properties instead.
      */
@@ -5817,6 +6084,9 @@ export namespace swarm {
         /** Result sync. */
         sync?: (swarm.SyncState.$Properties|null);
 
+        /** Result scalars. */
+        scalars?: (swarm.ScalarBatch.$Properties|null);
+
         /**
          * Encodes the specified Result message. Does not implicitly {@link swarm.Result.verify|verify} messages.
          * @param message Result message or plain object to encode
@@ -5878,6 +6148,9 @@ export namespace swarm {
 
             /** Result sync */
             sync?: (swarm.SyncState.$Properties|null);
+
+            /** Result scalars */
+            scalars?: (swarm.ScalarBatch.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

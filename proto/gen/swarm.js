@@ -5285,6 +5285,7 @@ Commit.prototype.storage = $util.emptyArray;
 Commit.prototype.image = null;
 Commit.prototype.relayCommit = null;
 Commit.prototype.amendment = null;
+Commit.prototype.readsScalars = null;
 
 let $oneOfFields;
 
@@ -5297,6 +5298,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_amendment", {
 get: $util.oneOfGetter($oneOfFields = ["amendment"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_readsScalars", {
+get: $util.oneOfGetter($oneOfFields = ["readsScalars"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -5352,6 +5359,8 @@ if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCo
 writer.uint32(154).bytes(message.relayCommit);
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 $root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
+if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
+writer.uint32(704).bool(message.readsScalars);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -5544,6 +5553,13 @@ message.amendment = $root.swarm.Amendment.decode(reader, reader.size(), $undefin
 message._amendment = "amendment";
 continue;
 }
+case 88: {
+if (wireType !== 0)
+break;
+message.readsScalars = reader.bool();
+message._readsScalars = "readsScalars";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5646,6 +5662,8 @@ if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCo
 object.relayCommit = options.bytes === $String ? $util.base64.encode(message.relayCommit, 0, message.relayCommit.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.relayCommit) : message.relayCommit;
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
+if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
+object.readsScalars = message.readsScalars;
 return object;
 };
 
@@ -9243,6 +9261,493 @@ return Progress.toObject(this, $protobuf.util.toJSONOptions);
 return Progress;
 })();
 
+swarm.ScalarCurve = (function() {
+
+const ScalarCurve = function (properties) {
+this.steps = [];
+this.values = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+ScalarCurve.prototype.run = "";
+ScalarCurve.prototype.tag = "";
+ScalarCurve.prototype.steps = $util.emptyArray;
+ScalarCurve.prototype.values = $util.emptyArray;
+
+ScalarCurve.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.run != null && $Object.hasOwnProperty.call(message, "run") && message.run !== "")
+writer.uint32(10).string(message.run);
+if (message.tag != null && $Object.hasOwnProperty.call(message, "tag") && message.tag !== "")
+writer.uint32(18).string(message.tag);
+if (message.steps != null && message.steps.length)
+writer.uint32(26).sint64s(message.steps);
+if (message.values != null && message.values.length)
+writer.uint32(34).doubles(message.values);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+ScalarCurve.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.ScalarCurve();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.run = value;
+else
+delete message.run;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.tag = value;
+else
+delete message.tag;
+continue;
+}
+case 3: {
+if (wireType === 2) {
+if (!(message.steps && message.steps.length))
+message.steps = [];
+reader.sint64s(message.steps);
+continue;
+}
+if (wireType !== 0)
+break;
+if (!(message.steps && message.steps.length))
+message.steps = [];
+message.steps.push(reader.sint64());
+continue;
+}
+case 4: {
+if (wireType === 2) {
+if (!(message.values && message.values.length))
+message.values = [];
+reader.doubles(message.values);
+continue;
+}
+if (wireType !== 1)
+break;
+if (!(message.values && message.values.length))
+message.values = [];
+message.values.push(reader.double());
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+ScalarCurve.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults) {
+object.steps = [];
+object.values = [];
+}
+if (options.defaults) {
+object.run = "";
+object.tag = "";
+}
+if (message.run != null && $Object.hasOwnProperty.call(message, "run"))
+object.run = message.run;
+if (message.tag != null && $Object.hasOwnProperty.call(message, "tag"))
+object.tag = message.tag;
+if (message.steps && message.steps.length) {
+object.steps = $Array(message.steps.length);
+for (let j = 0; j < message.steps.length; ++j)
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.steps[j] = typeof message.steps[j] === "number" ? $BigInt(message.steps[j]) : $util.Long.fromBits(message.steps[j].low >>> 0, message.steps[j].high >>> 0, false).toBigInt();
+else if (typeof message.steps[j] === "number")
+object.steps[j] = options.longs === $String ? $String(message.steps[j]) : message.steps[j];
+else
+object.steps[j] = options.longs === $String ? $util.Long.prototype.toString.call(message.steps[j]) : options.longs === $Number ? new $util.LongBits(message.steps[j].low >>> 0, message.steps[j].high >>> 0).toNumber() : message.steps[j];
+}
+if (message.values && message.values.length) {
+object.values = $Array(message.values.length);
+for (let j = 0; j < message.values.length; ++j)
+object.values[j] = options.json && !$isFinite(message.values[j]) ? $String(message.values[j]) : message.values[j];
+}
+return object;
+};
+
+ScalarCurve.prototype.toJSON = function() {
+return ScalarCurve.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return ScalarCurve;
+})();
+
+swarm.ScalarBatch = (function() {
+
+const ScalarBatch = function (properties) {
+this.curves = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+ScalarBatch.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+ScalarBatch.prototype.curves = $util.emptyArray;
+
+ScalarBatch.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.number != null && $Object.hasOwnProperty.call(message, "number") && (typeof message.number === "object" ? message.number.low || message.number.high : message.number !== 0))
+writer.uint32(8).uint64(message.number);
+if (message.curves != null && message.curves.length)
+for (let i = 0; i < message.curves.length; ++i)
+$root.swarm.ScalarCurve.encode(message.curves[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+ScalarBatch.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.ScalarBatch();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.number = value;
+else
+delete message.number;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if (!(message.curves && message.curves.length))
+message.curves = [];
+message.curves.push($root.swarm.ScalarCurve.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+ScalarBatch.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.curves = [];
+if (options.defaults)
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.number = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.number = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+if (message.number != null && $Object.hasOwnProperty.call(message, "number"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.number = typeof message.number === "number" ? $BigInt(message.number) : $util.Long.fromBits(message.number.low >>> 0, message.number.high >>> 0, true).toBigInt();
+else if (typeof message.number === "number")
+object.number = options.longs === $String ? $String(message.number) : message.number;
+else
+object.number = options.longs === $String ? $util.Long.prototype.toString.call(message.number) : options.longs === $Number ? new $util.LongBits(message.number.low >>> 0, message.number.high >>> 0).toNumber(true) : message.number;
+if (message.curves && message.curves.length) {
+object.curves = $Array(message.curves.length);
+for (let j = 0; j < message.curves.length; ++j)
+object.curves[j] = $root.swarm.ScalarCurve.toObject(message.curves[j], options, _depth + 1);
+}
+return object;
+};
+
+ScalarBatch.prototype.toJSON = function() {
+return ScalarBatch.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return ScalarBatch;
+})();
+
+swarm.Scalars = (function() {
+
+const Scalars = function (properties) {
+this.curves = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Scalars.prototype.job = "";
+Scalars.prototype.attempt = 0;
+Scalars.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Scalars.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Scalars.prototype.curves = $util.emptyArray;
+
+Scalars.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
+writer.uint32(24).uint64(message.epoch);
+if (message.number != null && $Object.hasOwnProperty.call(message, "number") && (typeof message.number === "object" ? message.number.low || message.number.high : message.number !== 0))
+writer.uint32(32).uint64(message.number);
+if (message.curves != null && message.curves.length)
+for (let i = 0; i < message.curves.length; ++i)
+$root.swarm.ScalarCurve.encode(message.curves[i], writer.uint32(42).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Scalars.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Scalars();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.epoch = value;
+else
+delete message.epoch;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.number = value;
+else
+delete message.number;
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+if (!(message.curves && message.curves.length))
+message.curves = [];
+message.curves.push($root.swarm.ScalarCurve.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Scalars.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.curves = [];
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.epoch = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.epoch = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.number = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.number = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
+else if (typeof message.epoch === "number")
+object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+else
+object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
+if (message.number != null && $Object.hasOwnProperty.call(message, "number"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.number = typeof message.number === "number" ? $BigInt(message.number) : $util.Long.fromBits(message.number.low >>> 0, message.number.high >>> 0, true).toBigInt();
+else if (typeof message.number === "number")
+object.number = options.longs === $String ? $String(message.number) : message.number;
+else
+object.number = options.longs === $String ? $util.Long.prototype.toString.call(message.number) : options.longs === $Number ? new $util.LongBits(message.number.low >>> 0, message.number.high >>> 0).toNumber(true) : message.number;
+if (message.curves && message.curves.length) {
+object.curves = $Array(message.curves.length);
+for (let j = 0; j < message.curves.length; ++j)
+object.curves[j] = $root.swarm.ScalarCurve.toObject(message.curves[j], options, _depth + 1);
+}
+return object;
+};
+
+Scalars.prototype.toJSON = function() {
+return Scalars.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Scalars;
+})();
+
 swarm.Loss = (function() {
 
 const Loss = function (properties) {
@@ -11308,12 +11813,19 @@ Result.prototype.log = null;
 Result.prototype.holders = $util.emptyArray;
 Result.prototype.lastReport = null;
 Result.prototype.sync = null;
+Result.prototype.scalars = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Result.prototype, "_sync", {
 get: $util.oneOfGetter($oneOfFields = ["sync"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Result.prototype, "_scalars", {
+get: $util.oneOfGetter($oneOfFields = ["scalars"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -11342,6 +11854,8 @@ if (message.lastReport != null && $Object.hasOwnProperty.call(message, "lastRepo
 $root.swarm.ProgramReport.encode(message.lastReport, writer.uint32(58).fork(), _depth + 1).ldelim();
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 $root.swarm.SyncState.encode(message.sync, writer.uint32(482).fork(), _depth + 1).ldelim();
+if (message.scalars != null && $Object.hasOwnProperty.call(message, "scalars"))
+$root.swarm.ScalarBatch.encode(message.scalars, writer.uint32(706).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -11434,6 +11948,13 @@ message.sync = $root.swarm.SyncState.decode(reader, reader.size(), $undefined, _
 message._sync = "sync";
 continue;
 }
+case 88: {
+if (wireType !== 2)
+break;
+message.scalars = $root.swarm.ScalarBatch.decode(reader, reader.size(), $undefined, _depth + 1, message.scalars);
+message._scalars = "scalars";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -11492,6 +12013,8 @@ if (message.lastReport != null && $Object.hasOwnProperty.call(message, "lastRepo
 object.lastReport = $root.swarm.ProgramReport.toObject(message.lastReport, options, _depth + 1);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = $root.swarm.SyncState.toObject(message.sync, options, _depth + 1);
+if (message.scalars != null && $Object.hasOwnProperty.call(message, "scalars"))
+object.scalars = $root.swarm.ScalarBatch.toObject(message.scalars, options, _depth + 1);
 return object;
 };
 

@@ -312,6 +312,13 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     held: { outcome: { ...outcome, lastLines: [] }, leftMs: 590_000 },
     hearsLead: true
   },
+  scalars: {
+    type: 'scalars',
+    ...at,
+    epoch,
+    number: 2,
+    curves: [{ run: 'runs/a', tag: 'Loss/µ x', steps: [-1, 2 ** 40], values: [1e300, NaN] }]
+  },
   syncStatus: {
     type: 'syncStatus',
     ...at,

@@ -123,7 +123,8 @@ const MESSAGE_TYPES: Readonly<Record<MessageType, MessageEntry>> = Object.freeze
     required: [...ATTEMPT_FIELDS, 'to'],
     signed: [['receipt', 'receiptSignature']]
   },
-  syncStatus: { id: 36, maxKib: 96, required: [...LEASE_FIELDS, 'sync'] }
+  syncStatus: { id: 36, maxKib: 96, required: [...LEASE_FIELDS, 'sync'] },
+  scalars: { id: 37, maxKib: 128, required: [...LEASE_FIELDS, 'number'] }
 })
 
 const ALL_TYPES = Object.keys(MESSAGE_TYPES) as MessageType[]
@@ -191,7 +192,7 @@ export function decodeBody(type: MessageType, bytes: Uint8Array, open: Open): Me
 
 /**
  * protobufjs uses `null` for absent messages and `Buffer` for bytes; all other code expects `undefined` and
- * `Uint8Array`. Numbers must be finite and safe, except metrics, where a diverged loss is NaN.
+ * `Uint8Array`. Numbers must be finite and safe, except metrics and a curve's values, where a diverged loss is NaN.
  */
 function normalise(value: Plain | unknown[]): void {
   for (const [key, item] of Object.entries(value)) {
@@ -201,7 +202,7 @@ function normalise(value: Plain | unknown[]): void {
     else if (typeof item === 'number' && !Number.isFinite(item)) throw new MalformedError(key, 'is not a finite number')
     else if (typeof item === 'number' && Number.isInteger(item) && !Number.isSafeInteger(item))
       throw new MalformedError(key, 'is too large')
-    else if (typeof item === 'object' && key !== 'metrics') normalise(item as Plain)
+    else if (typeof item === 'object' && key !== 'metrics' && key !== 'values') normalise(item as Plain)
   }
 }
 

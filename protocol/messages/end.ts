@@ -2,6 +2,7 @@
 import type { Blob, Digest, OfAttempt, OfLease, PeerId, Signed, UnitId } from './common.ts'
 import type { ProgramReport } from './running.ts'
 import type { SyncState } from './sync.ts'
+import type { ScalarBatch } from './scalars.ts'
 
 export const EndCause = {
   succeeded: 'succeeded',
@@ -148,6 +149,8 @@ export interface Result extends OfAttempt {
   holders: PeerId[]
   /** The last report of the program on the lead, for a requester that was away. */
   lastReport?: ProgramReport | undefined
+  /** A summary of the scalars that it logged, for the same purpose. */
+  scalars?: ScalarBatch | undefined
   /** With `needs.sync`: what all members reported, and whom the lead counts as lost. */
   sync?: SyncState | undefined
 }

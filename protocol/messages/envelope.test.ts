@@ -56,7 +56,7 @@ const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
 /** Messages with all fields of today. The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
 const goldenFile = golden('0.3.0')
-const releasedTypes = types.filter((type) => type !== 'syncStatus')
+const releasedTypes = types.filter((type) => type !== 'syncStatus' && type !== 'scalars')
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {
@@ -144,11 +144,8 @@ const isLater = (field: string): boolean => LATER_FIELDS.includes(field)
 /** The fields that 0.2.0-hold has and 0.2.0-drivers has not. */
 const HOLD_FIELDS = ['holdMs', 'held', 'family', 'speeds', 'speed']
 /** The types that 0.2.0 has. */
-const olderTypes = types.filter(
-  (type) =>
-    !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed', 'syncStatus'].includes(
-      type
-    )
+const olderTypes = releasedTypes.filter(
+  (type) => !['speedNote', 'unitTime', 'free', 'introduction', 'introductionShown', 'introductionUsed'].includes(type)
 )
 /** The fields that 0.2.0-drivers has and 0.2.0 has not. */
 const DRIVER_FIELDS = [

@@ -79,6 +79,8 @@ export interface Commit extends OfAttempt {
   relayCommit?: Signed<Commit> | undefined
   /** Set if this Commit changes the members or the lead of a running attempt. Revisions count from 1. */
   amendment?: { revision: number; lost: Loss[] }
+  /** Whether the requester knows the Scalars message. */
+  readsScalars?: boolean
 }
 
 export interface Lease extends OfLease {

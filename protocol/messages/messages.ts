@@ -31,6 +31,7 @@ import type {
   UnitTime,
   UsageReceipt
 } from './end.ts'
+import type { Scalars } from './scalars.ts'
 import type { SyncStatus } from './sync.ts'
 
 export * from './common.ts'
@@ -77,6 +78,7 @@ export type Message =
   | SpeedNote
   | UnitTime
   | SyncStatus
+  | Scalars
 
 export type MessageType = Message['type']
 

@@ -4,6 +4,7 @@
  */
 import type { Malformed } from '../errors.ts'
 import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
+import { isCurve, MAX_BATCH_CURVES, type ScalarBatch } from './scalars.ts'
 
 /** A job's id: `j-` and 16 lower-case hex digits. */
 export const JOB_PATTERN = /^j-[0-9a-f]{16}$/
@@ -64,6 +65,7 @@ export function shapeProblem(body: Message): Malformed | undefined {
         blobProblem(body, 'log', body.log, true) ??
         body.outputs.map(({ blob }) => blobProblem(body, 'outputs.blob', blob)).find((problem) => problem) ??
         peersProblem(body, 'outputs.peer', [...body.outputs.map(({ peer }) => peer), ...body.holders]) ??
+        (body.scalars && curvesProblem(body, 'scalars.curves', body.scalars)) ??
         (body.lastReport && metricsProblem(body, 'lastReport.metrics', body.lastReport))
       )
     case 'tunnelOffer':
@@ -80,6 +82,8 @@ export function shapeProblem(body: Message): Malformed | undefined {
       return peersProblem(body, 'introduceAt', body.introduceAt ?? []) ?? imageNeedProblem(body, body.needs)
     case 'progress':
       return metricsProblem(body, 'metrics', body)
+    case 'scalars':
+      return curvesProblem(body, 'curves', body)
     case 'speedNote':
       return FAMILY_PATTERN.test(body.family) && body.stepsPerSecond > 0
         ? peersProblem(body, 'provider', [body.provider])
@@ -169,6 +173,11 @@ function metricsProblem(body: Message, field: string, { metrics }: ProgramReport
   const names = Object.keys(metrics)
   if (names.length > MAX_METRICS) return malformed(body, field, `has more than ${MAX_METRICS} names`)
   return names.every((name) => METRIC_PATTERN.test(name)) ? undefined : malformed(body, field, 'has a bad name')
+}
+
+function curvesProblem(body: Message, field: string, { curves }: ScalarBatch): Malformed | undefined {
+  if (curves.length > MAX_BATCH_CURVES) return malformed(body, field, `has more than ${MAX_BATCH_CURVES} curves`)
+  return curves.every(isCurve) ? undefined : malformed(body, field, 'has a bad curve')
 }
 
 function peersProblem(body: Message, field: string, peers: string[]): Malformed | undefined {

@@ -164,6 +164,7 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
         outcome: record.outcome,
         outcomeAt: record.wall,
         lastReport: record.lastReport,
+        ...(record.scalars && { scalars: record.scalars }),
         ...(record.sync && { sync: record.sync })
       })
     case 'provider/gangEnded':

@@ -65,7 +65,7 @@ export function withoutHostedText(table: ProviderTable, self: PeerId): ProviderT
   }
 }
 
-function redactGang({ lastReport: _, sync: _sync, ...gang }: Gang): Gang {
+function redactGang({ lastReport: _, sync: _sync, scalars: _scalars, ...gang }: Gang): Gang {
   const { outcome, exits, held, lost, result } = gang
   return {
     ...gang,
@@ -79,7 +79,7 @@ function redactGang({ lastReport: _, sync: _sync, ...gang }: Gang): Gang {
   }
 }
 
-function redactResult({ lastReport: _, sync: _sync, ...result }: Result): Result {
+function redactResult({ lastReport: _, sync: _sync, scalars: _scalars, ...result }: Result): Result {
   return redactOutcome(result)
 }
 

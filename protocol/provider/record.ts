@@ -22,6 +22,7 @@ import type { Issued } from './introductions.ts'
 import type { Introducer, ProviderLive, Usage } from './state.ts'
 import type { Introduced } from '../reputation/ledger.ts'
 import type { SyncState } from '../messages/sync.ts'
+import type { ScalarBatch } from '../messages/scalars.ts'
 
 /** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
 interface About extends JournalRecord {
@@ -97,6 +98,7 @@ export type DurableRecord = About &
         type: 'provider/gangOutcome'
         outcome: Outcome
         lastReport: ProgramReport | undefined
+        scalars?: ScalarBatch
         sync?: SyncState
         wall: number
       }

@@ -13,7 +13,7 @@ import { onWorkReady } from './lease/start.ts'
 import { onStopped } from './lease/ending.ts'
 import { noteSpeeds } from './speed-notes.ts'
 import { noteSlow } from './gang/slow.ts'
-import { isRunning } from './lease-phases.ts'
+import { isRunning, LeasePhase } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
 import type { Turn } from './turn.ts'
 import { onSyncReported } from './lease/sync.ts'
@@ -57,6 +57,7 @@ const ON_REPORT: {
     else onProgramExited(turn, gang, report)
   },
   reported: onReported,
+  scalarsLogged: onScalarsLogged,
   syncReported: (turn, row, { reported }) => onSyncReported(turn, row, reported),
   preparing: (turn, { lease }, { line }) => turn.updateMember(lease, { preparing: { line, mono: turn.at.monoMs } }),
   stored: (turn, { lease }, { changes }) => turn.updateMember(lease, { stored: changes }),
@@ -107,4 +108,17 @@ function onReported(turn: Turn, row: LeaseRow, report: Extract<Report, { type: '
   const lastReport = { number, metrics: report.metrics, step: report.step }
   turn.updateMember(lease, { lastReport })
   turn.send(requester, { type: 'progress', job, attempt, epoch, ...lastReport })
+}
+
+/** Also while the program is being stopped, when it logs its last values. */
+function onScalarsLogged(
+  turn: Turn,
+  row: LeaseRow,
+  { curves, summary }: LeaseReport & { type: 'scalarsLogged' }
+): void {
+  const { lease, job, attempt, epoch, requester, phase, commit } = row
+  if (commit?.readsScalars !== true || !(isRunning(phase) || phase === LeasePhase.stopping)) return
+  const number = (turn.member(lease).scalars?.number ?? 0) + 1
+  turn.updateMember(lease, { scalars: { number, curves: summary } })
+  turn.send(requester, { type: 'scalars', job, attempt, epoch, number, curves })
 }

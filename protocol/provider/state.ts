@@ -33,6 +33,7 @@ import type { LeasePhase } from './lease-phases.ts'
 import type { Issued } from './introductions.ts'
 import type { Line } from './waiting.ts'
 import type { SyncState } from '../messages/sync.ts'
+import type { ScalarBatch } from '../messages/scalars.ts'
 
 /**
  * The usage of a lease when its end begins. `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
@@ -111,6 +112,7 @@ export interface Gang {
   outcomeAt?: number
   /** The last report of the program here. It goes into the Result, for a requester that was away. */
   lastReport?: ProgramReport | undefined
+  scalars?: ScalarBatch
   sync?: SyncState
   /** With `perNode`: how the members' processes ended, in the order in which the lead heard of it. */
   exits?: Array<{ peer: PeerId; outcome: Outcome; mono: number }>
@@ -186,6 +188,8 @@ export interface MemberState extends InitialMember {
   token?: Uint8Array
   /** The last report of the program that was sent to the requester. */
   lastReport?: ProgramReport
+  /** A summary of the scalars that the program has logged. */
+  scalars?: ScalarBatch
   /** At the head: changes of the run's storage so far. */
   stored?: number
   /** Before Started: what this member's node does for the job's environment, and when it last said so. */

@@ -51,6 +51,7 @@ import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.t
 import { stopJob } from './running/stop.ts'
 import { Turn } from './turn.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
+import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
 import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
@@ -132,6 +133,7 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageO
   started: onStarted,
   heartbeat: onHeartbeat,
   progress: onProgress,
+  scalars: onScalars,
   members: onMembers,
   syncStatus: onSyncStatus,
   renewAsk: onRenewAsk,

@@ -12,6 +12,7 @@ import type { Job } from './job.ts'
 import type { Introducing } from './introductions.ts'
 import type { MemberPace } from './pace.ts'
 import type { AudienceRule } from '../machine.ts'
+import type { LatestScalar } from '../messages/scalars.ts'
 
 /**
  * The volatile state of a job: what this process knows about its providers. A restart loses it, and nothing important
@@ -28,6 +29,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   preparing?: { line: string; monoMs: number }
   /** Present while the sandbox of a program that failed is kept. */
   inspection?: Inspection
+  /** The member whose scalars are followed, its latest message, and how many of them arrived. */
+  scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
   /** The member of which the user was told that it holds up the others. */
   slow?: PeerId
   /** When others were last asked whether they could take its place. */

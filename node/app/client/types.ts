@@ -451,6 +451,14 @@ export interface JobState {
         notes: Array<string>
       }
     | undefined
+  requested?:
+    | {
+        gpus?: string | undefined
+        cpus: number
+        memoryMib: number
+      }
+    | undefined
+  dryRun?: true | undefined
   members: Array<{
     peer: string
     name: string
@@ -504,6 +512,14 @@ export interface JobState {
         metrics: Record<string, number | null>
         at: number
       }
+    | undefined
+  scalars?:
+    | Array<{
+        run: string
+        tag: string
+        step: number
+        value: number | null
+      }>
     | undefined
   held?:
     | {
@@ -1497,6 +1513,7 @@ export interface Operations {
       sinceAt?: string | undefined
       name?: string | undefined
       text?: string | undefined
+      plans?: 'true' | 'false' | undefined
       id?: string | undefined
     }
     answer: {
@@ -2071,6 +2088,14 @@ export interface Operations {
         step: number
         metrics: Record<string, number | null>
       }>
+      scalars?:
+        | Array<{
+            run: string
+            tag: string
+            steps: Array<number>
+            values: Array<number | null>
+          }>
+        | undefined
     }
   }
   /** Resubmit a job from `swarm run`, with any changes in `flags` */

@@ -1,4 +1,5 @@
 /** Shows jobs and leases of the peer's state as people see them, without IO. */
+import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
@@ -34,6 +35,7 @@ function phaseOf(state: Job['state']): JobPhase {
 export function jobView(state: PeerState, job: Job, record: JobRecord | undefined): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
+  const { gpus, cpus, memoryMib } = job.spec.needs
   const isLookingAgain = job.again === true && job.state === JobState.salvaging
   return {
     job: job.job,
@@ -46,6 +48,8 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     endedAt: job.endedAt,
     nodes: job.spec.needs.nodes,
     command: job.spec.command,
+    requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
+    ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
     ...given({
       packageChanges: plannedChanges(job, record),
@@ -59,6 +63,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     funnel: withSharing(job, funnelView(job, live)),
     outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish),
     ...progressOf(state.requester.progress[job.job]),
+    ...given({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...waitingView(job, live)

@@ -154,12 +154,22 @@ const NO_LOG: Blob = Object.freeze({ sha256: '', sizeBytes: 0 })
  */
 export function onKept(turn: Turn, gang: Gang): void {
   if (gang.phase !== GangPhase.keeping || gang.outcome === undefined) return
-  const { lease, epoch, job, attempt, lastReport, sync } = gang
+  const { lease, epoch, job, attempt, lastReport, scalars, sync } = gang
   const outcome = finalOutcome(gang, gang.outcome)
   const copy = copyHolder(turn, gang)
   const holders = [turn.options.self, ...(copy === undefined ? [] : [copy])]
   const log = gang.log ?? NO_LOG
-  const result = { type: 'result', job, attempt, outcome, outputs: outputsOf(gang), log, holders, lastReport } as const
+  const result = {
+    type: 'result',
+    job,
+    attempt,
+    outcome,
+    outputs: outputsOf(gang),
+    log,
+    holders,
+    lastReport,
+    ...(scalars && { scalars })
+  } as const
   turn.record({ type: 'provider/gangResult', lease, epoch, result: { ...result, ...(sync && { sync }) } })
   turn.setTimer(timerKey('gang', lease), gang.commit.terms.retentionMs)
   sendResult(turn, lease)

@@ -126,13 +126,14 @@ export function decideOutcome(turn: Turn, gang: Gang, given: Outcome): void {
   if (gang.outcome !== undefined) return
   const { lease, epoch } = gang
   const outcome = gang.held?.outcome ?? given
-  const { lastReport } = turn.member(lease)
+  const { lastReport, scalars } = turn.member(lease)
   turn.record({
     type: 'provider/gangOutcome',
     lease,
     epoch,
     outcome,
     lastReport,
+    ...(scalars && { scalars }),
     ...syncField(turn, gang),
     wall: turn.at.wallMs
   })

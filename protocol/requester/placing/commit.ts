@@ -143,6 +143,7 @@ function commitOf(turn: Turn, job: Job, grants: Array<Signed<LeaseGrant>>): Comm
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
     terms: termsFor(job.spec, preparationMs, turn.context.terms),
     command: job.spec.command,
+    readsScalars: true,
     archive: job.spec.archive,
     trace: job.trace,
     requirements: job.spec.requirements,

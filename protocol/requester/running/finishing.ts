@@ -17,6 +17,7 @@ import type { Turn } from '../turn.ts'
 import { checkedOutcome, takeResultSync } from './sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
+import { takeScalarSummary } from './scalars.ts'
 
 /** States in which an attempt may end without ending its job. */
 const FORMING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
@@ -241,8 +242,9 @@ export function endUnrunnable(turn: Turn, job: Job, outcome: Outcome): void {
 
 function takeResult(turn: Turn, job: Job, result: Result, judged: Judged = {}): void {
   if (nextJobState(job.state, 'result') === undefined) return
-  const kept = { ...result, ...restrictToMembers(job, result) }
+  const { scalars: _, ...kept } = { ...result, ...restrictToMembers(job, result) }
   takeLastReport(turn, job, result)
+  takeScalarSummary(turn, job, result)
   takeResultSync(turn, job, result)
   if (job.finish === undefined) turn.emit(job, 'job:finishing', outcomeFields(result.outcome))
   turn.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })

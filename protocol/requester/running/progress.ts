@@ -8,7 +8,7 @@ import type { Turn } from '../turn.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
 /** States in which the program may run or may just have ended. */
-const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
+export const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
   JobState.committing,
   JobState.forming,
   JobState.running,

@@ -78,7 +78,7 @@ export function metricsText({ step, metrics }: Pick<ProgressView, 'step' | 'metr
 }
 
 /** In JSON, null stands for a number that is not finite. */
-function metricValue(value: number | null): string {
+export function metricValue(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return 'NaN'
   return String(Number.isInteger(value) ? value : Number(value.toPrecision(METRIC_DIGITS)))
 }

@@ -27,6 +27,8 @@ import { dataTable } from './show-data.ts'
 import { printNetwork } from './show-network.ts'
 import { timingTable, uncoveredTime } from './timing.ts'
 import { ownerColumn } from '../run/progress/plan.ts'
+import { latestIn } from '../../../jobs/history/scalars.ts'
+import { scalarsText } from '../format/scalars.ts'
 
 /** How many shells and connections into a job are listed. */
 const SHOWN_ATTACHMENTS = 5
@@ -148,11 +150,11 @@ function restarts(events: readonly LogEvent[]): string {
   return losses.length === 0 ? '' : `  (restarted: attempt ${losses.join('; attempt ')})`
 }
 
-/** The program's last report. If the node was restarted since, it comes from the event log. */
+/** The program's last report, or else its last scalars. If the node was restarted since, it comes from the event log. */
 function lastReport(view: JobView, events: readonly LogEvent[]): string {
   const event = events.findLast(({ event }) => event === 'job:progress')
   const last = view.progress ?? (event && { ...(event as unknown as ProgressView), at: event.t })
-  if (last === undefined) return ''
+  if (last === undefined) return scalarsText(latestIn(events), Infinity).replaceAll(' | ', '\n')
   return `${metricsText(last)}  (${nameOf(view, last.peer)}, ${dateTime(last.at)})`
 }
 

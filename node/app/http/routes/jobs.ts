@@ -11,6 +11,7 @@ import { Forwarding } from '../forward/forwarding.ts'
 import { ATTACH_PROTOCOL } from '../schema/attach.ts'
 import { JobParam } from '../schema/common.ts'
 import { reportsIn } from '../../../jobs/history/reports.ts'
+import { scalarsIn } from '../../../jobs/history/scalars.ts'
 import {
   AgainSchema,
   AttachQuery,
@@ -65,9 +66,11 @@ export function jobRoutes(context: ApiContext) {
       const view = await withPackageChanges(node, story.view)
       return c.json({ ...story, view, receipts: receipts.map(receiptJson) })
     })
-    .get('/:job/reports', job, async (c) =>
-      c.json({ reports: reportsIn(await node.history((await node.findJob(c.req.valid('param').job)).job)) })
-    )
+    .get('/:job/reports', job, async (c) => {
+      const events = await node.history((await node.findJob(c.req.valid('param').job)).job)
+      const scalars = scalarsIn(events)
+      return c.json({ reports: reportsIn(events), ...(scalars.length > 0 && { scalars }) })
+    })
     .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
       const { job, phase } = await node.findJob(c.req.valid('param').job)
       const left = new AbortController()
@@ -130,7 +133,7 @@ export function jobRoutes(context: ApiContext) {
 
 /** Messages and reports are most of the events of a long job. */
 function isOnRoad({ event }: LogEvent): boolean {
-  return event.startsWith('job:') && event !== 'job:progress'
+  return event.startsWith('job:') && event !== 'job:progress' && event !== 'job:scalars'
 }
 
 async function* bytesOf(chunks: AsyncIterator<LogChunk>, first?: IteratorResult<LogChunk>): AsyncGenerator<Uint8Array> {

@@ -207,6 +207,8 @@ const FunnelSchema: z.ZodType<JobFunnel> = z.object({
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
 })
 
+const CURVE_NAME = all(z.string(), 'run', 'tag')
+
 const ProgressSchema: z.ZodType<ProgressView> = z.object({
   peer: z.string(),
   step: Count,
@@ -237,11 +239,14 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   ...all(z.string().optional(), 'image', 'apt', 'preparing'),
   ...all(z.array(z.string()).optional(), 'packageChanges', 'restrictedBy', 'noLongerAllowed'),
   sync: z.object({ mode: z.enum(SYNC_MODES), started: z.boolean(), notes: z.array(z.string()) }).optional(),
+  requested: z.object({ gpus: z.string().optional(), cpus: z.number(), memoryMib: z.number() }).optional(),
+  dryRun: z.literal(true).optional(),
   members: z.array(MemberSchema),
   logParts: z.array(z.object({ offset: Count, members: z.array(LogWriter) })).optional(),
   funnel: FunnelSchema,
   outcome: OutcomeSchema.optional(),
   progress: ProgressSchema.optional(),
+  scalars: z.array(z.object({ ...CURVE_NAME, step: z.number(), value: z.number().nullable() })).optional(),
   held: z.object({ outcome: OutcomeSchema, untilAt: Count }).optional(),
   waiting: z.object({ busy: Count, calls: Count, why: z.string(), untilAt: Count.optional() }).optional()
 })
@@ -349,7 +354,10 @@ export const AgainSchema = z.object({
 export const ReportsSchema = z.object({
   reports: z.array(
     z.object({ at: Count, peer: z.string(), step: z.number(), metrics: z.record(z.string(), z.number().nullable()) })
-  )
+  ),
+  scalars: z
+    .array(z.object({ ...CURVE_NAME, steps: z.array(z.number()), values: z.array(z.number().nullable()) }))
+    .optional()
 })
 export const FilesSchema = z.object({
   folders: z.array(
@@ -411,6 +419,7 @@ export const JobsQuery = z.object({
   sinceAt: Whole.optional(),
   name: z.string().max(64).optional(),
   text: z.string().max(256).optional(),
+  plans: Flag.optional(),
   id: z.string().max(18).optional()
 })
 export const LogsQuery = z.object({ offset: Whole.optional(), follow: Flag.optional(), marks: Flag.optional() })

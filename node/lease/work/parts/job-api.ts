@@ -10,6 +10,7 @@ import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { JobApiServer } from '../../../files/job-api/server.ts'
 import { MESH_JOB_API_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.ts'
 import { Reporter, reportRoute } from '../../../files/job-api/report.ts'
+import { ScalarCollector } from '../../../files/job-api/scalars.ts'
 import type { ReplicaMember } from '../../../files/storage/replicas.ts'
 import { SAVED_ROOM } from '../../../files/storage/room.ts'
 import { unlessAborted } from '../../../core/shared-work.ts'
@@ -28,7 +29,7 @@ const ANSWER_MS = 5000
 export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
   privileged: Privileged
-  report: (report: Extract<Report, { type: 'reported' | 'stored' }>) => void
+  report: (report: Extract<Report, { type: 'reported' | 'scalarsLogged' | 'stored' }>) => void
   storages?: StorageService
   /** What is saved of the files that the program writes elsewhere. */
   saved?: StorageService
@@ -44,6 +45,7 @@ export class LeaseJobApi {
   readonly agent: MeshAgent
   readonly #options: LeaseJobApiOptions
   readonly #reporter: Reporter
+  readonly #scalars: ScalarCollector
   readonly #storage: LeaseStorage | undefined
   readonly #saved: LeaseStorage | undefined
   #bearer: string | undefined
@@ -53,8 +55,13 @@ export class LeaseJobApi {
     const { lease, epoch, emit, report, privileged, name } = options
     const onError = (path: string, error: unknown): void =>
       emit('door:failed', { path, reason: error instanceof Error ? error.message : String(error) })
-    this.#reporter = new Reporter((progress) => report({ type: 'reported', lease, epoch, ...progress }))
-    this.own = new JobApiServer({ onError }).add(reportRoute(this.#reporter))
+    this.#scalars = new ScalarCollector((logged) => report({ type: 'scalarsLogged', lease, epoch, ...logged }))
+    this.#reporter = new Reporter((progress) => {
+      // A program that reports has chosen what to show.
+      this.#scalars.stop()
+      report({ type: 'reported', lease, epoch, ...progress })
+    })
+    this.own = new JobApiServer({ onError }).add(reportRoute(this.#reporter)).add(this.#scalars.route)
     this.mesh = new JobApiServer({ onError, bearer: () => this.#bearer })
     const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
     this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })
@@ -91,6 +98,7 @@ export class LeaseJobApi {
   /** Sends the program's last report. Called when the program has ended, before its end is reported. */
   flush(): void {
     this.#reporter.flush()
+    this.#scalars.flush()
   }
 
   moveStorage(head: PeerId): void {
@@ -126,6 +134,8 @@ export class LeaseJobApi {
 
   async close(): Promise<void> {
     this.#reporter.stop()
+    this.#scalars.flush()
+    this.#scalars.stop()
     this.own.close()
     this.mesh.close()
     this.agent.close()

@@ -38,8 +38,8 @@ export async function whileSaying<T>(say: () => void, work: () => Promise<T>): P
 }
 
 /**
- * The reports of one lease. Only the first failure is sent. After it, and after the lease's stop, only `stopped`
- * follows.
+ * The reports of one lease. Only the first failure is sent. After it, and after the lease's stop, only scalars and
+ * `stopped` follow.
  */
 export class LeaseReports {
   readonly #options: LeaseReportsOptions
@@ -53,9 +53,9 @@ export class LeaseReports {
     return this.#failed || this.#options.signal.aborted
   }
 
-  /** Sends a report, unless the work has failed or is to stop. */
+  /** Sends a report, unless the work has failed or is to stop. A program still logs scalars while it stops. */
   send(report: LeaseReport): void {
-    if (!this.#isOver) this.#post(report)
+    if (!this.#isOver || report.type === 'scalarsLogged') this.#post(report)
   }
 
   /** Says that the output is still being packed. Otherwise the result would not wait for it. */

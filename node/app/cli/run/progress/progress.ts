@@ -17,6 +17,8 @@ import { broughtBy, planNotes, type PlanRow, planTable, readinessLine, timeLine,
 import { again, connection, leased, memberLost, nameOf, names, reason, relayOf, roles, memberChange } from './text.ts'
 import { funnelLine } from './refusals.ts'
 import type { Steps } from '../../format/steps.ts'
+import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../../protocol/messages/scalars.ts'
+import { scalarsText } from '../../format/scalars.ts'
 
 /** Without a terminal, reports of the program are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
@@ -43,11 +45,13 @@ interface EventContext extends ProgressContext {
 export function createProgress(context: ProgressContext): (event: LogEvent, view: JobView) => void {
   let plan: readonly PlanRow[] = []
   const report = createReporter(context.steps, context.sink)
+  const showScalars = createScalarPrinter(context.steps, context.sink)
   let relaxedWhy: unknown
   let trouble = ''
   let waits = ''
   const relayed = new Map<string, string>()
   return (event, view) => {
+    showScalars(event)
     if (event.event === 'job:progress') return report(event)
     if (event.event === 'network:path') {
       const pair = [String(event.peer), String(event['other'])].sort().join(' ')
@@ -99,6 +103,31 @@ export function createReporter(steps: Steps, sink: Sink): (event: LogEvent) => v
     if (event.t - lineAt < REPORT_INTERVAL_MS) return
     lineAt = event.t
     steps.note(text)
+  }
+}
+
+/** Shows logged scalars in the same way until the program reports, and prints their last values at the job's end. */
+function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
+  let latest: LatestScalar[] = []
+  let last: LogEvent | undefined
+  let printed = { at: -Infinity, text: '' }
+  let reports = false
+  const print = (at: number): void => {
+    const text = scalarsText(latest)
+    if (text !== printed.text) steps.note(text)
+    printed = { at, text }
+  }
+  return (event) => {
+    reports ||= event.event === 'job:progress'
+    if (reports) return
+    if (event.event === 'job:ended') print(event.t)
+    if (event.event !== 'job:scalars') return
+    const isSameSource = last?.attempt === event.attempt && last?.peer === event.peer
+    if (isSameSource && Number(event['number']) < Number(last?.['number'])) return
+    last = event
+    latest = latestScalars(isSameSource ? latest : [], (event['curves'] ?? []) as ScalarCurve[])
+    if (sink.isTerminal) steps.now(scalarsText(latest))
+    else if (event.t - printed.at >= REPORT_INTERVAL_MS) print(event.t)
   }
 }
 

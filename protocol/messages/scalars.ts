@@ -1,0 +1,69 @@
+/** Scalars that a program logs with other libraries. They are only shown: unlike reports, no decision reads them. */
+import type { OfLease } from './common.ts'
+
+/** Points of one tag, in the order in which they were logged. */
+export interface ScalarCurve<Value = number> {
+  /** The directory of its writer, which separates training from validation under the same tag. */
+  run: string
+  tag: string
+  steps: number[]
+  values: Value[]
+}
+
+export interface ScalarBatch {
+  /** Counts the member's messages. A summary has the number of the last one that it covers. */
+  number: number
+  curves: ScalarCurve[]
+}
+
+/** New points, to a requester whose Commit has `readsScalars`. Not repeated: the Result has a summary. */
+export interface Scalars extends OfLease, ScalarBatch {
+  type: 'scalars'
+}
+
+/** The last point of a curve. Null stands for a number that is not finite. */
+export interface LatestScalar {
+  run: string
+  tag: string
+  step: number
+  value: number | null
+}
+
+export const MAX_BATCH_CURVES = 100
+/** Of a run and a tag together. */
+export const MAX_CURVE_NAME_BYTES = 500
+const MAX_LATEST = 32
+
+export function isCurve({ run, tag, steps, values }: ScalarCurve<unknown>): boolean {
+  return run.length + tag.length <= MAX_CURVE_NAME_BYTES && steps.length > 0 && steps.length === values.length
+}
+
+export function curveKey({ run, tag }: Pick<ScalarCurve, 'run' | 'tag'>): string {
+  return JSON.stringify([run, tag])
+}
+
+/** Where not all curves fit, losses matter most. */
+export function lossesFirst<T extends { tag: string }>(curves: readonly T[]): T[] {
+  return curves.toSorted((a, b) => Number(/loss/i.test(b.tag)) - Number(/loss/i.test(a.tag)))
+}
+
+/** The last points of the curves that changed most recently. */
+export function latestScalars(
+  before: readonly LatestScalar[],
+  curves: ReadonlyArray<ScalarCurve<number | null>>
+): LatestScalar[] {
+  const changed = new Set(curves.map(curveKey))
+  const latest = curves.map(({ run, tag, steps, values }) => {
+    const value = values.at(-1) ?? null
+    return { run, tag, step: steps.at(-1) ?? 0, value: Number.isFinite(value) ? value : null }
+  })
+  return lossesFirst([...latest, ...before.filter((each) => !changed.has(curveKey(each)))]).slice(0, MAX_LATEST)
+}
+
+/** At most `most` points, evenly spread from the first to the last. None is averaged. */
+export function thinned<Value>(curve: ScalarCurve<Value>, most: number): ScalarCurve<Value> {
+  const length = Math.min(curve.steps.length, Math.floor(most))
+  const stride = (curve.steps.length - 1) / Math.max(1, length - 1)
+  const pick = <T>(all: T[]): T[] => Array.from({ length }, (_, at) => all[Math.round(at * stride)] as T)
+  return { run: curve.run, tag: curve.tag, steps: pick(curve.steps), values: pick(curve.values) }
+}
