@@ -49,7 +49,7 @@ test(`${NEEDS} ${NEEDS_BROWSER} the page follows a job, says that a provider was
   page.setDefaultTimeout(TIMEOUT_MS)
   const { stdout: address } = await stage.swarm(requester, 'dashboard', '--no-browser')
   await page.goto(address.trim())
-  await page.getByRole('link', { name: 'Jobs' }).click()
+  await page.getByRole('link', { name: 'Jobs', exact: true }).click()
   await page.getByRole('link', { name: 'look' }).click()
   await page.getByRole('heading', { name: 'Metrics' }).waitFor()
   await page.getByText(HOSTILE).first().waitFor()
@@ -88,4 +88,42 @@ test(`${NEEDS} ${NEEDS_BROWSER} a folder that is chosen in the browser runs on a
   await page.getByRole('button', { name: 'Run' }).click()
   t.regex(await page.getByText(/^found \[/).innerText(), /^found \['main\.py'\]/)
   await page.getByText('Program finished').waitFor()
+})
+
+/** `testnet/scalars` has the real libraries. */
+const TRAINER = `
+import importlib, os, signal, sys, time
+from types import SimpleNamespace as Of
+os.mkdir("transformers")
+with open("transformers/trainer_callback.py", "w") as file:
+    file.write("class CallbackHandler:\\n    def on_log(*_): pass")
+importlib.invalidate_caches()
+handler = importlib.import_module("transformers" + ".trainer_callback").CallbackHandler()
+def log(step, **logs):
+    handler.on_log(Of(output_dir="out"), Of(is_world_process_zero=True, global_step=step), None, logs)
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(log(9, loss=0.125)))
+log(1, loss=0.5, accuracy=float("nan"))
+log(2, loss=0.25)
+`
+
+test(`${NEEDS} ${NEEDS_BROWSER} logged scalars and errors are shown, and plans are not listed`, async (t) => {
+  const { requester } = stage
+  const run = async (name: string, end: string, ...flags: string[]) =>
+    await stage.swarm(requester, ...stage.program(TRAINER + end, ['--ray', 'none', '--name', name, ...flags]))
+  t.regex((await run('short', 'raise KeyError(7)')).stderr, /step 2 {2}loss 0.25 \| step 1 {2}accuracy NaN/)
+  t.notRegex((await run('off', '', '--env', 'SWARM_SCALARS=0')).stderr, /loss 0/)
+  await run('only-a-plan', '', '--dry-run')
+  const job = (await run('long', 'time.sleep(3600)', '--detach')).stdout.trim()
+
+  const page = await browser.newPage()
+  page.setDefaultTimeout(TIMEOUT_MS)
+  await page.goto((await stage.swarm(requester, 'dashboard', '--no-browser')).stdout.trim())
+  await page.getByLabel('Your active jobs').getByText('step 2 loss 0.25').waitFor()
+  await page.getByRole('link', { name: 'View all' }).click()
+  await page.getByText('KeyError: 7').waitFor()
+  t.is(await page.getByText('only-a-plan').count(), 0)
+  await page.getByRole('link', { name: 'long' }).click()
+  await page.getByText('1 provider with no GPU, 1 core and 0.8 GB of memory').waitFor()
+  await stage.swarm(requester, 'job', 'stop', job)
+  await page.locator('figcaption', { hasText: /loss\s*0.125/ }).waitFor()
 })

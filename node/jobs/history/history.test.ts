@@ -130,3 +130,16 @@ test('the oldest logs make room, and jobs go when their term is over', async (t)
   t.deepEqual(idsIn(await listJobs([], history, {}, NOW)), [idOf(1), idOf(2)])
   t.false(await history.has(idOf(4)))
 })
+
+test('plans that never ran can be left out, also those in the history of an older version', async (t) => {
+  const ended = (cause: string, detail: string) => ({ startedAt: undefined, outcome: { cause, detail } as Outcome })
+  const history = await historyOf(t, [
+    viewOf(1, ended('succeeded', 'dry run: nothing was committed')),
+    viewOf(2, ended('stopped', 'the plan was declined')),
+    viewOf(3, { ...ended('no-provider', ''), dryRun: true }),
+    viewOf(4, ended('no-provider', '')),
+    viewOf(5, { ...ended('stopped', 'the plan was declined'), logParts: [{ offset: 0, members: [] }] })
+  ])
+  t.deepEqual(idsIn(await listJobs([], history, { plans: false, limit: 2 }, NOW)), [idOf(4), idOf(5)])
+  t.is((await listJobs([], history, {}, NOW)).jobs.length, 5)
+})

@@ -58,6 +58,8 @@ async function* merged(
 
 /** Jobs of the history that fit, the newest first. */
 async function* past(history: History, query: JobQuery, before: Position | undefined): AsyncGenerator<JobView> {
+  // The history has only ended jobs, and the dashboard asks for the active ones every few seconds.
+  if (query.states?.every((state) => state === 'active') === true) return
   const { id, sinceAt = 0 } = query
   const ids = id === undefined ? [] : await history.idsFrom(id, ENTRIES_PER_SLICE)
   // So many ids begin alike only if very few characters were given.

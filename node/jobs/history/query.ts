@@ -11,14 +11,21 @@ export const JOB_STATES: readonly string[] = [
 ]
 
 /** Whether a job fits everything in the query but `limit` and `before`. */
-export function matchesQuery(view: JobView, { states, sinceAt, name, text, id }: JobQuery): boolean {
+export function matchesQuery(view: JobView, { states, sinceAt, name, text, id, plans }: JobQuery): boolean {
   return (
     (states === undefined || states.some((state) => isIn(view, state))) &&
+    (plans !== false || !isOnlyPlan(view)) &&
     (sinceAt === undefined || view.submittedAt >= sinceAt) &&
     (name === undefined || view.name === name) &&
     (id === undefined || view.job.startsWith(id)) &&
     (text === undefined || `${view.name}\n${view.command.join(' ')}`.toLowerCase().includes(text.toLowerCase()))
   )
+}
+
+/** Reads the outcome too, which is all that the history of older versions has. */
+function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobView): boolean {
+  if (startedAt !== undefined || logParts.length > 0) return false
+  return dryRun === true || phase === JobPhase.planned || /^(dry run:|the plan was )/.test(outcome?.detail ?? '')
 }
 
 function isIn({ phase, outcome }: JobView, state: string): boolean {

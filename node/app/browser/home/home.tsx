@@ -1,4 +1,4 @@
-/** What an owner wants to see and change after dinner: the machine, who uses it, and on which terms. */
+/** What an owner wants to see and change after dinner: their own jobs, the machine, who uses it, and on which terms. */
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { capitalised } from '../../cli/format/text.ts'
@@ -6,6 +6,7 @@ import { Exchange } from './exchange.tsx'
 import { Guests } from './guests.tsx'
 import { Machine } from './machine.tsx'
 import { Offer } from './offer.tsx'
+import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
 import { Terms } from './terms.tsx'
 
@@ -21,6 +22,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
           {capitalised(text)}. {fix !== '' && <code>{fix}</code>}
         </p>
       ))}
+      <OwnJobs />
       <Machine />
       <Guests status={status} />
       <div class="columns">

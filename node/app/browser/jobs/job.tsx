@@ -3,7 +3,9 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { outcomeText } from '../../cli/run/progress/outcome.ts'
 import { idleText } from '../../cli/format/usage.ts'
-import { ago, dateTime, duration } from '../../cli/format/units.ts'
+import { memory } from '../../cli/format/gpus.ts'
+import { shellWord } from '../../cli/format/text.ts'
+import { ago, count, dateTime, duration, listed } from '../../cli/format/units.ts'
 import { nameOf } from '../../cli/run/progress/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { ask, useLive } from '../api.tsx'
@@ -133,12 +135,23 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   )
 }
 
-function About({ view: { job, command, output, submittedAt, attempt } }: { view: JobView }): JSX.Element {
+function requestText(nodes: number, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
+  const each = [
+    gpus === undefined ? 'no GPU' : `GPUs ${gpus}`,
+    ...(cpus > 0 ? [count(cpus, 'core')] : []),
+    ...(memoryMib > 0 ? [`${memory(memoryMib)} of memory`] : [])
+  ]
+  return `${count(nodes, 'provider')}${nodes > 1 ? ', each' : ''} with ${listed(each)}`
+}
+
+function About({ view }: { view: JobView }): JSX.Element {
+  const { job, command, nodes, requested, output, submittedAt, attempt } = view
   return (
     <Card title="Details">
       <Facts
         of={{
-          Command: <code>{command.join(' ')}</code>,
+          Command: <code>{command.map(shellWord).join(' ')}</code>,
+          ...(requested && { Requested: requestText(nodes, requested) }),
           Results: <code>{output}</code>,
           Submitted: `${dateTime(submittedAt)}${attempt > 1 ? `, attempt ${attempt}` : ''}`,
           Id: <code>{job}</code>

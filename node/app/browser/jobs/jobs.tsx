@@ -1,13 +1,12 @@
 /** The jobs of this node, the newest first. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { ago, count, duration, metricsText } from '../../cli/format/units.ts'
-import type { JobPage, JobView } from '../../../jobs/job.ts'
+import type { JobPage } from '../../../jobs/job.ts'
 import { ask, useLive } from '../api.tsx'
 import { Button } from '../parts/controls.tsx'
-import { JobState } from '../parts/job-state.tsx'
-import { Card, Empty, Failed, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, Failed } from '../parts/layout.tsx'
 import { Job } from './job.tsx'
+import { JobTable } from './job-table.tsx'
 
 const EVERY_MS = 3000
 const PAGE = 50
@@ -20,7 +19,12 @@ export function Jobs({ rest }: { rest: string }): JSX.Element {
 function List(): JSX.Element {
   const [state, setState] = useState('')
   const [text, setText] = useState('')
-  const query = new URLSearchParams({ limit: String(PAGE), ...(state && { state }), ...(text && { text }) }).toString()
+  const query = new URLSearchParams({
+    limit: String(PAGE),
+    plans: 'false',
+    ...(state && { state }),
+    ...(text && { text })
+  }).toString()
   const { data, failure } = useLive<JobPage>(`jobs?${query}`, EVERY_MS)
   const [older, setOlder] = useState<{ query: string; pages: JobPage[] }>({ query, pages: [] })
   const pages = older.query === query ? older.pages : []
@@ -63,30 +67,9 @@ function List(): JSX.Element {
         {data !== undefined && jobs.length === 0 && (
           <Empty>{isFiltered ? 'No jobs match.' : 'No jobs yet. Start one with `swarm run -- python train.py`.'}</Empty>
         )}
-        <Table
-          label="Jobs"
-          heads={['Job', 'State', 'Providers', 'Duration', 'Started']}
-          rows={jobs.map((job) => [
-            <a href={`#/jobs/${job.job}`}>
-              <Theirs>{job.name}</Theirs>
-            </a>,
-            <>
-              <JobState job={job} />{' '}
-              {job.phase !== 'ended' && job.progress !== undefined && (
-                <span class="muted">{metricsText(job.progress)}</span>
-              )}
-            </>,
-            count(job.nodes, 'provider'),
-            tookText(job),
-            ago(job.submittedAt, Date.now())
-          ])}
-        />
+        <JobTable label="Jobs" jobs={jobs} />
         {next !== undefined && <Button onClick={more}>Older jobs</Button>}
       </Card>
     </>
   )
-}
-
-function tookText({ startedAt, endedAt }: JobView): string {
-  return startedAt === undefined ? '–' : duration(Math.max(0, (endedAt ?? Date.now()) - startedAt))
 }

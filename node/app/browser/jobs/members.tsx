@@ -1,9 +1,10 @@
 /** The providers of a job: what they do, and how they reach each other. */
 import type { JSX } from 'preact'
 import type { JobNetwork, JobView } from '../../../jobs/job.ts'
-import { CPU_METER } from '../../../core/usage/view.ts'
+import { CPU_METER, type UsageMeter } from '../../../core/usage/view.ts'
 import { units } from '../../cli/format/gpus.ts'
 import { roleNames } from '../../cli/run/progress/text.ts'
+import { bytes } from '../../cli/format/units.ts'
 import { Confirm } from '../parts/controls.tsx'
 import { Card, Table, Theirs, ONLY_LOOKS } from '../parts/layout.tsx'
 import { Spark } from '../parts/spark.tsx'
@@ -15,7 +16,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
     <Card title="Providers">
       <Table
         label="Providers"
-        heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Connection', '']}
+        heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
         rows={view.members.map(({ peer, name, roles, units: leased, region, relation, lost }) => {
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const shown = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
@@ -34,6 +35,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
                 {Math.round(busy)} % <Spark values={shown?.series?.utilisationPct ?? []} max={100} />
               </div>
             ),
+            <MemoryUse meters={meters} isRunning={view.phase === 'running' && lost === undefined} />,
             pathText(road?.network, peer),
             view.phase === 'running' && lost === undefined && view.nodes > 1 && !ONLY_LOOKS ? (
               <div class="actions">
@@ -54,6 +56,29 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
         })}
       />
     </Card>
+  )
+}
+
+/** Of several GPUs the fullest one, which would run out first. */
+function MemoryUse({ meters, isRunning }: { meters: readonly UsageMeter[]; isRunning: boolean }): JSX.Element {
+  const size = (mib = 0): string => bytes(Math.round(mib * 2 ** 20))
+  const known = meters.filter(({ peak }) => peak.memoryMib !== undefined)
+  const gpus = known.filter(({ unit }) => unit !== CPU_METER)
+  const fullest = gpus.sort((a, b) => (b.peak.memoryMib ?? 0) - (a.peak.memoryMib ?? 0)).slice(0, 1)
+  return (
+    <>
+      {known.length === 0 && '–'}
+      {[...fullest, ...known.filter(({ unit }) => unit === CPU_METER)].map(({ unit, now, peak, memoryTotalMib }) => (
+        <p>
+          <span class="muted">{unit === CPU_METER ? 'RAM' : 'GPU'}</span>{' '}
+          {isRunning && now.memoryMib !== undefined && `${size(now.memoryMib)}, `}
+          <span class="unbroken">
+            peak {size(peak.memoryMib)}
+            {memoryTotalMib !== undefined && ` of ${size(memoryTotalMib)}`}
+          </span>
+        </p>
+      ))}
+    </>
   )
 }
 

@@ -1,8 +1,10 @@
-/** What a program reports, as curves. Earlier runs of the same name can be laid over each other. */
+/** What a program reports or logs, as curves. Earlier runs of the same name can be laid over each other. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Report } from '../../../jobs/history/reports.ts'
 import type { JobPage, JobView } from '../../../jobs/job.ts'
+import type { LoggedCurve } from '../../../jobs/history/scalars.ts'
+import { runLabel } from '../../cli/format/scalars.ts'
 import { ago } from '../../cli/format/units.ts'
 import { ask, useLive } from '../api.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
@@ -11,34 +13,85 @@ import { Card } from '../parts/layout.tsx'
 const MOST_RUNS = 8
 /** The answer has the newest report of a running job every two seconds. All of them are read again less often. */
 const EVERY_MS = 60_000
+/** Until a run is that old, its logged scalars are read more often. */
+const YOUNG_MS = 600_000
+const YOUNG_EVERY_MS = 3000
+const SCALARS_EVERY_MS = 15_000
+const MOST_CHARTS = 32
 
-interface Run {
-  name: string
+interface Metrics {
   reports: readonly Report[]
+  scalars?: readonly LoggedCurve[] | undefined
+}
+
+interface Run extends Metrics {
+  name: string
 }
 
 export function Reports({ view }: { view: JobView }): JSX.Element | null {
   const { job, name } = view
-  const reports = useReports(view)
+  const data = useMetrics(view)
+  const reports = useReports(view, data)
   const [others, setOthers] = useState<ReadonlyMap<string, Run>>(new Map())
-  if (reports.length === 0) return null
-  const runs = [{ name: 'this run', reports }, ...others.values()]
-  const metrics = [...new Set(runs.flatMap((run) => run.reports.flatMap((report) => Object.keys(report.metrics))))]
+  const [filter, setFilter] = useState('')
+  if (reports.length === 0 && data?.scalars === undefined) return null
+  const runs = [{ name: 'this run', reports, scalars: data?.scalars }, ...others.values()]
+  const all = [...new Set(runs.flatMap(namesIn))]
+  const hasFilter = all.length > MOST_CHARTS
+  const matching = all.filter((metric) => !hasFilter || metric.toLowerCase().includes(filter))
+  const shown = matching.slice(0, MOST_CHARTS)
   return (
-    <Card title="Metrics" action={<Compare job={job} name={name} chosen={others} onChange={setOthers} />}>
+    <Card
+      title="Metrics"
+      about={hasFilter ? `${shown.length} of ${all.length}` : undefined}
+      action={
+        <>
+          {hasFilter && (
+            <input
+              type="search"
+              aria-label="Filter metrics"
+              placeholder="Filter metrics"
+              onInput={({ currentTarget }) => setFilter(currentTarget.value.trim().toLowerCase())}
+            />
+          )}
+          <Compare job={job} name={name} chosen={others} onChange={setOthers} />
+        </>
+      }
+    >
       <div class="charts">
-        {metrics.map((metric) => (
-          <Chart title={metric} curves={runs.flatMap((run) => curveOf(run, metric))} />
+        {shown.map((metric) => (
+          <Chart
+            key={metric}
+            title={metric}
+            curves={runs.flatMap((run) => [...curveOf(run, metric), ...loggedCurves(run, metric, runs.length > 1)])}
+          />
         ))}
       </div>
     </Card>
   )
 }
 
+function namesIn({ reports, scalars = [] }: Run): string[] {
+  return [...reports.flatMap(({ metrics }) => Object.keys(metrics)), ...scalars.map(({ tag }) => tag)]
+}
+
+function loggedCurves({ name, scalars = [] }: Run, metric: string, isCompared: boolean): Curve[] {
+  const curves = scalars.filter(({ tag }) => tag === metric)
+  return curves.map((curve) => {
+    const label = runLabel(curve, curves)
+    return { name: isCompared && label !== '' ? `${name}: ${label}` : label || name, x: curve.steps, y: curve.values }
+  })
+}
+
+/** The interval changes when a job with scalars ends, so their last values are read at once. */
+function useMetrics({ job, progress, scalars, startedAt, phase }: JobView): Metrics | undefined {
+  const scalarsMs = Date.now() - (startedAt ?? 0) < YOUNG_MS ? YOUNG_EVERY_MS : SCALARS_EVERY_MS
+  const path = progress !== undefined || scalars !== undefined || phase === 'ended' ? `jobs/${job}/reports` : undefined
+  return useLive<Metrics>(path, scalars === undefined ? EVERY_MS : scalarsMs).data
+}
+
 /** The reports that were read, and those that came since. */
-function useReports({ job, progress, phase }: JobView): readonly Report[] {
-  const hasAny = progress !== undefined || phase === 'ended'
-  const { data } = useLive<{ reports: Report[] }>(hasAny ? `jobs/${job}/reports` : undefined, EVERY_MS)
+function useReports({ progress }: JobView, data: Metrics | undefined): readonly Report[] {
   const newer = useRef<Report[]>([])
   return useMemo(() => {
     const read = data?.reports ?? []
@@ -73,7 +126,7 @@ function Compare(props: {
 }): JSX.Element | null {
   const [jobs, setJobs] = useState<JobView[]>([])
   useEffect(() => {
-    const query = new URLSearchParams({ name: props.name, limit: String(MOST_RUNS + 1) }).toString()
+    const query = new URLSearchParams({ name: props.name, plans: 'false', limit: String(MOST_RUNS + 1) }).toString()
     void ask<JobPage>('GET', `jobs?${query}`).then(
       (page) => setJobs(page.jobs.filter(({ job }) => job !== props.job)),
       () => {}
@@ -83,8 +136,8 @@ function Compare(props: {
   const toggle = async (job: JobView, isOn: boolean): Promise<void> => {
     const runs = new Map(props.chosen)
     if (isOn) {
-      const { reports } = await ask<{ reports: Report[] }>('GET', `jobs/${job.job}/reports`)
-      runs.set(job.job, { name: ago(job.submittedAt, Date.now()), reports: ofOneMember(reports) })
+      const { reports, scalars } = await ask<Metrics>('GET', `jobs/${job.job}/reports`)
+      runs.set(job.job, { name: ago(job.submittedAt, Date.now()), reports: ofOneMember(reports), scalars })
     } else runs.delete(job.job)
     props.onChange(runs)
   }

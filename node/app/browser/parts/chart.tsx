@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import { metricsText } from '../../cli/format/units.ts'
+import { metricValue } from '../../cli/format/units.ts'
 import { Numbers } from './layout.tsx'
 
 export interface Curve {
@@ -21,7 +21,7 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
   const data = uPlot.join(curves.map(({ x, y }) => [x, y]))
-  const names = curves.map(({ name }) => name).join('\n')
+  const names = curves.map(({ name, x }) => `${name} ${x.length === 1}`).join('\n')
   useEffect(() => {
     const parent = place.current
     if (parent === null) return undefined
@@ -49,8 +49,7 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
         <strong>{title}</strong>
         {curves.map(({ name, y }, at) => (
           <span>
-            <i style={{ background: `var(${colourOf(at)})` }} /> {curves.length > 1 && name}{' '}
-            {valueText(y.findLast((value) => value !== null) ?? null)}
+            <i style={{ background: `var(${colourOf(at)})` }} /> {curves.length > 1 && name} {valueText(y.at(-1))}
           </span>
         ))}
       </figcaption>
@@ -60,8 +59,8 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
         heads={['Step', ...curves.map(({ name }) => name)]}
         rows={() =>
           [...data[0]]
-            .map((x, at) => [x, ...data.slice(1).map((values) => valueText(values[at] ?? null))])
-            .filter((_, at) => at % every === 0)
+            .map((x, at) => [x, ...data.slice(1).map((values) => valueText(values[at]))])
+            .filter((_, at) => (data[0].length - 1 - at) % every === 0)
         }
       />
     </figure>
@@ -69,8 +68,8 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
 }
 
 /** With as many digits as the command line shows. */
-function valueText(value: number | null): string {
-  return value === null ? '–' : metricsText({ step: 0, metrics: { '': value } }).replace(/^step 0\s+/, '')
+function valueText(value: number | null | undefined): string {
+  return value === undefined ? '–' : metricValue(value)
 }
 
 function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options {
@@ -92,8 +91,8 @@ function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options
     cursor: { drag: { x: true, y: false } },
     series: [
       {},
-      ...curves.map((_, at): uPlot.Series => {
-        return { stroke: colour(colourOf(at)), width: 1.6, spanGaps: true, points: { show: false } }
+      ...curves.map(({ x }, at): uPlot.Series => {
+        return { stroke: colour(colourOf(at)), width: 1.6, spanGaps: true, points: { show: x.length === 1 } }
       })
     ]
   }
