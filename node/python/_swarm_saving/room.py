@@ -12,12 +12,12 @@ def fit(group, new, saved, max_bytes):
 
     Of a checkpoint, all files fit or none. The newest of the other checkpoints always stays.
     """
+    if len(saved) + len(new) > _MOST_FILES:
+        return {}, [], [f"{_name(group, new)} is not saved for another attempt: the limit is {_MOST_FILES} files"]
     older = _older_checkpoints(group, new, saved)
     used = sum(entry["size"] for entry in saved.values())
     free = max_bytes - used + sum(older.values())
     fitting, size, problems = {}, 0, []
-    if len(saved) + len(new) > _MOST_FILES:
-        return {}, [], [f"{_name(group, new)} is not saved for another attempt: the limit is {_MOST_FILES} files"]
     for path, mark in sorted(new.items(), key=lambda item: item[1][0]):
         if size + mark[0] <= free:
             fitting[path] = mark
