@@ -32,6 +32,7 @@ import type { PastFailures } from './market/past-failures.ts'
 import type { Preference } from './market/ranker.ts'
 import type { SeenRun } from './market/speeds.ts'
 import type { MismatchCount } from './fit/advert.ts'
+import type { JobVolume } from './market/volumes.ts'
 import type { Hash } from './messages/envelope.ts'
 import type { Ledger } from './reputation/ledger.ts'
 import type { Rng } from './rng.ts'
@@ -84,6 +85,10 @@ export interface JobSpec {
   doneBy?: number
   /** Only providers that meet all of these rules learn of the job. Default: anyone who is not banned. */
   only?: AudienceRule[]
+  /** Directories that providers keep for later jobs. Default: none. */
+  volumes?: JobVolume[]
+  /** Providers that have had one of its named volumes. They are asked directly. */
+  volumeHolders?: PeerId[]
 }
 
 /** Allows the providers that any of its fields names. */
@@ -198,6 +203,8 @@ export interface ProviderSettings {
   imageMib?: number
   /** Digests of the lists of images whose layers are all unpacked here. Default: none. */
   heldImages?: string[]
+  /** The volumes that are not empty, by requester. */
+  heldVolumes?: Record<PeerId, Array<{ name: string; sizeBytes: number }>>
   /** What UDP can do here. Absent or empty: not known yet. */
   udp?: UdpReach | ''
   /** How many relays for tunnels this provider can use. Default: 0. */

@@ -40,6 +40,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
   'testnet/scalars/libraries.system.test.ts',
+  'testnet/local/volumes.system.test.ts',
   'testnet/soak/soak.system.test.ts',
   'testnet/sync/libraries.system.test.ts',
   'testnet/sync/modes.system.test.ts',

@@ -12,6 +12,8 @@ export const NodeErrorCode = {
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
   syncRefused: 'ERR_SYNC_REFUSED',
+  volumeRefused: 'ERR_VOLUME_REFUSED',
+  volumeUnknown: 'ERR_VOLUME_UNKNOWN',
   sourceMissing: 'ERR_SOURCE_MISSING',
   outputBlocked: 'ERR_OUTPUT_BLOCKED',
   diskFull: 'ERR_DISK_FULL',

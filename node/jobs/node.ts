@@ -16,6 +16,7 @@ import type { LogEvent } from '../core/events/events.ts'
 import type { DoubleLease } from '../../protocol/reputation/proof.ts'
 import type { KnownProvider } from './history/known-providers.ts'
 import type { MeasuredProvider } from './measuring/measured-providers.ts'
+import type { VolumesNode } from './volumes/own-volumes.ts'
 import type { Missed } from './hosted/passed-by.ts'
 import type { HostedJob } from './hosted/hosted-jobs.ts'
 import type { Invited } from './invitations/invited.ts'
@@ -314,6 +315,7 @@ export interface SwarmNode {
   readonly data: DataNode
   /** Which providers have had its jobs and datasets. */
   readonly audit: AuditNode
+  readonly volumes: VolumesNode
   readonly datasetRules: DatasetRules
 
   /** Invitations to services, and the connections that they allow. */

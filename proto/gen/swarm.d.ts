@@ -1415,6 +1415,83 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a HeldVolume.
+     * @deprecated Use swarm.HeldVolume.$Properties instead.
+     */
+    interface IHeldVolume extends swarm.HeldVolume.$Properties {
+    }
+
+    /** Represents a HeldVolume. */
+    class HeldVolume {
+
+        /**
+         * Constructs a new HeldVolume.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.HeldVolume.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** HeldVolume name. */
+        name: string;
+
+        /** HeldVolume sizeBytes. */
+        sizeBytes: number;
+
+        /**
+         * Encodes the specified HeldVolume message. Does not implicitly {@link swarm.HeldVolume.verify|verify} messages.
+         * @param message HeldVolume message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.HeldVolume.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a HeldVolume message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.HeldVolume & swarm.HeldVolume.$Shape} HeldVolume
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.HeldVolume & swarm.HeldVolume.$Shape;
+
+        /**
+         * Creates a plain object from a HeldVolume message. Also converts values to other types if specified.
+         * @param message HeldVolume
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.HeldVolume, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this HeldVolume to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace HeldVolume {
+
+        /** Properties of a HeldVolume. */
+        interface $Properties {
+
+            /** HeldVolume name */
+            name?: (string|null);
+
+            /** HeldVolume sizeBytes */
+            sizeBytes?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a HeldVolume. */
+        type $Shape = swarm.HeldVolume.$Properties;
+    }
+
+    /**
      * Properties of a Bid.
      * @deprecated Use swarm.Bid.$Properties instead.
      */
@@ -1477,6 +1554,9 @@ export namespace swarm {
 
         /** Bid imageBytes. */
         imageBytes: number;
+
+        /** Bid volumes. */
+        volumes: swarm.HeldVolume.$Properties[];
 
         /**
          * Encodes the specified Bid message. Does not implicitly {@link swarm.Bid.verify|verify} messages.
@@ -1560,6 +1640,9 @@ export namespace swarm {
 
             /** Bid imageBytes */
             imageBytes?: (number|null);
+
+            /** Bid volumes */
+            volumes?: (swarm.HeldVolume.$Properties[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

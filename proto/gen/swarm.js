@@ -2907,12 +2907,139 @@ return JobOffer.toObject(this, $protobuf.util.toJSONOptions);
 return JobOffer;
 })();
 
+swarm.HeldVolume = (function() {
+
+const HeldVolume = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+HeldVolume.prototype.name = "";
+HeldVolume.prototype.sizeBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+HeldVolume.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+writer.uint32(10).string(message.name);
+if (message.sizeBytes != null && $Object.hasOwnProperty.call(message, "sizeBytes") && (typeof message.sizeBytes === "object" ? message.sizeBytes.low || message.sizeBytes.high : message.sizeBytes !== 0))
+writer.uint32(16).uint64(message.sizeBytes);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+HeldVolume.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.HeldVolume();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.name = value;
+else
+delete message.name;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.sizeBytes = value;
+else
+delete message.sizeBytes;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+HeldVolume.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.name = "";
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.sizeBytes = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.sizeBytes = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
+object.name = message.name;
+if (message.sizeBytes != null && $Object.hasOwnProperty.call(message, "sizeBytes"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.sizeBytes = typeof message.sizeBytes === "number" ? $BigInt(message.sizeBytes) : $util.Long.fromBits(message.sizeBytes.low >>> 0, message.sizeBytes.high >>> 0, true).toBigInt();
+else if (typeof message.sizeBytes === "number")
+object.sizeBytes = options.longs === $String ? $String(message.sizeBytes) : message.sizeBytes;
+else
+object.sizeBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.sizeBytes) : options.longs === $Number ? new $util.LongBits(message.sizeBytes.low >>> 0, message.sizeBytes.high >>> 0).toNumber(true) : message.sizeBytes;
+return object;
+};
+
+HeldVolume.prototype.toJSON = function() {
+return HeldVolume.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return HeldVolume;
+})();
+
 swarm.Bid = (function() {
 
 const Bid = function (properties) {
 this.units = [];
 this.addrs = [];
 this.speeds = [];
+this.volumes = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -2934,6 +3061,7 @@ Bid.prototype.udp = "";
 Bid.prototype.relays = 0;
 Bid.prototype.speeds = $util.emptyArray;
 Bid.prototype.imageBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Bid.prototype.volumes = $util.emptyArray;
 
 Bid.encode = function (message, writer, _depth) {
 if (!writer)
@@ -2975,6 +3103,9 @@ for (let i = 0; i < message.speeds.length; ++i)
 writer.uint32(114).bytes(message.speeds[i]);
 if (message.imageBytes != null && $Object.hasOwnProperty.call(message, "imageBytes") && (typeof message.imageBytes === "object" ? message.imageBytes.low || message.imageBytes.high : message.imageBytes !== 0))
 writer.uint32(120).uint64(message.imageBytes);
+if (message.volumes != null && message.volumes.length)
+for (let i = 0; i < message.volumes.length; ++i)
+$root.swarm.HeldVolume.encode(message.volumes[i], writer.uint32(602).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3137,6 +3268,14 @@ else
 delete message.imageBytes;
 continue;
 }
+case 75: {
+if (wireType !== 2)
+break;
+if (!(message.volumes && message.volumes.length))
+message.volumes = [];
+message.volumes.push($root.swarm.HeldVolume.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3166,6 +3305,7 @@ if (options.arrays || options.defaults) {
 object.units = [];
 object.addrs = [];
 object.speeds = [];
+object.volumes = [];
 }
 if (options.defaults) {
 object.job = "";
@@ -3265,6 +3405,11 @@ else if (typeof message.imageBytes === "number")
 object.imageBytes = options.longs === $String ? $String(message.imageBytes) : message.imageBytes;
 else
 object.imageBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.imageBytes) : options.longs === $Number ? new $util.LongBits(message.imageBytes.low >>> 0, message.imageBytes.high >>> 0).toNumber(true) : message.imageBytes;
+if (message.volumes && message.volumes.length) {
+object.volumes = $Array(message.volumes.length);
+for (let j = 0; j < message.volumes.length; ++j)
+object.volumes[j] = $root.swarm.HeldVolume.toObject(message.volumes[j], options, _depth + 1);
+}
 return object;
 };
 

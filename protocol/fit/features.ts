@@ -9,7 +9,8 @@ export const Feature = {
   setup: 'setup',
   slurm: 'slurm',
   sourceBuilds: 'builds',
-  sync: 'sync'
+  sync: 'sync',
+  volumes: 'volumes'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 

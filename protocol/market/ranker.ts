@@ -4,6 +4,7 @@ import { fromString } from 'uint8arrays/from-string'
 import { neighboursOf } from '../fit/slots.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { JobId, Requirements } from '../messages/messages.ts'
+import { type JobVolume, MIN_REFILL_MS, refillTimes } from './volumes.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
 import { estimateRuns, type RunTime } from './run-time.ts'
 import { learnSpeeds, speedOf, type Speeds } from './speeds.ts'
@@ -50,6 +51,8 @@ export interface MarketView {
   prefer?: Preference | undefined
   /** The job should be done in this time. Of the providers that will manage it, the cheapest is the best. */
   withinMs?: number | undefined
+  /** The volumes that the job would get at a bidder. */
+  volumesAt?: (row: ReceivedBid) => JobVolume[]
 }
 
 /** A requester that has seen nothing yet and wants its job to be done soon. */
@@ -69,8 +72,8 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
 }
 
 /**
- * Ranks by expected completion (start wait + archive transfer + run), then by price, then by a hash of job and peer, so
- * that jobs spread over equal providers.
+ * Ranks by expected completion (start wait + archive transfer + refilling volumes + run), then by price, then by a hash
+ * of job and peer, so that jobs spread over equal providers.
  * @param speedIn how fast a provider runs a program, by what was learned. Simulations in which all programs take their time
  * everywhere pass `() => EQUAL_SPEED`
  */
@@ -81,17 +84,20 @@ export function createCompletionRanker(hash: Hash, speedIn = speedOf): Ranker {
       const units = unitsPerNode(needs)
       const ties = new Map(bids.map((row) => [row.peer, tie(job, row.peer)]))
       const runs = estimateRuns(bids, needs, view.speeds, speedIn)
+      const refillMs = refillTimes(bids, view.volumesAt)
       const rows = bids.map((row) => {
         const moveMs = transferMs(needs.archiveBytes, row.bid.transferBytesPerSecond)
         const run = runs.get(row.peer) ?? { runMs: 0 }
-        const completionMs = row.bid.startWaitMs + moveMs + run.runMs
+        const completionMs = row.bid.startWaitMs + moveMs + refillMs(row) + run.runMs
         const priceMicroPerHour = row.bid.priceMicroPerGpuHour * units
         const values = { ...row, ...run, transferMs: moveMs, completionMs, priceMicroPerHour }
         return { ...values, order: orderOf(values, view) }
       })
       rows.sort((a, b) => byOrder(a, b) || ((ties.get(a.peer) ?? '') < (ties.get(b.peer) ?? '') ? -1 : 1))
       const mayTry = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
-      return mayTry ? trialFirst(rows, needs) : rows
+      const tried = mayTry ? trialFirst(rows, needs) : rows
+      // Learning a provider's speed is no reason to leave a volume behind.
+      return tried[0] && rows[0] && refillMs(tried[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : tried
     }
   }
 }

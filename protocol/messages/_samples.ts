@@ -209,6 +209,7 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     udp: 'hard',
     relays: 2,
     speeds: [signed(speed)],
+    volumes: [],
     imageBytes: 1_000_000
   },
   refusal: {

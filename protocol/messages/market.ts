@@ -63,6 +63,8 @@ export interface Bid extends OfAttempt {
   speeds?: Array<Signed<SpeedNote>>
   /** What this provider still has to fetch of the job's image. */
   imageBytes?: number
+  /** The requester's volumes at this provider. Offers name none, because everybody hears them. */
+  volumes?: Array<{ name: string; sizeBytes: number }>
 }
 
 export const RefusalCode = {

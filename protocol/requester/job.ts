@@ -40,6 +40,8 @@ export interface PlanRow {
   startWaitMs: number
   /** What the provider has to fetch of the job's image. Absent if it has all of it. */
   imageBytes?: number
+  /** The job's volumes there. One of size 0 starts empty. */
+  volumes?: Array<{ name: string; isDefault: boolean; sizeBytes: number }>
   transferMs: number
   /** How long it takes to send the job's data sets there. Absent if it has none, or if a hub has them. */
   dataMs?: number

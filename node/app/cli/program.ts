@@ -59,6 +59,7 @@ function addJobGroup(program: Command): void {
     .option('-w, --wide', 'show full peer IDs, disk, driver, compute capability and utilization')
     .option('--measure', 'benchmark providers whose speed this node does not know yet (takes a few seconds)')
   addDataCommands(program)
+  addVolumeCommands(program)
   add('ssh-config', 'print ~/.ssh/config entries for scp, rsync and editors')
     .runs(() => import('./job/ssh-config.ts'), 'printSshConfig')
     .argument('[job]', 'print entries for this job (default: one entry for all jobs)')
@@ -263,6 +264,17 @@ function addDataCommands(program: Command): void {
     .runs(load, 'removeData')
     .alias('rm')
     .argument('<name>', 'a name from `swarm data list`')
+}
+
+function addVolumeCommands(program: Command): void {
+  const load = () => import('./volume/volume.ts')
+  const add = below(below(program)('volume', 'manage the directories that providers cache for your jobs'))
+  add('list', 'list your volumes on all providers').runs(load, 'listVolumes').alias('ls')
+  add('remove', 'delete a volume from providers')
+    .runs(load, 'removeVolume')
+    .alias('rm')
+    .argument('<name>', 'a name from `swarm volume list`')
+    .option('--provider <NAME>', 'only from the provider with this name or peer ID (default: all)')
 }
 
 function addReceiptsCommands(program: Command): void {

@@ -56,6 +56,8 @@ export interface JobFields {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
+  /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
+  volume?: string | Array<string> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
@@ -159,6 +161,8 @@ export interface TrialJob {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
+  /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
+  volume?: string | Array<string> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
@@ -252,6 +256,8 @@ export interface ReplicaJob {
   setupInputs?: string | Array<string> | undefined
   /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
+  /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
+  volume?: string | Array<string> | undefined
   /** directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file) */
   workingDir?: string | undefined
   /** environment variable for the program; a name without a value copies it from this shell */
@@ -300,6 +306,7 @@ export interface ProgramJob {
   apt?: string | undefined
   setup?: string | undefined
   setupInputs?: string | Array<string> | undefined
+  volume?: string | Array<string> | undefined
   prefer?: 'fast' | 'cheap' | undefined
   doneBy?: number | undefined
   family?: string | undefined
@@ -787,6 +794,15 @@ export interface ProviderState {
     images?: Array<string> | undefined
     heldImages?: Array<string> | undefined
     environments?: Array<string> | undefined
+    heldVolumes?:
+      | Record<
+          string,
+          Array<{
+            name: string
+            sizeBytes: number
+          }>
+        >
+      | undefined
     strangersPart?: number | undefined
     attach?: boolean | undefined
     builds?: boolean | undefined
@@ -1529,6 +1545,7 @@ export interface Operations {
       apt?: string | undefined
       setup?: string | undefined
       setupInputs?: string | Array<string> | undefined
+      volume?: string | Array<string> | undefined
       prefer?: 'fast' | 'cheap' | undefined
       doneBy?: number | undefined
       family?: string | undefined
@@ -2300,6 +2317,42 @@ export interface Operations {
       removed: boolean
     }
   }
+  /** Ask providers for this node's volumes */
+  'GET /v1/volumes': {
+    answer: {
+      volumes: Array<{
+        name: string
+        sizeBytes: number
+        usedAt: number
+        jobs: number
+        peer: string
+        provider: string
+      }>
+      unreachable: Array<{
+        peer: string
+        provider: string
+      }>
+    }
+  }
+  /** Remove a volume from providers, and list what was removed */
+  'DELETE /v1/volumes/:name': {
+    params: { name: string }
+    query?: { provider?: string | undefined }
+    answer: {
+      volumes: Array<{
+        name: string
+        sizeBytes: number
+        usedAt: number
+        jobs: number
+        peer: string
+        provider: string
+      }>
+      unreachable: Array<{
+        peer: string
+        provider: string
+      }>
+    }
+  }
   /** List the dataset names that the audit trail knows */
   'GET /v1/audit/names': {
     answer: {
@@ -2522,6 +2575,7 @@ export interface Operations {
           apt?: string | undefined
           setup?: string | undefined
           setupInputs?: string | Array<string> | undefined
+          volume?: string | Array<string> | undefined
           prefer?: 'fast' | 'cheap' | undefined
           doneBy?: number | undefined
           family?: string | undefined

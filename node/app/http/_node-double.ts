@@ -279,6 +279,10 @@ export function createNodeDouble(): NodeDouble {
       })
     },
     datasetRules: NO_DATASET_RULES,
+    volumes: {
+      list: async () => ({ volumes: [], unreachable: [] }),
+      remove: async () => ({ volumes: [], unreachable: [] })
+    },
     audit: {
       names: async () => node.state.sets.map(({ name }) => name),
       where: async (name) => ({ name, sinceAt: 1, holders: [] }),

@@ -14,6 +14,7 @@ import { dataRoutes } from './routes/data.ts'
 import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
 import { nodeRoutes } from './routes/node.ts'
+import { volumeRoutes } from './routes/volumes.ts'
 import { peopleRoutes } from './routes/people.ts'
 import { privacyRoutes } from './routes/privacy.ts'
 import { providerRoutes } from './routes/provider.ts'
@@ -54,6 +55,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/steps', stepsRoutes(context))
     .route('/v1/services', serviceRoutes(context))
     .route('/v1/sharing', sharingRoutes(context))
+    .route('/v1/volumes', volumeRoutes(context))
     .route('/v1/audit', auditRoutes(context))
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))

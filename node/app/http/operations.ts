@@ -11,6 +11,7 @@ import * as jobs from './schema/jobs.ts'
 import { MapSchema, MapsSchema } from './schema/maps.ts'
 import * as people from './schema/people.ts'
 import { ProvidersSchema } from './schema/providers.ts'
+import { VolumesSchema } from './schema/volumes.ts'
 import { GivenTakenSchema, ReceiptSchema, ReceiptsSchema, VerdictSchema } from './schema/receipts.ts'
 import { RunningSchema } from './schema/run.ts'
 import { ServiceSchema, ServicesSchema } from './schema/services.ts'
@@ -160,6 +161,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   ],
   'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
   'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
+  'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
+  'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],
   'GET /v1/audit/names': ['List the dataset names that the audit trail knows', audit.AuditNamesSchema],
   'GET /v1/audit/data/:name': [
     'List the providers that have had a dataset, with receipts and deletion statements',

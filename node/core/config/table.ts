@@ -360,6 +360,12 @@ const provider = {
     description:
       'Size of the cache of unpacked container images, in MiB; the least recently used images are evicted first'
   }),
+  volumeMib: setting<number>({
+    kind: kinds.integer(0, 64 * 1024 * 1024, 'MIB'),
+    default: 50 * 1024,
+    topic: 'disk',
+    description: 'Total size of the volumes that are kept for later jobs, in MiB; 0 disables volumes and deletes them'
+  }),
   maxTermMs: setting<number>({
     kind: kinds.duration(MINUTE_MS),
     default: 7 * DAY_MS,

@@ -48,6 +48,7 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   promise: 'elsewhere',
   // Only what the asking peer has brought is deleted.
   forget: 'elsewhere',
+  volumes: 'elsewhere',
   // The provider's own rules decide.
   measure: 'elsewhere'
 }

@@ -16,6 +16,7 @@ import { checkProgress, type SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { PairView } from '../../network/paths/view.ts'
+import { StoredVolume } from '../stored-volume.ts'
 import { checkPiece, type UsagePiece } from '../../core/usage/view.ts'
 import { ask, askJson, type Dialler } from './ask.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
@@ -124,7 +125,7 @@ export class TransferClient {
 
   /** The variables of a job's program. The caller keeps them in memory. */
   async fetchEnv(requester: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<Record<string, string>> {
-    if (requester === this.#network.self) return await this.#local.env(job)
+    if (requester === this.#network.self) return await this.#local.env(job, requester)
     const value = await askJson(this.#network, requester, { kind: 'env', job, attempt }, signal)
     const entries = typeof value === 'object' && value !== null ? Object.entries(value) : []
     if (entries.some(([, text]) => typeof text !== 'string'))
@@ -162,6 +163,14 @@ export class TransferClient {
         ? forgetIn(this.#local, request, self)
         : askJson(this.#network, provider, request, signal))
     return await askToForget(ask, { provider, requester: self, job, digests })
+  }
+
+  /** This node's volumes at a provider, or those that it has removed. */
+  async volumes(provider: PeerId, remove: string | undefined, signal: AbortSignal): Promise<StoredVolume[]> {
+    const found = await (provider === this.#network.self
+      ? this.#local.volumes?.(provider, remove)
+      : askJson(this.#network, provider, { kind: 'volumes', job: '', attempt: 0, remove }, signal))
+    return StoredVolume.array().parse(found)
   }
 
   /** How long each step took on a member, as that member says; only shown to people. */

@@ -5,6 +5,7 @@ import type { UsageFeed } from '../../core/usage/feed.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { SetProgress } from '../data/progress.ts'
 import type { ForgetScope, SignedDeletion } from './deletion.ts'
+import type { StoredVolume } from '../stored-volume.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
@@ -14,13 +15,15 @@ export interface Local {
   /** Path of a blob in this node's store. */
   blob(sha256: string): string | undefined
   /** The variables of an own job's program. */
-  env(job: JobId): Promise<Record<string, string>>
+  env(job: JobId, member: PeerId): Promise<Record<string, string>>
   /** The log of a program on this node, growing or complete. */
   liveLog(job: JobId, attempt: number): LiveLog | undefined
   /** Keeps the result of a lease for a later job. */
   keep(request: KeepRequest): Promise<KeptResult>
   /** Deletes a job that `from` requested. Absent until the node has started. */
   forget?: (scope: ForgetScope, from: PeerId) => Promise<SignedDeletion>
+  /** Lists the volumes of `from`, or removes one. Absent until the node has started. */
+  volumes?: (from: PeerId, remove: string | undefined) => Promise<StoredVolume[]>
   /** Answers a member of an own job about a model. Absent only in tests. */
   hub?: { answer(job: JobId, question: HubQuestion): Promise<unknown> }
   /** A lease that is prepared or runs here. */

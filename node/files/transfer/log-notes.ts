@@ -4,6 +4,7 @@
 export const NOTE = 'swarm: '
 /** While the program runs, and so possibly in the middle of one of its lines. */
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
+export const VOLUME_NOTE = `${NOTE}volume `
 export const HUB_NOTE = `${NOTE}model hub: `
 
 /** Begins the detail of an outcome whose exit code is that of the setup script. */

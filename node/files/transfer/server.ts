@@ -140,7 +140,7 @@ export class TransferServer {
       case 'promise':
         return await sendJson(stream, this.#options.promises(request, from))
       case 'env':
-        return await sendJson(stream, await local.env(job))
+        return await sendJson(stream, await local.env(job, from))
       case 'hub':
         return await sendJson(stream, await local.hub?.answer(job, request.question))
       case 'lock':
@@ -149,6 +149,8 @@ export class TransferServer {
         return await sendJson(stream, await this.#options.spans(job, attempt))
       case 'keep':
         return await sendJson(stream, await local.keep(request))
+      case 'volumes':
+        return await sendJson(stream, (await local.volumes?.(from, request.remove)) ?? null)
       case 'forget':
         return await sendJson(stream, await forgetIn(local, request, from))
       case 'data':

@@ -83,6 +83,8 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
   /** A member asks the requester about a model, see `job-hub/requester-hub.ts`. Versions up to 0.3.0 do not know it. */
   z.object({ kind: z.literal('hub'), ...OF_JOB, question: HUB_QUESTION }),
+  /** Lists the asking peer's volumes, or removes one and lists that. Versions up to 0.3.0 do not know it. */
+  z.object({ kind: z.literal('volumes'), ...OF_NO_JOB, remove: SHORT_TEXT.optional() }),
   /** Measures how fast the units of this node are (`node/lease/gpus/meter.ts`). Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('measure'), ...OF_NO_JOB })
 ])

@@ -2,7 +2,7 @@
  * The audit trail: every provider that got an Award from this node. Nothing is ever removed from it.
  *
  * Keys: `job/JOB` → entry; `data/NAME/JOB`, `name/NAME` and `open/JOB` are indexes; `since` → when the trail began;
- * `gap/FROM/UNTIL` for each restore from a backup.
+ * `gap/FROM/UNTIL` for each restore from a backup. `volumes/own-volumes.ts` has the keys below `volume/`.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'

@@ -276,6 +276,16 @@ export const innerPaths: Kind<Several, Several> = {
   flagOf: (written) => [written].flat()
 }
 
+const VOLUME = /^(none|[A-Za-z0-9][\w.-]{0,31}:(?!~[^/]|\$)[^\0\n:]{1,1024})$/
+export const volumes: Kind<Several, Several> = {
+  accepted:
+    'NAME:PATH like models:/models or tokens:./tokens, with a name of up to 32 Latin letters, digits, dots, dashes or underscores; or none',
+  placeholder: 'NAME:PATH',
+  written: { type: 'list', of: { type: 'text', pattern: VOLUME }, least: 0 },
+  read: (written) => ([written].flat().every((one) => VOLUME.test(one)) ? [written].flat() : undefined),
+  flagOf: (written) => [written].flat()
+}
+
 export const jobs = other<Several>('the name or id of a job, or a list of them', 'JOB', {
   type: 'list',
   of: TEXT,

@@ -182,6 +182,11 @@ export const PROGRAM_FIELDS = {
     'dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',
     { topic: 'environment', page: 'data-sets.md' }
   ),
+  volume: field(
+    kinds.volumes,
+    "directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines)",
+    { topic: 'environment', to: 'job.volume', page: 'volumes.md' }
+  ),
   workingDir: field(
     kinds.folderOrNone,
     'directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file)',

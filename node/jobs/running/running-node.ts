@@ -13,6 +13,7 @@ import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { markOf } from '../../core/networks/networks.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { ROOT } from '../../core/installation.ts'
+import type { VolumesNode } from '../volumes/own-volumes.ts'
 import type { Invited } from '../invitations/invited.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
@@ -37,6 +38,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly closed: Promise<void>
   readonly data: DataNode
   readonly audit: AuditNode
+  readonly volumes: VolumesNode
   readonly invited: Invited
   readonly people: PeopleNode
   readonly projects: ProjectNode
@@ -50,6 +52,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.peer = parts.p2p.self
     this.data = parts.data
     this.audit = parts.audit
+    this.volumes = parts.ownVolumes
     this.invited = parts.invited
     this.people = parts.people
     this.projects = parts.projects

@@ -65,6 +65,7 @@ export class LeaseStart {
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files
         .then(async () => await this.#prepare(env, inputs))
+        .then(async () => await this.#mountVolumes())
         .then(async () => await parts.mpi.open(env))
       // A setup script runs after the start. No program is ahead of it, and checkpoints wait for it.
       if (!parts.setup.isWanted) void this.#startProgramAhead(prepared).catch(() => {})
@@ -88,7 +89,8 @@ export class LeaseStart {
     const ahead = { workerAhead, programAhead: this.#isAheadOfRay }
     // Without Ray there is nothing that has to wait for the image, but for the program.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
-    const start = { role: effect.role, token, env: { ...env, ...identity }, image, ...ahead }
+    const caches = await parts.volumes.rayVariables(env)
+    const start = { role: effect.role, token, env: { ...env, ...caches, ...identity }, image, ...ahead }
     // Ray starts after its image, which may have used up the time for the start. It has a deadline of its own.
     const say = (): void => {
       if (image !== undefined && waitsOnlyForRay)
@@ -116,6 +118,15 @@ export class LeaseStart {
       reports.fail(preparingCause(error), error)
       throw error
     })
+  }
+
+  async #mountVolumes(): Promise<void> {
+    const { volumes, setup, reports } = this.#options.parts
+    await volumes.mountNamed().catch((error: Error) => {
+      reports.fail(preparingCause(error), error)
+      throw error
+    })
+    if (!setup.isWanted) await volumes.mountDefault()
   }
 
   /** The program can start. Another call changes nothing. */

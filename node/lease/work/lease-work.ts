@@ -179,7 +179,8 @@ export class LeaseWork {
       this.parts.reports.emit('work:disk-full', { reason: error.message })
       this.#endSaving()
     }
-    this.#disk = watchDisk({ ...this.#options, logDir, onFull, signal: this.#ended.signal })
+    const volumesMib = async (): Promise<number> => await this.parts.volumes.grownMib()
+    this.#disk = watchDisk({ ...this.#options, logDir, volumesMib, onFull, signal: this.#ended.signal })
     await this.parts.ray.prepare({ workDir, logDir, dataDir: this.parts.data?.folder })
   }
 
@@ -275,6 +276,7 @@ export class LeaseWork {
     await privileged.destroy(name)
     await this.parts.environment.release()
     await this.parts.image.release()
+    await this.parts.volumes.release()
     this.parts.network.release()
     await this.parts.program.complete()
     const log = pack && this.parts.program.hasWholeLog ? await this.parts.results.keepLog() : undefined

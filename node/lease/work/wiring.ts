@@ -18,6 +18,7 @@ import { LeaseEgress } from './parts/egress.ts'
 import { LeaseEnvironment } from './parts/environment.ts'
 import { LeaseFiles } from './parts/files.ts'
 import { addHub } from './parts/hub.ts'
+import { LeaseVolumes } from './parts/preparation/volumes.ts'
 import { LeaseImage } from './parts/image.ts'
 import { LeaseMpi } from '../mpi/launch.ts'
 import { LeaseNetwork } from './parts/network.ts'
@@ -40,6 +41,7 @@ import { syncRoute } from '../../files/job-api/sync.ts'
 export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
+  volumes: LeaseVolumes
   project: LeaseProject
 }
 
@@ -92,8 +94,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   })
   const program = new LeaseProgram({
     ...{ ...context, image, files, network, mpi },
+    onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
+  const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
   door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
@@ -136,9 +140,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
-  const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock })
+  const setup = new LeaseSetup({ ...context, program, network, door, files, saving, reports, lock, volumes })
   const parts: ConnectedParts = {
     setup,
+    volumes,
     project,
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),

@@ -1,6 +1,6 @@
 /** What this process holds of one job that it made: network, connection to the internet, sandbox and open sockets. */
 import { statSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
 import type { Cgroups } from './cgroup.ts'
 import { runAny } from './host/command.ts'
@@ -181,6 +181,13 @@ export class Job {
       const rest = [highestFirst(layers), uid, await sharedPlaces(spec, kept), Object.fromEntries(named)]
       await this.#host.attacher.call('attach_image', init, this.names.folder, store, ...rest, spec.workDir, belowWork)
     })
+  }
+
+  async attachVolume(hostDir: string, path: string): Promise<void> {
+    if (path === '/' || path !== resolve('/', path))
+      throw new PrivilegedError('bad-argument', `${JSON.stringify(path)} is not a normalized absolute path`)
+    const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
+    await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, hostDir, root, path, this.record.uid)
   }
 
   /** Adds packages to the system files that the job sees, once. */

@@ -123,6 +123,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
     makeGate: async (name, sandbox, events) => await jobs.get(name).makeGate(sandbox, events),
     attachWork: (name) => jobs.inTurn(name, (job) => job.attachWork()),
     attachImage: (name, image) => jobs.inTurn(name, (job) => job.attachImage(image)),
+    attachVolume: (name, hostDir, path) => jobs.inTurn(name, (job) => job.attachVolume(hostDir, path)),
     attachPackages: (name, packages) => jobs.inTurn(name, (job) => job.attachPackages(packages)),
     // -h changes links themselves, and -R follows none.
     adopt: async (folder) => void (await run(['chown', '-hR', '0:0', '--', folder])),

@@ -378,6 +378,11 @@ export interface Privileged {
    * already see them too. Rejects with `attach-failed`.
    */
   attachPackages?(name: JobName, packages: PackagesSpec): Promise<void>
+  /**
+   * Mounts a host folder, writable, at a path of the sandbox or of its image. Several jobs can have it at once. Rejects with
+   * `attach-failed`, and `bad mount point: REASON` in the message if the path is to blame.
+   */
+  attachVolume?(name: JobName, hostDir: string, path: string): Promise<void>
   /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
   adopt?(folder: string): Promise<void>
   /** Starts a build. Unlike `exec` it needs no network and no sandbox. */

@@ -8,7 +8,7 @@ import functools
 import os
 import stat
 
-from _swarm_files import prepared
+from _swarm_files import prepared, volumes
 
 # Where the working directory is in every sandbox, what was sent, and the upper layer.
 WORK, SENT, LAYER = "/work", "/sent", "/changes"
@@ -22,11 +22,12 @@ _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out caches, build products, sockets and deletions, folders, and files that have only got another mode.
+    It leaves out volumes, caches, build products, sockets and deletions, folders, and files that have only got another mode.
     `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
     of what differs from `sent`, except for deletions.
     """
     is_layer = _has_layer(layer)
+    mounted = volumes.mount_points()
     is_mounted = is_layer and os.path.ismount(layer) and os.path.isdir(sent)
     # Each folder, the `lstat` of the uploaded one with its name, and whether the layer has all of its changes.
     folders = [("", _lstat(sent), is_layer)]
@@ -42,6 +43,8 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
             continue
         for entry in entries:
             path = folder + entry.name
+            if mounted and os.path.join(work, path) in mounted:
+                continue
             try:
                 info = entry.stat(follow_symlinks=False)
                 is_built = prepared.is_unchanged(os.path.join(work, path), info)

@@ -8,7 +8,7 @@ import os
 import re
 import stat
 
-from _swarm_files import image
+from _swarm_files import image, volumes
 
 # Ray and Swarm write these meanwhile.
 OWN = frozenset(f"/ray/{name}" for name in ("t", "token", ".ray-is-up", ".needs-helpers", "dashboard-wanted"))
@@ -20,7 +20,7 @@ Mark = tuple[int, ...]
 
 def scan() -> dict[str, Mark]:
     """Looks at every writable mount, so it needs no overlay and misses no place."""
-    mounts = _mounts()
+    mounts = {**_mounts(), **dict.fromkeys(volumes.mount_points(), False)}
     # The image has the sandbox's mounts a second time.
     ignored = ("/proc/", "/sys/", "/dev/", "/etc/", f"{image.ROOT}/")
     folders = [

@@ -2,6 +2,7 @@
 import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import { isNeededHere, readBy } from './order.ts'
+import { withoutDefaultVolume } from '../../lease/volumes/spec.ts'
 import type { SavedStep } from './setup.ts'
 
 /** How long the job of a step waits for a provider if its user does not say. */
@@ -17,6 +18,7 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
     after: after.filter((other) => !steps.some((one) => one.name === other)),
     result: job.result ?? (isNeededHere(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
     waitMs: job.waitMs > 0 ? job.waitMs : WAIT_MS,
+    volume: withoutDefaultVolume(job),
     notify: job.notify ?? []
   }
 }

@@ -20,6 +20,7 @@ import {
 import { bidFor, withBid } from '../bids.ts'
 import { driverMismatch } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
+import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpWord } from '../../fit/udp.ts'
 import { unitMismatch } from '../../fit/units.ts'
 import { introduce } from '../introductions.ts'
@@ -91,6 +92,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(turn, from)
   const missing = imageBytes(settings, body.needs)
+  const volumes = settings.heldVolumes?.[from]?.slice(0, MAX_VOLUMES_PER_REQUESTER)
   const bid = {
     type: 'bid',
     job: body.job,
@@ -107,6 +109,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     versions: body.needs.python === '' ? settings.versions : versionsFor(body.needs, settings.versions),
     addrs: settings.addrs,
     ...udpWord(settings),
+    ...(volumes && { volumes }),
     ...(speeds.length === 0 ? {} : { speeds }),
     ...(missing === 0 ? {} : { imageBytes: missing })
   } as const

@@ -109,15 +109,23 @@ test('bids are collected for 100 ms after the n-th fitting one', (t) => {
   t.is(script.job().state, 'awarding')
 })
 
-test('a dry run, and a job whose first bidder lacks its image, wait for a slower candidate', (t) => {
+test('a dry run, and a job whose first bidder lacks its image, environment or volume, wait for a slower candidate', (t) => {
   for (const [spec, bid] of [
     [specOf({ dryRun: true }), bidOf()],
+    [specOf(), bidOf({ startWaitMs: 60_000 })],
+    [specOf({ volumes: [{ name: 'v', path: '/v' }], volumeHolders: ['p2'] }), bidOf()],
     [specOf(), bidOf({ imageBytes: 1e9 })]
   ] as const) {
     const script = submit(new Script(), spec).candidates(['p1', 'p2']).receive('p1', bid)
     t.is(script.pass(900).job().state, 'offered')
     t.is(script.receive('p2', bidOf()).job().plan.length, 2)
   }
+})
+
+test('a provider that had a volume is asked directly, and no offer names the volume', (t) => {
+  const script = submit(new Script(), specOf({ volumes: [{ name: 'secret', path: '/secret' }], volumeHolders: ['p2'] }))
+  t.is(script.sent('jobOffer').length, 1)
+  t.notRegex(JSON.stringify(script.sent('jobOffer')), /secret/)
 })
 
 test('a candidate that has already bid after hearing the offer by gossip is not asked again', (t) => {

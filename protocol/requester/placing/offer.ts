@@ -20,6 +20,8 @@ import { EndCause } from '../../messages/messages.ts'
 import { hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
 import { describeAudience } from '../audience.ts'
+import { heldBytes } from '../../market/volumes.ts'
+import { namedVolumes } from '../volumes.ts'
 import type { Job } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { offerOf } from '../job-offer.ts'
@@ -65,10 +67,16 @@ export function openOffer(turn: Turn, id: JobId): void {
   // Peers that may hold the run's storage are asked directly, because gossip reaches only some providers in a large
   // network.
   const holders = restartsOf(job) > 0 ? storageHolders(job) : []
-  const wanted = [...early.map(({ peer }) => peer), ...holders].filter((peer) => !isRuledOut(job, peer))
+  const wanted = [...early.map(({ peer }) => peer), ...holders, ...volumeHolders(turn, job)].filter(
+    (peer) => !isRuledOut(job, peer)
+  )
   const known = new Set(turn.state.offering ? [turn.context.self, ...wanted] : wanted)
   if (known.size > 0) ask(turn, job, [...known])
   turn.scheduleRepeat(id)
+}
+
+function volumeHolders({ state, context }: Turn, { spec }: Job): PeerId[] {
+  return (spec.volumeHolders ?? []).filter((peer) => peer !== context.self || state.offering).slice(0, MAX_ASKED)
 }
 
 /** Asks the allowed providers directly. Gossip and a DHT lookup would show the job's requirements to others. */
@@ -116,8 +124,9 @@ export function onBid(turn: Turn, message: Signed<Bid>): void {
     fault: bidFault(job.spec.needs, message.body)
   })
   const nodes = job.spec.needs.nodes
-  // A later bidder may hold the run's storage after a loss, or have the image cached. A dry run is to list them all.
-  const isWorthWaiting = restartsOf(job) > 0 || (message.body.imageBytes ?? 0) > 0 || job.spec.dryRun
+  // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
+  const isUnprepared = (message.body.imageBytes ?? 0) > 0 || message.body.startWaitMs > GOSSIP_GRACE_MS
+  const isWorthWaiting = restartsOf(job) > 0 || isUnprepared || job.spec.dryRun
   const graceMs = isWorthWaiting ? GOSSIP_GRACE_MS : BID_GRACE_MS
   if (before < nodes && after >= nodes) turn.timer(graceMs, job.job, 'window')
   closeWhenDone(turn, job)
@@ -165,7 +174,10 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     turn.emit(job, 'job:offered-to-all', { bids: bids.length })
     return turn.exitTimer(id)
   }
-  if (isEarly && (mayBeJoined(turn, job, choice) || mayBeEmptier(turn, job, choice)))
+  if (
+    isEarly &&
+    (mayBeJoined(turn, job, choice) || mayBeEmptier(turn, job, choice) || mayHaveVolumes(turn, job, choice))
+  )
     return turn.timer(BID_GRACE_MS, id, 'window')
   const funnel: Funnel = { ...funnelOf(turn.live(id), bids.length, job.spec.needs), ...excludedBids(choice) }
   if (choice.ranked !== undefined)
@@ -257,6 +269,14 @@ function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
 function mayBeEmptier(turn: Turn, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
   if (!ranked.slice(0, nodes).some(({ bid }) => neighboursOf(bid.units) > 0)) return false
   return turn.at.monoMs - turn.live(job.job).publishedMonoMs < GOSSIP_GRACE_MS && !allAnswered(turn, job)
+}
+
+/** Whether to wait a moment for a provider that had a volume which the best ones so far lack. */
+function mayHaveVolumes(turn: Turn, { job, spec }: Job, { ranked = [], nodes }: PlanChoice): boolean {
+  const live = turn.live(job)
+  const awaited = spec.volumeHolders?.filter((peer) => live.asked.includes(peer)).filter(isAwaited(live)) ?? []
+  if (awaited.length === 0 || turn.at.monoMs - live.publishedMonoMs >= GOSSIP_GRACE_MS) return false
+  return ranked.slice(0, nodes).some((row) => namedVolumes(spec).some(({ name }) => heldBytes(row, name) === undefined))
 }
 
 /** Bids of this attempt that fit the job, from providers that it may go to. */

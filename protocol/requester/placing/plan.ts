@@ -11,6 +11,7 @@ import { type MarketView, type RankedBid, transferMs } from '../../market/ranker
 import { learnSpeeds } from '../../market/speeds.ts'
 import { EndCause, type JobId, type PeerId, type Requirements } from '../../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
+import { plannedVolumes, volumesAt } from '../volumes.ts'
 import { apartIn, hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
 import { NO_CONTACTS, relationOf } from '../audience.ts'
@@ -90,7 +91,12 @@ export function viewFor({ state, at, context }: Turn, { spec }: Job, bids: reado
       )
   )
   const speeds = learnSpeeds([...state.pastRuns, ...heard])
-  return { speeds, prefer, withinMs: doneBy === undefined ? undefined : doneBy - at.wallMs }
+  return {
+    speeds,
+    prefer,
+    withinMs: doneBy === undefined ? undefined : doneBy - at.wallMs,
+    volumesAt: ({ peer, bid }) => volumesAt(spec, state.contacts, { peer, versions: bid.versions })
+  }
 }
 
 /** Whether a peer cannot run this job, because its preparation or runtime failed before. */
@@ -123,10 +129,13 @@ export function choosePlan(
   funnel: Funnel
 ): void {
   const { contacts, pastFailures, pastLinks } = turn.state
-  const plan = planRows(ranked, nodes, turn.job(id).spec.needs).map((row) => {
+  const { spec } = turn.job(id)
+  const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
+  const plan = planRows(ranked, nodes, spec.needs).map((row, at) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
     return {
       ...row,
+      ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
       // Simulated peers without contacts keep their traces.

@@ -21,6 +21,7 @@ const Settings: z.ZodType<ProviderSettings> = z.object({
   ...all(Count, 'priceMicroPerGpuHour', 'maxTermMs', 'maxArchiveBytes', 'diskMib'),
   allow: z.array(z.string()),
   ...all(z.array(z.string()).optional(), 'friends', 'banned', 'images', 'heldImages', 'environments'),
+  heldVolumes: z.record(z.string(), z.array(z.object({ name: z.string(), sizeBytes: Count }))).optional(),
   strangersPart: z.number().optional(),
   ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
   powerLimit: z.string().optional(),

@@ -12,6 +12,8 @@ import { Collector } from '../../../files/transfer/collector.ts'
 import { attemptOwner, ResultHolder } from '../../../files/transfer/result-holder.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
+import { withVolumes } from '../../../lease/volumes/variables.ts'
+import { OwnVolumes } from '../../volumes/own-volumes.ts'
 import { logWriters } from '../views.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import type { Local } from '../../../files/transfer/local.ts'
@@ -42,8 +44,15 @@ export function openExchange(
   /** Stops a part when the node is taken down. */
   const stoppedAtEnd = <T extends { stop: () => unknown }>(part: T): T =>
     cleanup.adopt(part, async (one) => void (await one.stop()))
+  const ownVolumes: OwnVolumes = new OwnVolumes({
+    section: parts.store.audit,
+    stateOf,
+    isTemporary: parts.projectKey !== undefined,
+    ask: async (...args) => await client.volumes(...args)
+  })
   const local: Local = {
     ...localParts(parts, stateOf, work),
+    env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
     keep: async (request) => await kept.keep(request),
     hub: new RequesterHub(parts)
   }
@@ -100,19 +109,18 @@ export function openExchange(
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stoppedAtEnd(new RequesterCopies({ ...copied, storages }))
   stoppedAtEnd(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
-  return { local, access, bulk, client, keeper, kept, collector, storages, saved }
+  return { local, access, ownVolumes, bulk, client, keeper, kept, collector, storages, saved }
 }
 
 export type Exchange = ReturnType<typeof openExchange>
 
 function localParts(
-  { blobs, files }: Pick<Records, 'blobs' | 'files'>,
+  { blobs }: Pick<Records, 'blobs'>,
   stateOf: () => PeerState,
   work: () => WorkRuntime
-): Omit<Local, 'keep'> {
+): Omit<Local, 'keep' | 'env'> {
   return {
     blob: (sha256) => (blobs.sizeOf(sha256) === undefined ? undefined : blobs.path(sha256)),
-    env: async (job) => await files.env(job),
     liveLog(job, attempt) {
       const stored = stateOf().provider.table.gangs[attemptOwner(job, attempt)]?.log
       const kept = stored === undefined ? undefined : new LiveLog(blobs.path(stored.sha256), true)

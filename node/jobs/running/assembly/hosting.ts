@@ -22,7 +22,7 @@ export async function openHosting(
   const options: HostingOptions = {
     ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
     leased: () => leasedUnits(link.stateOf()),
-    makeWork(host, { layers, pythons, cards, imageLayers }) {
+    makeWork(host, { layers, pythons, cards, imageLayers, volumes }) {
       cards?.samples.subscribe((samples) => {
         measureGpus(metrics.gpus, samples)
         machineUsage.addGpus(gpuLevels(host.resources, samples))
@@ -30,6 +30,7 @@ export async function openHosting(
       return makeWork({
         ...{ ...context, host, traffic: parts.traffic, publicAddresses: () => p2p.publicAddresses() },
         ...(layers && { layers }),
+        ...(volumes && { volumes }),
         ...(pythons && { pythons }),
         ...(imageLayers && { images: { registries, packages, layers: imageLayers } }),
         ...(cards && { cards: cards.samples, cardFaults: cards.faults })
@@ -39,5 +40,7 @@ export async function openHosting(
   }
   const hosting = await Hosting.open(options, parts.host)
   cleanup.defer(async () => await hosting.close())
+  parts.local.volumes = async (from, remove) =>
+    await (remove === undefined ? hosting.volumes.list(from) : hosting.volumes.remove(from, remove))
   return hosting
 }

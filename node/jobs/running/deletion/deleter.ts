@@ -143,6 +143,7 @@ export class Deleter {
     if (claim.isErased !== true) await deleteLogLines(parts, asked)
     if (unerasedLeases(interpreter.state.provider.table, asked).length > 0) throw notYet('another attempt has begun')
     await claims.add(asked, { isErased: true })
+    if (!(await parts.hosting.volumes.erase(asked))) throw notYet('a running job still has one of its volumes')
     await confirmOnDisk(config.dataDir)
     if (remaining.some((content) => content.reason === 'in-use')) return
     // A build that outlived its lease may have logged more.

@@ -52,7 +52,12 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
 
 /** Large folders are deleted in the background, and a power cut could bring back what is not synced. */
 export async function confirmOnDisk(dataDir: string): Promise<void> {
-  const withTrash = [workFolder(dataDir), join(dataDir, 'host'), join(dataDir, 'image-layers')]
+  const withTrash = [
+    workFolder(dataDir),
+    join(dataDir, 'host'),
+    join(dataDir, 'image-layers'),
+    join(dataDir, 'volumes')
+  ]
   for (const trash of withTrash.map((folder) => join(folder, 'removed'))) {
     if (((await readdir(trash).catch(unlessMissing)) ?? []).length === 0) continue
     await emptyTrash(trash)

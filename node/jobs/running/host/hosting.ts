@@ -14,6 +14,8 @@ import type { GpuSandboxes } from '../../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
 import { OwnUnits } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
+import { VolumeStore } from '../../../lease/volumes/store.ts'
+import { relationOf } from '../../../../protocol/requester/audience.ts'
 import type { Config } from '../../../core/config/index.ts'
 import type { Layers } from '../../../lease/environment/layers/layers.ts'
 import type { LayerStore } from '../../../lease/image/layer-store.ts'
@@ -37,6 +39,7 @@ export interface HostParts {
   cards?: Gpus | undefined
   /** The unpacked layers of container images. */
   imageLayers?: LayerStore | undefined
+  volumes?: VolumeStore
 }
 
 export interface HostingOptions {
@@ -55,6 +58,8 @@ export interface HostingOptions {
 }
 
 export class Hosting {
+  /** Also there if the machine no longer runs jobs, so that requesters can remove theirs. */
+  readonly volumes: VolumeStore
   #options: HostingOptions
   #host: Host
   #work: WorkRuntime
@@ -72,6 +77,7 @@ export class Hosting {
     this.#host = host
     this.#work = options.makeWork(host, {})
     const { clock, leased, stateOf } = options
+    this.volumes = volumeStore(options, () => this.#onChange())
     this.#ownUnits = new OwnUnits({
       settings: () => stateOf().provider.live.settings,
       leased,
@@ -87,6 +93,7 @@ export class Hosting {
 
   static async open(options: HostingOptions, host: Host): Promise<Hosting> {
     const hosting = new Hosting(options, host)
+    await hosting.volumes.open()
     if (host.missing.length === 0) await hosting.#prepare(host)
     return hosting
   }
@@ -137,7 +144,14 @@ export class Hosting {
     // The GPUs are looked at last, because one that fails while the environments are read must not be offered.
     const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#cards?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []
-    return { units, withheld, testing: [...testing, ...this.#ownUnits.measured], heldImages, ...environments }
+    return {
+      units,
+      withheld,
+      testing: [...testing, ...this.#ownUnits.measured],
+      heldImages,
+      heldVolumes: this.volumes.held,
+      ...environments
+    }
   }
 
   async #pythonSettings(): Promise<Partial<Pick<ProviderSettings, 'versions' | 'installedPythons'>>> {
@@ -175,7 +189,13 @@ export class Hosting {
     this.#cards?.subscribe(() => this.#onChange())
     this.#imageLayers = await openImageLayers(config, host, () => this.#onChange())
     const { layers } = this.#environments ?? {}
-    this.#work = makeWork(host, { layers, pythons: this.#pythons, cards: this.#cards, imageLayers: this.#imageLayers })
+    this.#work = makeWork(host, {
+      layers,
+      pythons: this.#pythons,
+      cards: this.#cards,
+      imageLayers: this.#imageLayers,
+      volumes: this.volumes
+    })
     this.#host = host
   }
 
@@ -219,8 +239,20 @@ export class Hosting {
     await this.#retrying?.catch(() => {})
     await this.#host.privileged?.keepReady?.(0)
     await Promise.all([this.#work.close(), this.#cards?.close()])
+    await this.volumes.close()
     await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
   }
+}
+
+function volumeStore({ config, clock, self, stateOf, events }: HostingOptions, onChange: () => void): VolumeStore {
+  return new VolumeStore({
+    dir: join(config.dataDir, 'volumes'),
+    maxBytes: config.volumeMib * MIB,
+    now: () => clock.wallMs(),
+    isStranger: (peer) => peer !== self && relationOf(stateOf().requester.contacts, peer) === 'stranger',
+    onChange,
+    onError: ({ message }) => events.emit({ event: 'housekeeping:failed', reason: message })
+  })
 }
 
 async function openPythons(

@@ -15,7 +15,15 @@ test('the room for data is the free disk and what the cache holds, up to the siz
 test('a provider says its NVIDIA driver and the CUDA version of it, and nothing without one', (t) => {
   const versionsWith = (gpus: Partial<NvidiaGpu>[]) =>
     hostSettings(
-      { egress: 'none', build: true, conda: false, condaMirror: undefined, maxEnvironmentsGib: 1, modelHub: 'none' },
+      {
+        egress: 'none',
+        build: true,
+        conda: false,
+        condaMirror: undefined,
+        maxEnvironmentsGib: 1,
+        volumeMib: 1,
+        modelHub: 'none'
+      },
       { missing: [], resources: { gpus } } as unknown as Host,
       '1.0.0'
     ).versions

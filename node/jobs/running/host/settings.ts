@@ -15,7 +15,7 @@ const MIB = 1024 * 1024
 /** What can change while a machine is offered: environments that are built there, and GPUs that are withheld. */
 export type HostingChange = Pick<
   ProviderSettings,
-  'units' | 'withheld' | 'testing' | 'builds' | 'indexes' | 'environments' | 'buildMs' | 'heldImages'
+  'units' | 'withheld' | 'testing' | 'builds' | 'indexes' | 'environments' | 'buildMs' | 'heldImages' | 'heldVolumes'
 >
 /** Settings that follow from what the machine has. */
 export type HostSettings = HostingChange &
@@ -41,7 +41,7 @@ export function providerSettings(config: Config, host: Host, self: string, versi
 }
 
 export function hostSettings(
-  config: CondaSettings & Pick<Config, 'egress' | 'modelHub'>,
+  config: CondaSettings & Pick<Config, 'egress' | 'modelHub' | 'volumeMib'>,
   host: Host,
   version: string
 ): HostSettings {
@@ -62,6 +62,8 @@ export function hostSettings(
         Feature.packing,
         Feature.slurm,
         Feature.sync,
+        // Volumes need ID-mapped mounts, as images do.
+        ...(config.volumeMib > 0 && host.imagesMissing === undefined ? [Feature.volumes] : []),
         ...(condaAccess(config) ? [Feature.conda] : []),
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],

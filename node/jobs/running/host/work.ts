@@ -21,6 +21,7 @@ export interface WorkContext
     Pick<WorkOptions, 'storages' | 'saved' | 'publicAddresses' | 'meetingPoints' | 'clock' | 'report' | 'emit'> {
   config: Config
   host: Host
+  volumes?: WorkOptions['volumes']
   traffic?: WorkOptions['traffic']
   stateOf: () => PeerState
 }

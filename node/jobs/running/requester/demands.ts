@@ -19,6 +19,7 @@ import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/en
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
+import { parseVolumes } from '../../../lease/volumes/spec.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { wishIn, withWish } from '../../../lease/environment/packages/wish-format.ts'
 import type { JobSubmission } from '../../job.ts'
@@ -107,6 +108,12 @@ function withMpi({ needs, command, env, source, origin }: JobSubmission): JobSub
   return spansProviders ? { ...needs, features: [...(needs.features ?? []), Feature.mpi] } : needs
 }
 
+function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmission): JobSubmission['needs'] {
+  return parseVolumes(volume).length === 0
+    ? needs
+    : { ...needs, features: [...(needs.features ?? []), Feature.volumes] }
+}
+
 /** What the job asks for with each of its wishes. */
 export function demandsOf(
   submission: JobSubmission,
@@ -114,7 +121,7 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needs = withMpi(submission)
+  const needs = withVolumeFeature(withMpi(submission), submission)
   const common = (requirements: Digest): Requirements => ({
     ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
     family: family ?? familyOf({ command, requirements }, self),

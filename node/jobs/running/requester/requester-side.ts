@@ -86,6 +86,7 @@ export class RequesterSide {
     const lacking = await leftOutOfResults(submission.data)
     const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
     const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
+    Object.assign(spec, await this.parts.ownVolumes.additionsTo(spec))
     // The search for providers to measure shows the job's requirements to DHT servers.
     if (spec.only === undefined) await this.parts.measured.beforeJob(submission.needs, signal)
     await reportPastFailures(this.parts, this)

@@ -23,6 +23,7 @@ import { isPlace } from '../../../files/data/address.ts'
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
+import { jobVolumes } from '../../volumes/job-volumes.ts'
 import { demandsOf, type PackedParts, packWishes } from './demands.ts'
 import { withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
@@ -105,6 +106,7 @@ async function packAndKeep(
     const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, file)
     const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets, origin })
+    const volumes = jobVolumes({ ...submission, datasets }, data)
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     // Two wishes can have the same packages.
@@ -134,7 +136,10 @@ async function packAndKeep(
     return {
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
-      spec: restricted(specOf(submission, { archive: blob, data, image, packages, wishes }, self), only),
+      spec: restricted(
+        { ...specOf(submission, { archive: blob, data, image, packages, wishes }, self), ...volumes },
+        only
+      ),
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {

@@ -22,6 +22,7 @@ import type { GpuDevice, PowerLimit, Privileged } from '../../../machine/privile
 import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
 import type { Images } from '../../../files/images/images.ts'
 import type { Models } from '../../../files/models/models.ts'
+import type { VolumeStore } from '../../volumes/store.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { RayEvent } from '../../runtime/runtime.ts'
 import type { StorageService } from '../../../files/storage/service.ts'
@@ -110,6 +111,8 @@ export interface WorkOptions {
   cardFaults?: GpuFaults
   /** What jobs with container images or packages need. Absent if none run here. */
   images?: { registries: Images; packages: DebianPackages; layers: LayerStore }
+  /** Absent only in tests. */
+  volumes?: VolumeStore
   /** The largest result that a job may leave here. */
   maxOutputBytes: () => number
   client: TransferClient

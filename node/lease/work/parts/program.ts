@@ -15,6 +15,8 @@ import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import { MARKS_VARIABLE, STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
+import type { JobVolume } from '../../../../protocol/market/volumes.ts'
+import { volumesIn, withVolumes } from '../../volumes/variables.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseFiles } from './files.ts'
@@ -52,6 +54,8 @@ export interface LeaseProgramOptions
   image: Pick<LeaseImage, 'settings'>
   network: Pick<LeaseNetwork, 'members' | 'peerAt'>
   mpi?: Pick<LeaseMpi, 'withVariables' | 'command'>
+  /** Runs after the program, and can still add to its log. */
+  onExit?: () => Promise<void>
   /** Called with the last lines of another member's process. */
   onLastLines: (peer: PeerId, lastLines: string[]) => void
 }
@@ -93,7 +97,11 @@ export class LeaseProgram {
 
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
-    return withoutSetup(await this.#fetchAll())
+    return withVolumes(withoutSetup(await this.#fetchAll()), [])
+  }
+
+  async volumes(): Promise<JobVolume[]> {
+    return volumesIn(await this.#fetchAll())
   }
 
   async setup(): Promise<Setup> {
@@ -162,6 +170,7 @@ export class LeaseProgram {
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
     const exit = await this.#driver.exited
+    await this.#options.onExit?.()
     this.#own?.complete()
     const reason = this.#killReason
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
@@ -214,6 +223,10 @@ export class LeaseProgram {
   /** Sets the variables of the job's conda environment for all that starts from now on. */
   activate(variables: Record<string, string>): void {
     this.#activated = variables
+  }
+
+  addVariables(variables: Record<string, string>): void {
+    this.#activated = { ...this.#activated, ...variables }
   }
 
   /** What the program gets besides its command. Others that are started beside it get the same. */

@@ -6,7 +6,7 @@ empty one.
 
 A mount is made here, and then moved into the sandbox's mount namespace. A pidfd holds on to the sandbox's first process,
 so that a reused pid is noticed. The program runs, reads and follows nothing that belongs to the job or to an image: a folder
-inside has to belong to root, and none on the way to it may be a link.
+inside has to belong to root, except for a volume's, and none on the way to it may be a link.
 """
 
 import ctypes
@@ -38,6 +38,14 @@ MAX_OPTION_BYTES = 4095
 
 # Where `unpack_packages.py` puts what packages have in /etc.
 SETTINGS = "usr/lib/swarm/etc"
+
+# Owns the files of volumes on disk. No process runs as this user, the first after those of jobs.
+VOLUME_UID = 0x78000000
+BAD_PLACES = {
+    errno.ENOTDIR: "a part of the path is a file or a link",
+    errno.EROFS: "it is in a read-only directory",
+    errno.ENAMETOOLONG: "its name is too long",
+}
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -310,6 +318,38 @@ def attach_image(sandbox, folder, store, layers, uid, shared, files, sent, below
         move_mount(clone(source, AT_RECURSIVE), open_below("/image", target))
 
 
+def attach_volume(sandbox, source, root, path, uid):
+    """Shows a host folder at `path`, writable. Its files belong to one user on disk, and to each job's own user inside."""
+    os.umask(0o022)
+    os.chown(source, VOLUME_UID, VOLUME_UID)
+    tree = clone(source)
+    set_attributes(tree, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES | MAPPED_IDS, root_as(uid, (VOLUME_UID, VOLUME_UID)))
+    move_into(sandbox, {})
+    try:
+        place = make_folder_below(root, path, uid)
+    except OSError as error:
+        if error.errno not in BAD_PLACES:
+            raise
+        raise ValueError(f"bad mount point: {BAD_PLACES[error.errno]}") from error
+    if os.listdir(place):
+        raise ValueError("bad mount point: it already has files, which a volume would hide")
+    move_mount(tree, place)
+
+
+def make_folder_below(root, path, uid):
+    """Opens a folder, and makes what is missing of its path for the user. No part of the path may be a link."""
+    flags = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+    place = os.open(root, flags)
+    for name in path.strip("/").split("/"):
+        try:
+            place = os.open(name, flags, dir_fd=place)
+        except FileNotFoundError:
+            os.mkdir(name, 0o755, dir_fd=place)
+            place = os.open(name, flags, dir_fd=place)
+            os.fchown(place, uid, uid)
+    return place
+
+
 def mounts_below(folder):
     """What the host has mounted there, such as the driver's libraries in a container. An overlay would hide it."""
     with open("/proc/self/mountinfo", encoding="latin1") as file:
@@ -376,7 +416,7 @@ def wait_for_helper():
 
 VERBS = (attach, attach_work, attach_venv, attach_linked_venv, attach_image, attach_packages, attach_library_cache)
 TRIALS = (try_attach, try_overlay, try_image, try_packages)
-REQUESTS = {each.__name__: each for each in VERBS + TRIALS}
+REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, *TRIALS)}
 
 
 def answer(line):

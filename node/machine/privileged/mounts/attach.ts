@@ -24,6 +24,7 @@ type AttachFunction =
   | 'attach_venv'
   | 'attach_linked_venv'
   | 'attach_image'
+  | 'attach_volume'
   | 'attach_packages'
   | 'attach_library_cache'
 

@@ -71,6 +71,9 @@ class Fields(TypedDict, total=False):
     # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
     # earlier job (job:NAME); NAME alone selects one from `swarm data list`
     data: Mapping[str, Union[Text, None]]
+    # directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your
+    # own and friends' machines, except in maps and pipelines)
+    volume: Union[Text, Sequence[Text]]
     # directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads
     # nothing (default: the current directory, or the one that contains the YAML file)
     working_dir: Text

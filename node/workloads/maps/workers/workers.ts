@@ -8,6 +8,7 @@ import { packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { knownJob, type PinningNode } from '../../base/program-job.ts'
+import { withoutDefaultVolume } from '../../../lease/volumes/spec.ts'
 import { waitingText } from '../../base/waiting-text.ts'
 import type { Turn } from '../../base/replicas/load.ts'
 import type { Replica, ReplicaNode } from '../../base/replicas/replica.ts'
@@ -316,6 +317,7 @@ function asReplicaSet({ setup: { name, openedAt, job }, folder, resultPaths }: W
       needs: withSlurm(job.needs, job.command),
       origin,
       command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
+      volume: withoutDefaultVolume(job),
       notify: []
     },
     port: PORT,

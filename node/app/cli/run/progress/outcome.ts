@@ -58,6 +58,7 @@ export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outc
 
 /** What of a job could not be made, by what its provider says. */
 function unmade(detail: string): string {
+  if (detail.startsWith('volume')) return 'the job could not start'
   if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
   return detail.includes('image')
     ? 'the program cannot start in its image'

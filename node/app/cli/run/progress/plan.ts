@@ -76,6 +76,24 @@ function linkLines(rows: readonly PlanRow[]): string[] {
   return [`${what} between the providers in earlier jobs: ${linkText(worst)} round trip${rest}`]
 }
 
+/** `volume models: 3.5 GB on birch-otter, empty on amber-crane`. An empty default cache is not worth a line. */
+function volumeLines(rows: readonly PlanRow[]): string[] {
+  const states = rows
+    .filter(({ role }) => role === 'member')
+    .flatMap(({ name, volumes = [] }) => volumes.map((volume) => ({ ...volume, provider: plain(name) })))
+  return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, all]) => {
+    if (all.every(({ isDefault, sizeBytes }) => isDefault && sizeBytes === 0)) return []
+    const places = all.map(
+      ({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`
+    )
+    return [`volume ${name}${all[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${places.join(', ')}`]
+  })
+}
+
+function volumesOf({ volumes = [] }: PlanRow): string {
+  return volumes.flatMap(({ name, sizeBytes }) => (sizeBytes === 0 ? [] : [name])).join(', ')
+}
+
 function linkText({ mbps, rttMs }: Link): string {
   return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
 }
@@ -86,6 +104,7 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
   return [
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...linkLines(rows),
+    ...volumeLines(rows),
     ...(data === true ? dataLines(rows) : []),
     ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
     ...(typeof sync === 'string' ? [syncLine(sync, rows)] : []),
@@ -114,6 +133,7 @@ export function planTable(
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
     { head: 'PRICE/h', right: true, cell: ({ priceMicroPerGpuHour }) => credits(priceMicroPerGpuHour) },
     ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
+    ...(rows.some((row) => volumesOf(row) !== '') ? [{ head: 'VOLUMES', leaveOut: 3, cell: volumesOf }] : []),
     ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),
     ...(rows.some(({ link }) => link !== undefined)
       ? [{ head: 'LINK', leaveOut: 2, cell: ({ link }: PlanRow) => (link === undefined ? '' : linkText(link)) }]

@@ -1,6 +1,6 @@
 /** Prints of a job's log what the program wrote, byte for byte, so that it can be piped. */
 import { StreamSplitter } from '../../../../files/transfer/log-marks.ts'
-import { HUB_NOTE, NOTE, SAVING_NOTE } from '../../../../files/transfer/log-notes.ts'
+import { HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from './labels.ts'
 
@@ -17,7 +17,10 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
   const ownPart = (part: string): string => {
     const text = hasRanks && isLineStart ? part.replace(RANK_PREFIX, '') : part
     isLineStart = part.endsWith('\n')
-    const at = !hasBegun && text.startsWith(NOTE) ? 0 : Math.max(text.indexOf(SAVING_NOTE), text.indexOf(HUB_NOTE))
+    const at =
+      !hasBegun && text.startsWith(NOTE)
+        ? 0
+        : Math.max(text.indexOf(SAVING_NOTE), text.indexOf(HUB_NOTE), text.indexOf(VOLUME_NOTE))
     hasBegun ||= at !== 0
     if (at < 0) return text
     notes.write(Buffer.from(text.slice(at), 'latin1'))

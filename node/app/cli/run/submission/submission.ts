@@ -11,6 +11,7 @@ import { JOB_FIELDS } from '../../../../jobs/fields/table.ts'
 import { absoluteTarget, parseTarget, TARGETS } from '../../../../core/notify/target.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
+import { parseVolumes, volumesProblem } from '../../../../lease/volumes/spec.ts'
 import { readEnvironment } from './environment.ts'
 import { type Extras, readExtras } from './extras.ts'
 import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
@@ -86,7 +87,9 @@ export function readSubmission(
       ? jobName(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
   const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
-  const problem = syncProblem({ needs, command, env: programEnv, image })
+  const problem =
+    syncProblem({ needs, command, env: programEnv, image }) ??
+    volumesProblem(parseVolumes(readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])))
   if (problem !== undefined) throw new UsageError(...problem)
   return {
     name,

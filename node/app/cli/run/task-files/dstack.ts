@@ -54,7 +54,8 @@ const OTHERS: OtherFields = {
     spot_policy retry max_price creation_policy idle_duration utilization_policy startup_order priority tags
     single_branch home_dir registry_auth user ports`),
   refused: {
-    volumes: 'jobs have no volumes; read inputs with --data, and write results to $SWARM_OUTPUT',
+    volumes:
+      'Swarm has no durable volumes; cache files with --volume, read inputs with --data, and write results to $SWARM_OUTPUT',
     privileged: 'jobs cannot be privileged; remove it',
     docker: 'jobs cannot start containers; name the image with --image',
     schedule: 'remove it, and start swarm run from cron',

@@ -27,7 +27,8 @@ const Task = z.looseObject({
   ...{ resources: Resources.nullish(), file_mounts: Fields.nullish() }
 })
 
-const VOLUMES = 'jobs have no volumes; read inputs with --data, and write results to $SWARM_OUTPUT'
+const VOLUMES =
+  'Swarm has no durable volumes; cache files with --volume, read inputs with --data, and write results to $SWARM_OUTPUT'
 const OTHERS: OtherFields = {
   ignored: names('config experimental inputs outputs'),
   refused: {

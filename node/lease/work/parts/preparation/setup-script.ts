@@ -5,6 +5,7 @@ import { release } from 'node:os'
 import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { DriverExit, DriverOptions } from '../../../runtime/driver.ts'
+import { Feature } from '../../../../../protocol/fit/features.ts'
 import { RECORDER, SetupRecorder } from '../../../runtime/setup-recorder.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
@@ -116,6 +117,7 @@ export class SetupScript {
   #cache(): SetupResults | string {
     const { info, effect, layers } = this.#options
     if (info()?.forgets === true) return 'the job has --forget'
+    if (info()?.features?.includes(Feature.volumes) === true) return 'the script can use a --volume, whose files change'
     if (effect.egress === 'internet' && this.#setup.inputs.length === 0)
       return 'downloads from the internet can change; add --setup-inputs to reuse it anyway'
     return layers?.setups ?? 'this provider caches no environments'

@@ -11,6 +11,7 @@ import { unlessAborted } from '../../../../core/shared-work.ts'
 import { pause } from '../../../../core/waiting.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { JobApiRefusal, queryOf, reply } from '../../../../files/job-api/route.ts'
+import type { LeaseVolumes } from './volumes.ts'
 import { MARKS_VARIABLE, markAsStderr } from '../../../../files/transfer/log-marks.ts'
 import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
@@ -42,7 +43,9 @@ type Progress = z.infer<typeof Progress>
 
 export interface LeaseSetupOptions
   extends Omit<SetupScriptOptions, 'logFile' | 'wasEntered'>,
-    Pick<LeaseParts, 'files' | 'saving' | 'reports'> {}
+    Pick<LeaseParts, 'files' | 'saving' | 'reports'> {
+  volumes: Pick<LeaseVolumes, 'mountDefault'>
+}
 
 export class LeaseSetup {
   /** Set once the requester opens a shell, whose changes must not pass for those of the script. */
@@ -117,6 +120,7 @@ export class LeaseSetup {
       const options = { ...this.#options, logFile: this.#logFile, wasEntered: () => this.wasEntered }
       const failure = await new SetupScript(await program.setup(), options).run()
       if (failure === undefined) {
+        await this.#options.volumes.mountDefault()
         // What an earlier attempt saved is newer than what the script writes.
         await unlessAborted(saving.restore(), signal)
         saving.begin()

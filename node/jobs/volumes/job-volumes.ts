@@ -1,0 +1,48 @@
+/** The volumes that a submitted job asks for. */
+import { hash } from 'node:crypto'
+import type { JobVolume } from '../../../protocol/market/volumes.ts'
+import type { Dataset } from '../../../protocol/messages/messages.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import {
+  DEFAULT_VOLUME,
+  mountPath,
+  NO_DEFAULT_VOLUME,
+  overlap,
+  parseVolumes,
+  volumesProblem
+} from '../../lease/volumes/spec.ts'
+import type { JobSubmission } from '../job.ts'
+
+/** @throws NodeError volumeRefused */
+export function jobVolumes(
+  {
+    volume,
+    needs,
+    source,
+    origin,
+    datasets = []
+  }: Pick<JobSubmission, 'volume' | 'needs' | 'source' | 'origin' | 'datasets'>,
+  data: readonly Dataset[]
+): { volumes?: JobVolume[] } {
+  const volumes = parseVolumes(volume)
+  const problem = volumesProblem(volumes)
+  if (problem !== undefined) throw new NodeError(NodeErrorCode.volumeRefused, problem.join(': '))
+  const isReplaced = volumes.some(
+    ({ name, path }) => name === DEFAULT_VOLUME.name || overlap(mountPath(path), mountPath(DEFAULT_VOLUME.path))
+  )
+  // A stranger may join such a job while it runs.
+  const mayRecruit = needs.nodes > 1 && needs.sync === 'local'
+  if (!isReplaced && !mayRecruit && needs.forget !== true && ![volume].flat().includes(NO_DEFAULT_VOLUME)) {
+    const inputs = data.map(({ name, manifest }) => [name, manifest.sha256])
+    const dirs = 'dir' in source ? [source.dir] : (origin?.dirs ?? [source.archive])
+    volumes.push({ ...DEFAULT_VOLUME, defaultFor: digestOf([dirs, inputs]) })
+  }
+  // A volume must not carry restricted data into a job without that restriction.
+  const restricted = datasets.flatMap(({ name, only }) => (only === undefined ? [] : [name])).toSorted()
+  const suffix = restricted.length === 0 ? '' : `@${digestOf(restricted)}`
+  return volumes.length === 0 ? {} : { volumes: volumes.map((one) => ({ ...one, name: one.name + suffix })) }
+}
+
+function digestOf(value: unknown): string {
+  return hash('sha256', JSON.stringify(value)).slice(0, 8)
+}

@@ -1,0 +1,104 @@
+/** This node's volumes at providers. It remembers whom to ask; only the providers know what they still have. */
+import type { JobVolume } from '../../../protocol/market/volumes.ts'
+import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { gangOf } from '../../../protocol/requester/job.ts'
+import { namedVolumes, volumesAt } from '../../../protocol/requester/volumes.ts'
+import type { JobSpec } from '../../../protocol/machine.ts'
+import { NodeError, NodeErrorCode } from '../../core/errors.ts'
+import type { Section } from '../../core/store/database.ts'
+import type { StoredVolume } from '../../files/stored-volume.ts'
+
+const ANSWER_MS = 10_000
+const PREFIX = 'volume/'
+
+interface Provider {
+  peer: PeerId
+  provider: string
+}
+
+export interface VolumeList {
+  volumes: Array<StoredVolume & Provider>
+  /** Providers that may have more. */
+  unreachable: Provider[]
+}
+
+export type VolumesNode = Pick<OwnVolumes, 'list' | 'remove'>
+
+export interface OwnVolumesOptions {
+  /** Has the provider's name at `volume/PEER/NAME`. */
+  section: Section
+  stateOf: () => PeerState
+  /** A node with a project key has a new identity in each run, so nobody would use its default cache again. */
+  isTemporary: boolean
+  ask: (peer: PeerId, remove: string | undefined, signal: AbortSignal) => Promise<StoredVolume[]>
+}
+
+export class OwnVolumes {
+  readonly #options: OwnVolumesOptions
+
+  constructor(options: OwnVolumesOptions) {
+    this.#options = options
+  }
+
+  /** The volumes that a member is to mount. They are recorded first. */
+  async assign(id: JobId, peer: PeerId): Promise<JobVolume[]> {
+    const { section, stateOf } = this.#options
+    const { jobs, contacts } = stateOf().requester
+    const job = jobs[id]
+    if (job === undefined) return []
+    const row = job.plan.find((each) => each.peer === peer)
+    const members = gangOf(job)?.members.map((member) => member.peer)
+    const volumes = row && members ? volumesAt(job.spec, contacts, row, members) : namedVolumes(job.spec)
+    for (const { name } of volumes) await section.put(`${PREFIX}${peer}/${name}`, Buffer.from(row?.name || peer))
+    return volumes
+  }
+
+  /** What this node knows of a new job's volumes. */
+  async additionsTo(spec: JobSpec): Promise<Pick<JobSpec, 'volumes' | 'volumeHolders'>> {
+    const named = namedVolumes(spec)
+    const providers = await Promise.all(named.map(async ({ name }) => await this.#providers(name)))
+    const volumeHolders = [...new Set(providers.flat().map(({ peer }) => peer))]
+    return {
+      ...(this.#options.isTemporary && { volumes: named }),
+      ...(volumeHolders.length > 0 && { volumeHolders })
+    }
+  }
+
+  async list(): Promise<VolumeList> {
+    return await this.#askAll(await this.#providers(), undefined)
+  }
+
+  /** Returns what was removed. @param at a provider's name or peer ID @throws NodeError volumeUnknown */
+  async remove(name: string, at?: string): Promise<VolumeList> {
+    const all = await this.#providers(name)
+    const chosen = all.filter(({ peer, provider }) => at === undefined || at === peer || at === provider)
+    const removed = await this.#askAll(chosen, name)
+    if (removed.volumes.length + removed.unreachable.length > 0) return removed
+    const message = `there is no volume ${name}${at === undefined ? '' : ` on ${at}`}: see \`swarm volume list\``
+    throw new NodeError(NodeErrorCode.volumeUnknown, message)
+  }
+
+  async #providers(name?: string): Promise<Provider[]> {
+    const providers = new Map<PeerId, Provider>()
+    for (const [key, value] of await this.#options.section.iterator({ gt: PREFIX, lt: `${PREFIX}~` }).all()) {
+      const [, peer = '', volume = ''] = key.split('/')
+      if (name === undefined || `${volume}@`.startsWith(`${name}@`))
+        providers.set(peer, { peer, provider: Buffer.from(value).toString() })
+    }
+    return [...providers.values()]
+  }
+
+  async #askAll(providers: readonly Provider[], remove: string | undefined): Promise<VolumeList> {
+    const list: VolumeList = { volumes: [], unreachable: [] }
+    await Promise.all(
+      providers.map(async (one) => {
+        const found = await this.#options.ask(one.peer, remove, AbortSignal.timeout(ANSWER_MS)).catch(() => undefined)
+        if (found === undefined) list.unreachable.push(one)
+        else list.volumes.push(...found.map((volume) => ({ ...volume, ...one })))
+      })
+    )
+    list.volumes.sort((a, b) => a.name.localeCompare(b.name) || b.usedAt - a.usedAt)
+    return list
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * One volume on disk. It exists as long as its record does, so deleting the record evicts it in one step.
+ *
+ *     volume.json   the record
+ *     files/        what jobs see. Untrusted: only `du` and `rm` look inside
+ *     jobs/JOB      an empty file for each job that has mounted it
+ */
+import { chmod, mkdir, opendir, readFile, rm, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import * as z from 'zod'
+import { isPresent } from '../../core/disk/missing.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { syncToDisk } from '../../core/disk/sync.ts'
+import { valueIn } from '../../core/text/json.ts'
+import { runAny } from '../../machine/privileged/host/command.ts'
+import { removeFolder } from '../../machine/privileged/host/remove-folder.ts'
+
+export const TRASH = 'removed'
+/** Empty files take no blocks, and must not use up the disk's inodes. */
+const MIN_BYTES_PER_FILE = 4096
+
+const VolumeRecord = z.object({
+  requester: z.string(),
+  name: z.string(),
+  sizeBytes: z.number(),
+  usedAt: z.number(),
+  /** The boot during which it was written, until its files are known to be on disk. */
+  dirtyInBoot: z.string().optional()
+})
+type VolumeRecord = z.infer<typeof VolumeRecord>
+
+export class VolumeDirectory {
+  readonly files: string
+  readonly record: VolumeRecord
+  /** The leases that have it mounted. */
+  readonly leases: Set<string> = new Set()
+  /** No further job gets it, and its files go with its last lease. */
+  isEvicted = false
+  readonly #dir: string
+
+  constructor(dir: string, record: VolumeRecord) {
+    this.#dir = dir
+    this.files = join(dir, 'files')
+    this.record = record
+  }
+
+  static async read(dir: string): Promise<VolumeDirectory | undefined> {
+    const text = await readFile(join(dir, 'volume.json'), 'utf8').catch(() => '')
+    const { data } = VolumeRecord.safeParse(valueIn(text))
+    return data && new VolumeDirectory(dir, data)
+  }
+
+  async addJob(job: string): Promise<void> {
+    await mkdir(join(this.#dir, 'jobs'), { recursive: true, mode: 0o700 })
+    await mkdir(this.files, { recursive: true })
+    await chmod(this.files, 0o755)
+    await writeFile(join(this.#dir, 'jobs', job), '')
+  }
+
+  hasJob(job: string): boolean {
+    return isPresent(join(this.#dir, 'jobs', job))
+  }
+
+  async save(isDurable = false): Promise<void> {
+    if (!this.isEvicted) await replaceFile(join(this.#dir, 'volume.json'), JSON.stringify(this.record), { isDurable })
+  }
+
+  async isEmpty(): Promise<boolean> {
+    if (!isPresent(this.files)) return true
+    await using entries = await opendir(this.files)
+    return (await entries.read()) === null
+  }
+
+  async measure(): Promise<void> {
+    if (await this.isEmpty()) return void (this.record.sizeBytes = 0)
+    const du = async (unit: string): Promise<number> =>
+      Number(/^\d+/.exec((await runAny(['du', '-sx', unit, '--', this.files])).stdout)?.[0] ?? 1)
+    const [bytes, files] = await Promise.all([du('-B1'), du('--inodes')])
+    this.record.sizeBytes = Math.max(bytes, files * MIN_BYTES_PER_FILE)
+  }
+
+  async evict(): Promise<void> {
+    await rm(join(this.#dir, 'volume.json'), { force: true })
+    this.isEvicted = true
+    if (this.record.dirtyInBoot === undefined && isPresent(this.#dir)) await syncToDisk(this.#dir)
+  }
+
+  async delete(): Promise<void> {
+    await removeFolder(this.#dir, join(dirname(this.#dir), TRASH))
+  }
+}

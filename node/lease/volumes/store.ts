@@ -1,0 +1,223 @@
+/** The volumes on this provider, within its owner's quota. */
+import { randomUUID } from 'node:crypto'
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { MAX_VOLUMES_PER_REQUESTER } from '../../../protocol/market/volumes.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { RequestedJob } from '../../../protocol/provider/erase.ts'
+import { diskSpace, reserveMibOf } from '../../core/disk/disk-space.ts'
+import { unlessMissing } from '../../core/disk/missing.ts'
+import { Queue } from '../../core/turns.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { StoredVolume } from '../../files/stored-volume.ts'
+import { run } from '../../machine/privileged/host/command.ts'
+import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
+import { TRASH, VolumeDirectory } from './directory.ts'
+
+const MAX_VOLUMES = 1024
+const MAX_UNUSED_MS = 30 * 86_400_000
+const SWEEP_EVERY_MS = 60_000
+const CLOSE_MS = 5000
+
+export interface VolumeStoreOptions {
+  dir: string
+  maxBytes: number
+  now: () => number
+  /** Volumes of strangers are evicted first. */
+  isStranger: (requester: PeerId) => boolean
+  onChange: () => void
+  onError: (error: Error) => void
+  /** For tests. */
+  bootId?: string
+  /** For tests: the free space beyond the disk's reserve, which can be negative. */
+  spareBytes?: () => Promise<number>
+}
+
+export class VolumeStore {
+  readonly maxBytes: number
+  readonly #options: VolumeStoreOptions
+  readonly #volumes = new Set<VolumeDirectory>()
+  readonly #queue = new Queue()
+  #bootId = ''
+  #published = ''
+  #timer: NodeJS.Timeout | undefined
+  #sweeping: Promise<void> | undefined
+
+  constructor(options: VolumeStoreOptions) {
+    this.#options = options
+    this.maxBytes = options.maxBytes
+  }
+
+  /** Call it once the sandboxes of an earlier process are gone. */
+  async open(): Promise<void> {
+    const { dir, bootId, onError } = this.#options
+    this.#bootId = bootId ?? (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => randomUUID()))
+    await emptyTrash(join(dir, TRASH))
+    for (const id of (await readdir(dir).catch(unlessMissing)) ?? []) {
+      if (!/^[0-9a-f-]{36}$/.test(id)) continue
+      const volume = await VolumeDirectory.read(join(dir, id))
+      // After a power cut, files can have their names but not their content.
+      if (volume && (volume.record.dirtyInBoot ?? this.#bootId) === this.#bootId) this.#volumes.add(volume)
+      else await removeFolder(join(dir, id), join(dir, TRASH), 0)
+    }
+    for (const volume of this.#kept) if (volume.record.dirtyInBoot !== undefined) await volume.measure()
+    const sweep = async (): Promise<void> => {
+      await this.sweep().catch(onError)
+      this.#sweeping = undefined
+    }
+    this.#timer = setInterval(() => void (this.#sweeping ??= sweep()), SWEEP_EVERY_MS).unref()
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#timer)
+    await settleWithin(CLOSE_MS, this.#flush())
+    await this.#queue.idle()
+  }
+
+  /** What bids say, by requester. */
+  get held(): Record<PeerId, Array<{ name: string; sizeBytes: number }>> {
+    const held: VolumeStore['held'] = {}
+    for (const { requester, name, sizeBytes } of this.#kept.map(({ record }) => record))
+      if (sizeBytes > 0) (held[requester] ??= []).push({ name, sizeBytes })
+    return held
+  }
+
+  async acquire({ job, requester }: RequestedJob, name: string, lease: string): Promise<VolumeDirectory> {
+    const { dir, now } = this.#options
+    return await this.#change(async () => {
+      const known = this.#of(requester).find(({ record }) => record.name === name)
+      const volume = known ?? new VolumeDirectory(join(dir, randomUUID()), { requester, name, sizeBytes: 0, usedAt: 0 })
+      this.#volumes.add(volume)
+      Object.assign(volume.record, { usedAt: now(), dirtyInBoot: this.#bootId })
+      await volume.addJob(job)
+      await volume.save(known !== undefined)
+      volume.leases.add(lease)
+      return volume
+    })
+  }
+
+  /** Call it once the lease's sandbox is gone. Never rejects. */
+  async release(lease: string): Promise<void> {
+    const { now, onError } = this.#options
+    const used = [...this.#volumes].filter(({ leases }) => leases.has(lease))
+    if (used.length === 0) return
+    for (const volume of used) await volume.measure().catch(onError)
+    await this.#change(async () => {
+      for (const { leases, record } of used) {
+        leases.delete(lease)
+        record.usedAt = now()
+      }
+      for (const volume of used) if (volume.leases.size === 0 && (await volume.isEmpty())) await volume.evict()
+      await this.#trim()
+      for (const volume of used) await volume.save()
+    }).catch(onError)
+  }
+
+  async list(requester: PeerId): Promise<StoredVolume[]> {
+    return await this.#queue.run(async () => this.#of(requester).map(viewOf))
+  }
+
+  /** Also removes the volume's variants for restricted datasets. Returns what it removed. */
+  async remove(requester: PeerId, name: string): Promise<StoredVolume[]> {
+    return await this.#change(async () => {
+      const named = this.#of(requester).filter(({ record }) => `${record.name}@`.startsWith(`${name}@`))
+      for (const volume of named) await volume.evict()
+      return named.map(viewOf)
+    })
+  }
+
+  /** Removes the volumes that a job could write to. Resolves with false while another job still has their files. */
+  async erase({ job, requester }: RequestedJob): Promise<boolean> {
+    return await this.#change(async () => {
+      let isGone = true
+      for (const volume of this.#volumes) {
+        if (volume.record.requester !== requester || !volume.hasJob(job) || (await volume.isEmpty())) continue
+        await volume.evict()
+        isGone &&= volume.leases.size === 0
+      }
+      return isGone
+    })
+  }
+
+  async sweep(): Promise<void> {
+    for (const volume of this.#kept) if (volume.leases.size > 0) await volume.measure()
+    await this.trim()
+    await this.#flush()
+  }
+
+  async trim(): Promise<void> {
+    await this.#change(async () => await this.#trim())
+  }
+
+  get #kept(): VolumeDirectory[] {
+    return [...this.#volumes].filter(({ isEvicted }) => !isEvicted)
+  }
+
+  #of(requester: PeerId): VolumeDirectory[] {
+    return this.#kept.filter(({ record }) => record.requester === requester)
+  }
+
+  async #change<T>(work: () => Promise<T>): Promise<T> {
+    return await this.#queue.run(async () => {
+      try {
+        return await work()
+      } finally {
+        const held = JSON.stringify(this.held)
+        if (held !== this.#published) this.#options.onChange()
+        this.#published = held
+        for (const volume of this.#volumes) {
+          if (!volume.isEvicted || volume.leases.size > 0) continue
+          await volume.delete()
+          this.#volumes.delete(volume)
+        }
+      }
+    })
+  }
+
+  /** Keeps the most valuable volumes that fit, so one that is too large by itself costs no other its place. */
+  async #trim(): Promise<void> {
+    const { dir, now, isStranger, spareBytes = async () => await spareBytesIn(dir) } = this.#options
+    if (this.#kept.length === 0) return
+    const usedBytes = [...this.#volumes].reduce((sum, { record }) => sum + record.sizeBytes, 0)
+    let leftBytes = Math.max(0, Math.min(this.maxBytes, usedBytes + (await spareBytes())))
+    const at = now()
+    const unusedMs = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? -1 : at - record.usedAt)
+    const rank = ({ record }: VolumeDirectory): number => Number(isStranger(record.requester))
+    const owners: PeerId[] = []
+    for (const volume of this.#kept.sort((a, b) => rank(a) - rank(b) || unusedMs(a) - unusedMs(b))) {
+      const { requester, sizeBytes } = volume.record
+      const isTooMany =
+        owners.length >= MAX_VOLUMES || owners.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
+      if (isTooMany || sizeBytes > leftBytes || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
+      else {
+        leftBytes -= sizeBytes
+        owners.push(requester)
+      }
+    }
+  }
+
+  /** Makes idle volumes survive a reboot. It syncs the whole disk, so no job waits for it. */
+  async #flush(): Promise<void> {
+    await this.#queue.idle()
+    const idle = this.#kept.filter(({ leases, record }) => leases.size === 0 && record.dirtyInBoot !== undefined)
+    if (idle.length === 0) return
+    const times = idle.map(({ record }) => record.usedAt)
+    await run(['sync', '-f', '--', this.#options.dir])
+    await this.#queue.run(async () => {
+      for (const [at, volume] of idle.entries()) {
+        if (volume.leases.size > 0 || volume.record.usedAt !== times[at]) continue
+        volume.record.dirtyInBoot = undefined
+        await volume.save(true)
+      }
+    })
+  }
+}
+
+function viewOf({ record: { name, sizeBytes, usedAt }, leases }: VolumeDirectory): StoredVolume {
+  return { name, sizeBytes, usedAt: Math.floor(usedAt), jobs: leases.size }
+}
+
+async function spareBytesIn(dir: string): Promise<number> {
+  const space = await diskSpace(dir)
+  return (space.freeMib - reserveMibOf(space)) * 2 ** 20
+}

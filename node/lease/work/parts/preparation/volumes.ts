@@ -1,0 +1,128 @@
+/** Mounts a job's volumes on this member. */
+import type { JobVolume } from '../../../../../protocol/market/volumes.ts'
+import { settleWithin } from '../../../../core/waiting.ts'
+import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import type { VolumeDirectory } from '../../../volumes/directory.ts'
+import { VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
+import { mountPath, overlap, volumesProblem } from '../../../volumes/spec.ts'
+import { cacheVariables } from '../../../volumes/variables.ts'
+import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
+
+const MIB = 2 ** 20
+/** The end of a job waits no longer for the size of its volumes. */
+const MEASURE_MS = 3000
+
+export interface LeaseVolumesOptions
+  extends Pick<LeaseContext, 'job' | 'requester' | 'lease' | 'name' | 'signal' | 'info'>,
+    Pick<LeaseWorkOptions, 'privileged' | 'volumes'>,
+    Pick<LeaseParts, 'program' | 'files'> {}
+
+export class LeaseVolumes {
+  readonly #options: LeaseVolumesOptions
+  readonly #mounted: Array<{ volume: VolumeDirectory; path: string; startBytes: number }> = []
+  #acquiring: Promise<unknown> | undefined
+
+  constructor(options: LeaseVolumesOptions) {
+    this.#options = options
+  }
+
+  /** Ray starts before the volumes are mounted. An image or a setup script may bring a cache of its own. */
+  async rayVariables(env: Record<string, string>): Promise<Record<string, string>> {
+    const { wantsImage, hasSetup } = this.#options.info() ?? {}
+    const { path = '', defaultFor } = (await this.#default()) ?? {}
+    if (defaultFor === undefined || wantsImage === true || hasSetup === true) return {}
+    return cacheVariables(mountPath(path, env['HOME']), defaultFor, env)
+  }
+
+  /** Call it after the builds, whose results must not depend on a volume. */
+  async mountNamed(): Promise<void> {
+    const named = (await this.#options.program.volumes()).filter(({ defaultFor }) => defaultFor === undefined)
+    if (named.length === 0) return
+    const { resolve } = await this.#layout()
+    const problem = volumesProblem(named, resolve)
+    if (problem !== undefined) throw new LayerError(LayerErrorCode.failed, problem.join(': '), { isFinal: true })
+    for (const { name, path } of named)
+      await this.#mount(name, resolve(path)).catch((error: Error) => {
+        const [, reason] = /bad mount point: (.*)/.exec(error.message) ?? []
+        if (reason === undefined) throw error
+        const next = 'choose another path, or exclude it from the upload in .swarmignore'
+        const message = `volume ${name} cannot be mounted at ${path}: ${reason}; ${next}`
+        throw new LayerError(LayerErrorCode.failed, message, { isFinal: true })
+      })
+  }
+
+  /** Call it after the setup script, whose kept result must not depend on a volume. */
+  async mountDefault(): Promise<void> {
+    const { program, files, signal } = this.#options
+    const wanted = await this.#default()
+    if (wanted?.defaultFor === undefined) return
+    const { resolve, env } = await this.#layout()
+    const path = resolve(wanted.path)
+    if (volumesProblem([wanted], resolve) || this.#mounted.some((other) => overlap(other.path, path))) return
+    try {
+      await this.#mount(wanted.name, path)
+      program.addVariables(cacheVariables(path, wanted.defaultFor, env))
+    } catch (error) {
+      signal.throwIfAborted()
+      const [, reason = 'the provider cannot mount it'] = /bad mount point: (.*)/.exec((error as Error).message) ?? []
+      files.notes.push(`${VOLUME_NOTE}${wanted.name} is not mounted at ~/.cache: ${reason}`)
+    }
+  }
+
+  /** How much the volumes have grown during this lease. */
+  async grownMib(): Promise<number> {
+    await this.#measure()
+    const grown = this.#mounted.map(({ volume, startBytes }) => Math.max(0, volume.record.sizeBytes - startBytes))
+    return Math.ceil(grown.reduce((sum, bytes) => sum + bytes, 0) / MIB)
+  }
+
+  /** Says in the program's log which volumes later jobs will not find. */
+  async reportEvicted(): Promise<void> {
+    const { volumes, program } = this.#options
+    if (volumes === undefined || this.#mounted.length === 0) return
+    await this.#measure()
+    if (this.#mounted.every(({ volume }) => volume.record.sizeBytes === 0)) return
+    await settleWithin(MEASURE_MS, volumes.trim())
+    for (const { record, isEvicted } of this.#mounted.map(({ volume }) => volume)) {
+      if (!isEvicted) continue
+      const reason =
+        record.sizeBytes > volumes.maxBytes
+          ? `its ${Math.ceil(record.sizeBytes / MIB)} MiB exceed this provider's quota of ${volumes.maxBytes / MIB} MiB; its owner can raise --volume-mib`
+          : 'it was removed, or this provider has no room for it'
+      await program.say(`${VOLUME_NOTE}${record.name} is not kept: ${reason}`).catch(() => {})
+    }
+  }
+
+  /** Call it once the sandbox is gone. */
+  async release(): Promise<void> {
+    const { volumes, lease } = this.#options
+    await this.#acquiring?.catch(() => {})
+    if (volumes !== undefined) await settleWithin(MEASURE_MS, volumes.release(lease))
+  }
+
+  async #default(): Promise<JobVolume | undefined> {
+    return (await this.#options.program.volumes()).find(({ defaultFor }) => defaultFor !== undefined)
+  }
+
+  async #measure(): Promise<void> {
+    await settleWithin(MEASURE_MS, Promise.all(this.#mounted.map(async ({ volume }) => await volume.measure())))
+  }
+
+  async #layout(): Promise<{ env: Record<string, string>; resolve: (path: string) => string }> {
+    const { image, env: own } = await this.#options.program.surroundings()
+    const env = { ...image?.variables, ...own }
+    return { env, resolve: (path) => mountPath(path, env['HOME'] ?? image?.user.home, image?.folder) }
+  }
+
+  async #mount(volumeName: string, path: string): Promise<void> {
+    const { volumes, privileged, name, lease, signal } = this.#options
+    if (volumes === undefined || volumes.maxBytes === 0 || privileged.attachVolume === undefined)
+      throw new Error('this provider keeps no volumes')
+    signal.throwIfAborted()
+    const acquiring = volumes.acquire(this.#options, volumeName, lease)
+    this.#acquiring = acquiring
+    const volume = await acquiring
+    await privileged.attachVolume(name, volume.files, path)
+    this.#mounted.push({ volume, path, startBytes: volume.record.sizeBytes })
+  }
+}
