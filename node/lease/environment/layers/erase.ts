@@ -44,7 +44,7 @@ export async function hasEnvironment(dir: string, lock: Digest): Promise<boolean
   return isPresent(join(dir, 'locks', lock)) || (await namesIn(dir)).some((name) => name.includes(lock))
 }
 
-/** Also deletes the lock, and the wheels that no other lock names. Resolves with false if the environment is in use. */
+/** Also deletes the lock, and the packages and wheels that no other lock has. Resolves with false if it is in use. */
 export async function eraseEnvironment(dir: string, lock: Digest): Promise<boolean> {
   if (await isBuilding(dir, lock)) return false
   const index = new LayerIndex(dir, '')
@@ -55,12 +55,13 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
     // `remove` ignores a directory that it cannot move.
     const left = (await namesIn(dir)).find(isOfLock)
     if (left !== undefined) throw new Error(`cannot delete ${join(dir, left)}: remove it, so that deletions can finish`)
+    await index.sweep()
     await eraseWheels(index, lock)
     for (const known of await knownLocks(dir)) if (known.lock === lock) await rm(known.file, { force: true })
     await rm(join(dir, 'locks', lock), { force: true })
     await syncAll(
       dir,
-      ['', 'wheels', 'requirements', 'locks'].map((name) => join(dir, name))
+      ['', 'packages', 'wheels', 'requirements', 'locks'].map((name) => join(dir, name))
     )
     return true
   }

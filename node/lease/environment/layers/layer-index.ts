@@ -8,14 +8,16 @@
  *     use
  *     locks/<digest of lock>                     the lock from which it was built
  *     requirements/<id>-<tag>.json               the lock of a requirements file; see `packagesId` for the id
- *     uses/<environment>~<pid>~<lease>           a lease uses the environment
+ *     packages/<key>/                            a package whose files environments share; see `PackageStore`
+ *     uses/<environment>~<pid>~<lease>           a lease uses the environment; a build lists its packages in it
  *     .queued-<pid>-…, .building-<pid>-…         a run of pip that waits or is under way; see `BuildQueue`
  */
 import { readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
 import { isAlive, isMakerAlive } from '../../../core/disk/file-lock.ts'
+import { unlessMissing } from '../../../core/disk/missing.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { readJson } from '../../../core/text/json.ts'
 
@@ -24,7 +26,11 @@ export interface LayerStamp {
   /** The name of its folder. */
   key: string
   lock: Digest
+  /** With all of its packages. */
   sizeBytes: number
+  /** The sizes of the packages that it shares, by their keys. */
+  packages?: Record<string, number>
+  /** How long it takes to build if none of its packages is here. */
   buildMs: number
   /** Whether it has other versions of packages of Ray's own environment. */
   replacesRayPackages?: boolean
@@ -78,6 +84,10 @@ export class LayerIndex {
     return join(this.dir, key)
   }
 
+  packagePath(key: string): string {
+    return join(this.dir, 'packages', key)
+  }
+
   /** Describes an environment. Undefined if it is not complete. */
   async stamp(key: string): Promise<LayerStamp | undefined> {
     try {
@@ -107,16 +117,42 @@ export class LayerIndex {
 
   /** Removes an environment. It counts as incomplete at once, before its files are gone. */
   async remove(key: string): Promise<void> {
-    const doomed = join(this.dir, `.removing-${process.pid}-${key}`)
     await rm(this.#stampFile(key), { force: true })
-    await rename(this.path(key), doomed).catch(() => {})
-    await rm(doomed, { recursive: true, force: true })
+    await this.#discard(this.path(key), () => {})
   }
 
-  /** Notes that a lease uses an environment. Returns a mark for `unmark`. */
-  async markUse(key: string, lease: string): Promise<string> {
+  async removePackage(key: string): Promise<void> {
+    await this.#discard(this.packagePath(key), unlessMissing)
+  }
+
+  /** Paths of the packages that no environment or build has, and of environments that a crash left without a stamp. */
+  async orphans(): Promise<string[]> {
+    // Marks are read first, because a build gives up its own only after it has written its stamp.
+    const kept = new Set<string>()
+    for (const name of await readdir(join(this.dir, 'uses'))) {
+      if (!isAlive(Number(name.split('~')[1]))) continue
+      const text = await readFile(join(this.dir, 'uses', name), 'utf8').catch(unlessMissing)
+      for (const key of [name.replace(/~.*/, ''), ...(text?.split('\n') ?? [])]) kept.add(key)
+    }
+    for (const { packages = {} } of await this.stamps()) for (const key of Object.keys(packages)) kept.add(key)
+    const packages = (await readdir(this.packagePath('')).catch(unlessMissing)) ?? []
+    const names = new Set(await readdir(this.dir))
+    const unstamped = [...names].filter((name) => /^[0-9a-f]{64}-.+-venv$/.test(name) && !names.has(`${name}.json`))
+    return [
+      ...packages.flatMap((key) => (kept.has(key) ? [] : this.packagePath(key))),
+      ...unstamped.flatMap((key) => (kept.has(key) ? [] : this.path(key)))
+    ]
+  }
+
+  /** Removes the orphans. No other process may mark environments meanwhile. */
+  async sweep(): Promise<void> {
+    for (const path of await this.orphans()) await this.#discard(path, unlessMissing)
+  }
+
+  /** Notes that a lease uses an environment, or a build these packages. Returns a mark for `unmark`. */
+  async markUse(key: string, lease: string, packages: readonly string[] = []): Promise<string> {
     const mark = join(this.dir, 'uses', `${key}~${process.pid}~${lease}`)
-    await writeFile(mark, '')
+    await writeFile(mark, packages.join('\n'))
     return mark
   }
 
@@ -167,6 +203,13 @@ export class LayerIndex {
     await rm(this.#knownFile(id), { force: true })
     if (known === undefined || (await this.allKnown()).some(({ lock }) => lock === known.lock)) return
     await rm(join(this.dir, 'locks', known.lock), { force: true })
+  }
+
+  /** Renames a directory first, so that a crash leaves no half of it under its name. */
+  async #discard(path: string, onUnmoved: (error: unknown) => void): Promise<void> {
+    const doomed = join(this.dir, `.removing-${process.pid}-${basename(path)}`)
+    await rename(path, doomed).catch(onUnmoved)
+    await rm(doomed, { recursive: true, force: true })
   }
 
   #stampFile(key: string): string {

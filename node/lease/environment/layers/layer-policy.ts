@@ -7,18 +7,39 @@ const NEWEST_WEIGHT = 0.5
 /** The shortest estimate. Locks, a download and pip's own start take at least this long. */
 const MIN_ESTIMATE_MS = 5_000
 
+/** What environments take on the disk together. A package that they share counts once. */
+export function usedBytes(stamps: readonly LayerStamp[]): number {
+  const counted = new Set<string>()
+  let total = 0
+  for (const { sizeBytes, packages = {} } of stamps) {
+    total += sizeBytes
+    for (const [key, sharedBytes] of Object.entries(packages)) {
+      if (counted.has(key)) total -= sharedBytes
+      counted.add(key)
+    }
+  }
+  return total
+}
+
 /**
  * The environments to remove until the others fit into `maxBytes`, least recently used first. Those in `kept` stay, but
  * count too.
  */
 export function toRemove(stamps: readonly LayerStamp[], maxBytes: number, kept: ReadonlySet<string>): LayerStamp[] {
-  let total = stamps.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  let total = usedBytes(stamps)
+  const users = new Map<string, number>()
+  for (const { packages = {} } of stamps) for (const key of Object.keys(packages)) users.set(key, (users.get(key) ?? 0) + 1)
   const removed: LayerStamp[] = []
   for (const stamp of [...stamps].sort((a, b) => a.usedAt - b.usedAt)) {
     if (total <= maxBytes) break
     if (kept.has(stamp.key)) continue
     removed.push(stamp)
     total -= stamp.sizeBytes
+    for (const [key, sharedBytes] of Object.entries(stamp.packages ?? {})) {
+      const others = (users.get(key) ?? 1) - 1
+      users.set(key, others)
+      if (others > 0) total += sharedBytes
+    }
   }
   return removed
 }

@@ -1,10 +1,6 @@
-/**
- * Builds the environment of a lock. uv or pip installs the wheels that the hashes name and runs none of their code.
- * Everything is byte-compiled.
- */
+/** Builds the environment of a lock: installs the packages that this host lacks, and links the files of all. */
 import { execFile } from 'node:child_process'
-import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
-import { cpus } from 'node:os'
+import { chmod, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -12,19 +8,18 @@ import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Base, entriesBeyondBase, entriesForPython } from '../packages/base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { explainPip } from '../packages/explain.ts'
-import { buildPhase, PIP, type PipHost, quoted, runPip, withFolder } from '../packages/pip.ts'
+import { type PipHost, withFolder } from '../packages/pip.ts'
 import { pipProblem } from '../packages/pip-problem.ts'
-import { formatLock, type LockEntry, type Requirement } from '../packages/requirements.ts'
+import type { LockEntry, Requirement } from '../packages/requirements.ts'
 import { unlessSilent } from '../packages/silent-index.ts'
-import { UV, type UvEnd, withUv } from '../packages/uv.ts'
-import type { StoredWheel } from './wheel-store.ts'
-import { gatherWheels, type WheelMembers, type WheelWant } from './wheels.ts'
+import { type UvEnd, withUv } from '../packages/uv.ts'
+import { installEach, installTogether } from './installers.ts'
+import type { PackageStore, StoredPackage } from './package-store.ts'
+import type { WheelMembers, WheelWant } from './wheels.ts'
 import { moveIntoPlace } from '../../../core/disk/sync.ts'
 
 const run = promisify(execFile)
 
-/** How often the packages that are there are counted. */
-const COUNT_MS = 1_000
 /** How often the size of a build is checked. */
 const MEASURE_MS = 2_000
 /** A build whose size has not changed for this long stands still, and is ended. */
@@ -32,22 +27,6 @@ const STANDSTILL_MS = 5 * 60_000
 /** `du` can fail while files come and go, so it is tried several times. If all tries fail, the build fails. */
 const MEASURE_TRIES = 4
 const MEASURE_PAUSE_MS = 250
-
-const WHEELS = '--require-hashes --only-binary=:all: --no-deps --prefix /build/layer'
-/** As in a venv, so that Pythons that install to `lib64` have one site directory. */
-const MAKE_PREFIX = 'mkdir -p /build/layer/lib && ln -s lib /build/layer/lib64'
-const PIP_INSTALL = `${MAKE_PREFIX} && ${PIP} install --ignore-installed --no-warn-script-location --no-compile --progress-bar off ${WHEELS} -r /build/lock.txt`
-
-const COMPILING = 'byte-compiling'
-
-/**
- * Byte-compiling halves the time of `import torch` from 2.6 s to 1.3 s. Files that do not compile, such as templates,
- * are left as they are, and so are the packages' own tests: they are half of all files, and jobs do not import them.
- */
-const COMPILE = `echo ${COMPILING}
-rm -f /build/layer/.lock
-"$0" -I -m compileall -q -j ${cpus().length} -x '/tests/' -s /build/layer -p "\${0%/bin/*}" /build/layer/lib >/dev/null
-exit 0`
 
 /** An environment that a lease needs. */
 export interface LayerWant {
@@ -69,6 +48,7 @@ export interface LayerBuild extends WheelWant {
   /** The lines of the requirements file, for error messages. Empty if only the lock is known. */
   requirements: readonly Requirement[]
   base: Base
+  packages: PackageStore
   /** It has to be on the file system of `folder`, which must not exist. */
   target: string
   /** Whether the lock came from another provider, whose index may have more packages. */
@@ -77,95 +57,94 @@ export interface LayerBuild extends WheelWant {
   withoutRay: boolean
 }
 
-/** Builds an environment and moves it to `target`. Returns its size in bytes. @throws LayerError */
-export async function buildLayer(host: PipHost, build: LayerBuild): Promise<number> {
-  const { folder, target, maxBytes, signal } = build
+export interface BuiltLayer {
+  /** With all of its packages. */
+  sizeBytes: number
+  /** Those that it shares. */
+  packages: StoredPackage[]
+  /** How long it once took to install those that were here already. */
+  savedMs: number
+}
+
+type Draft = BuiltLayer & { prefix: string }
+
+/** Builds an environment and moves it to `target`. @throws LayerError */
+export async function buildLayer(host: PipHost, build: LayerBuild): Promise<BuiltLayer> {
+  const { folder, target, maxBytes } = build
   const entries = await entriesForPython(build.lock, host.environment)
-  const missing = await entriesBeyondBase(entries, build.base, host.environment, build)
+  const lock = await entriesBeyondBase(entries, build.base, host.environment, build)
   return await withFolder(folder, async () => {
     const tooLargeOrDone = new AbortController()
     const watching = watchSize(folder, maxBytes, tooLargeOrDone)
+    let draft: Draft
     try {
-      const work = async (heard: AbortSignal): Promise<void> => await install(host, build, missing, heard)
-      await unlessSilent((await host.settings()).env, AbortSignal.any([signal, tooLargeOrDone.signal]), work)
+      draft = await install(host, { ...build, lock, signal: AbortSignal.any([build.signal, tooLargeOrDone.signal]) })
     } finally {
       tooLargeOrDone.abort()
       await watching
     }
-    const layer = join(folder, 'build', 'layer')
-    const sizeBytes = await diskUsageBytes(layer)
-    if (sizeBytes > maxBytes) throw tooLarge(sizeBytes, maxBytes)
-    await chmod(layer, 0o755)
+    if (draft.sizeBytes > maxBytes) throw tooLarge(draft.sizeBytes, maxBytes)
+    await chmod(draft.prefix, 0o755)
     await rm(target, { recursive: true, force: true })
-    await moveIntoPlace(layer, target)
-    return sizeBytes
+    await moveIntoPlace(draft.prefix, target)
+    return draft
   })
 }
 
 /** Installs with uv. Whatever uv cannot do is left to pip, which does it or explains what is wrong. */
-async function install(host: PipHost, build: LayerBuild, entries: LockEntry[], signal: AbortSignal): Promise<void> {
+async function install(host: PipHost, build: LayerBuild): Promise<Draft> {
   const { requirements, isForeign, onProgress } = build
-  const folder = join(build.folder, 'build')
-  await mkdir(folder, { mode: 0o700 })
-  const onLine = (line: string): void => {
-    const phase = line === COMPILING ? `byte-compiling ${entries.length} packages` : buildPhase(line)
-    if (phase !== undefined) onProgress(phase)
+  const byUv = async (flags: string): Promise<UvEnd<Draft>> => {
+    const folder = join(build.folder, 'shared')
+    // The second try installs the packages that the first one found damaged.
+    for (let tries = 1; ; tries++) {
+      const end = await fromStore(host, { ...build, folder }, flags)
+      if (end !== undefined && 'result' in end) return end
+      await rm(folder, { recursive: true, force: true })
+      if (end !== undefined || tries === 2) return end ?? { output: 'error: cached packages keep losing files' }
+    }
   }
-  const run = { folder, signal, files: { 'lock.txt': formatLock(entries) }, onLine }
-  const byUv = async (flags: string): Promise<UvEnd<void>> => {
-    const wheels = await gatherWheels(host, { ...build, lock: entries, signal })
-    if (wheels.length > 0) onProgress('unpacking the large packages')
-    const { script, files } = uvInstall(entries, wheels, flags)
-    const over = new AbortController()
-    const counting = countPackages(folder, over.signal, (count) =>
-      onProgress(`installing packages, ${Math.min(count, entries.length)} of ${entries.length}`)
-    )
-    const { code, output } = await runPip(
-      { ...host, readOnly: [...host.readOnly, ...wheels.map((wheel) => wheel.folder)] },
-      { ...run, files, script: `${script} || exit $?\n${COMPILE}` }
-    ).finally(() => over.abort())
-    await counting
-    return code === 0 ? { result: undefined } : { output }
-  }
-  await withUv(host, onProgress, byUv, async () => {
-    await rm(join(folder, 'layer'), { recursive: true, force: true })
-    const { code, output } = await runPip(host, { ...run, script: `${PIP_INSTALL} || exit $?\n${COMPILE}` })
+  return await withUv(host, onProgress, byUv, async () => {
+    const { code, output, prefix } = await withIndex(host, build, async (want) => await installTogether(host, want))
     if (code !== 0) throw explainPip(pipProblem(output), requirements, { isForeign })
+    return { prefix, sizeBytes: await diskUsageBytes(prefix), packages: [], savedMs: 0 }
   })
 }
 
-/**
- * Tells how many packages uv has unpacked, whenever it is another number. uv itself names only a few large ones.
- * @param folder in which uv's cache is, below a folder `tmp.…`
- */
-export async function countPackages(folder: string, signal: AbortSignal, tell: (count: number) => void): Promise<void> {
-  for (let last = 0; !signal.aborted; ) {
-    const names = (await readdir(folder).catch(() => [])).filter((name) => name.startsWith('tmp.'))
-    const unpacked = names.map(async (name) => await readdir(join(folder, name, 'uv/archive-v0')).catch(() => []))
-    const count = (await Promise.all(unpacked)).flat().length
-    if (count > last && !signal.aborted) tell((last = count))
-    await delay(COUNT_MS, undefined, { signal }).catch(() => {})
+/** Undefined if stored packages were damaged. */
+async function fromStore(host: PipHost, build: LayerBuild, flags: string): Promise<UvEnd<Draft> | undefined> {
+  const { packages: store, folder, onProgress } = build
+  const entries = new Map(build.lock.map((entry) => [store.keyOf(entry), entry]))
+  // Each would install by itself, and their files would be mixed.
+  if (new Set(build.lock.map(({ name }) => name)).size < entries.size)
+    return { output: 'error: a package is listed twice' }
+  const missing: LockEntry[] = []
+  const found: StoredPackage[] = []
+  for (const entry of entries.values()) {
+    const stored = await store.find(entry)
+    if (stored === undefined) missing.push(entry)
+    else found.push(stored)
   }
+  const savedMs = found.reduce((sum, { buildMs }) => sum + buildMs, 0)
+  if (found.length > 0) onProgress(`reusing ${found.length} of ${entries.size} packages`)
+  if (missing.length > 0) {
+    const startedAt = performance.now()
+    const end = await withIndex(host, { ...build, lock: missing }, async (want) => await installEach(host, want, flags))
+    if ('output' in end) return end
+    found.push(...(await store.add(end.result, performance.now() - startedAt, join(folder, 'drafts'))))
+  }
+  // In the order of the lock, so that the result does not depend on what was here before.
+  const byKey = new Map(found.map((each) => [each.key, each]))
+  const packages = [...entries.keys()].flatMap((key) => byKey.get(key) ?? [])
+  const prefix = join(folder, 'layer')
+  const ownBytes = await store.link(packages, prefix)
+  if (ownBytes === undefined) return undefined
+  const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, ownBytes)
+  return { result: { prefix, sizeBytes, packages, savedMs } }
 }
 
-/** How uv installs a lock of which some wheels are on this disk. */
-function uvInstall(
-  entries: readonly LockEntry[],
-  wheels: readonly StoredWheel[],
-  flags: string
-): { script: string; files: Record<string, string> } {
-  const isStored = ({ hashes }: LockEntry): boolean => wheels.some(({ sha256 }) => hashes.includes(sha256))
-  // uv would rather take a wheel from the index than from a folder. Here it is not asked.
-  const fromFolders = ['--quiet --no-index', ...wheels.map(({ folder }) => `--find-links ${quoted(folder)}`)].join(' ')
-  const steps = [
-    { name: 'stored.txt', lock: entries.filter(isStored), options: fromFolders },
-    { name: 'others.txt', lock: entries.filter((entry) => !isStored(entry)), options: flags }
-  ].filter(({ lock }) => lock.length > 0)
-  const install = `${UV} pip install --python "$0" ${WHEELS}`
-  return {
-    script: [MAKE_PREFIX, ...steps.map(({ name, options }) => `${install} -r /build/${name} ${options}`)].join(' && '),
-    files: Object.fromEntries(steps.map(({ name, lock }) => [name, formatLock(lock)]))
-  }
+async function withIndex<T>(host: PipHost, want: WheelWant, work: (want: WheelWant) => Promise<T>): Promise<T> {
+  return await unlessSilent((await host.settings()).env, want.signal, async (signal) => await work({ ...want, signal }))
 }
 
 /** Aborts a build that becomes too large or stands still, and stops when the build is done. */

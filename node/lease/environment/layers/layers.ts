@@ -16,8 +16,9 @@ import { withIndexes } from '../packages/indexes.ts'
 import { buildLayer, type LayerWant } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
 import { digestOfText, layersFolder, layerTag, readPackagesId } from '../layer-names.ts'
-import { estimate, toRemove } from './layer-policy.ts'
+import { estimate, toRemove, usedBytes } from './layer-policy.ts'
 import { PackageLocks } from './package-locks.ts'
+import { PackageStore } from './package-store.ts'
 import type { PipHost } from '../packages/pip.ts'
 import { parseLock, parseRequirements } from '../packages/requirements.ts'
 import { replacedPaths } from './replaced.ts'
@@ -95,6 +96,7 @@ export class Layers {
 
   async open(): Promise<void> {
     await this.#index.open()
+    await this.#sweep()
   }
 
   /** Ends all builds. */
@@ -179,6 +181,8 @@ export class Layers {
     const startedAt = wallMs()
     emit('environment:building', { packages: lock.length, lock: digestOfText(want.lock) })
     const host = withIndexes(this.#options, want.indexes ?? {}, this.#options.indexes ?? [])
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(BUILD_TIMEOUT_MS)])
+    const store = new PackageStore(this.#index, host.environment.python, want.indexes ?? {}, signal)
     const build = {
       lock,
       requirements: want.text === '' ? [] : parseRequirements(want.text),
@@ -187,25 +191,34 @@ export class Layers {
       target: this.#index.path(key),
       maxBytes,
       store: this.wheels,
+      packages: store,
       members: want.members,
       isForeign: want.isForeign,
       withoutRay,
-      signal: AbortSignal.any([ended, AbortSignal.timeout(BUILD_TIMEOUT_MS)]),
+      signal,
       onProgress: (line: string) => emit('environment:progress', { line })
     }
-    let sizeBytes: number
+    const keys = lock.map((entry) => store.keyOf(entry))
+    const mark = await this.#exclusively(async () => await this.#index.markUse(key, 'build', keys))
     try {
-      sizeBytes = await buildLayer(host, build)
+      const { sizeBytes, savedMs, ...built } = await buildLayer(host, build)
+      const ms = Math.max(0, wallMs() - startedAt)
+      const packages = Object.fromEntries(built.packages.map((each) => [each.key, each.sizeBytes]))
+      const replacesRayPackages = lock.some((entry) => base.has(entry.name) && !isInBase(entry, base))
+      const stamp = { key, lock: digestOfText(want.lock), sizeBytes, packages, buildMs: ms + savedMs, replacesRayPackages }
+      await this.#index.writeStamp(withoutRay ? { ...stamp, isAlone: true } : stamp)
+      emit('environment:built', { sizeBytes, ms })
+      await this.#evict(key, emit)
     } finally {
+      await this.#index.unmark(mark)
+      await this.#sweep()
       // A build that fails leaves its wheels for the next attempt. Without a limit, such builds would fill the disk.
       await this.wheels.prune(maxBytes)
     }
-    const buildMs = Math.max(0, wallMs() - startedAt)
-    const replacesRayPackages = lock.some((entry) => base.has(entry.name) && !isInBase(entry, base))
-    const stamp = { key, lock: digestOfText(want.lock), sizeBytes, buildMs, replacesRayPackages }
-    await this.#index.writeStamp(withoutRay ? { ...stamp, isAlone: true } : stamp)
-    emit('environment:built', { sizeBytes, ms: buildMs })
-    await this.#evict(key, emit)
+  }
+
+  async #sweep(): Promise<void> {
+    if ((await this.#index.orphans()).length > 0) await this.#exclusively(async () => await this.#index.sweep())
   }
 
   /** @throws LayerError clash if Ray does not run with the packages of a lock */
@@ -220,13 +233,12 @@ export class Layers {
     const { maxBytes } = this.#options
     await this.#exclusively(async () => {
       const [stamps, inUse] = await Promise.all([this.#index.stamps(), this.#index.inUse()])
-      let leftBytes = maxBytes - stamps.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-      for (const { key, sizeBytes } of toRemove(stamps, maxBytes, new Set([...inUse, built]))) {
+      const evicted = toRemove(stamps, maxBytes, new Set([...inUse, built]))
+      for (const { key, sizeBytes } of evicted) {
         await this.#index.remove(key)
         emit('environment:removed', { environment: key, sizeBytes })
-        leftBytes += sizeBytes
       }
-      await this.wheels.prune(leftBytes)
+      await this.wheels.prune(maxBytes - usedBytes(stamps.filter((stamp) => !evicted.includes(stamp))))
     })
   }
 

@@ -12,7 +12,7 @@ import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { moveIntoPlace, syncToDisk } from '../../../core/disk/sync.ts'
 import { digestOfText } from '../layer-names.ts'
 import { LayerIndex } from './layer-index.ts'
-import { toRemove } from './layer-policy.ts'
+import { toRemove, usedBytes } from './layer-policy.ts'
 import { WheelStore } from './wheel-store.ts'
 
 /** As for locks: after this time, an unpinned `pip install` looks for new versions. */
@@ -109,9 +109,10 @@ export class SetupResults {
     const stamps = await index.stamps()
     const evicted = toRemove(stamps, this.#maxBytes - sizeBytes, await index.inUse())
     const kept = stamps.filter((stamp) => !evicted.includes(stamp))
-    const leftBytes = kept.reduce((left, stamp) => left - stamp.sizeBytes, this.#maxBytes - sizeBytes)
+    const leftBytes = this.#maxBytes - sizeBytes - usedBytes(kept)
     if (leftBytes < 0) return false
     for (const { key } of evicted) await index.remove(key)
+    await index.sweep()
     await new WheelStore(index.dir).prune(leftBytes)
     return true
   }

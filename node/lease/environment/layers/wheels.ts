@@ -7,6 +7,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, Digest } from '../../../../protocol/messages/messages.ts'
+import { listLocalWheels } from '../packages/local-wheels.ts'
 import { type PipHost, runPip } from '../packages/pip.ts'
 import { type IndexedWheel, wheelsOf } from '../packages/pylock.ts'
 import { formatLock, type LockEntry } from '../packages/requirements.ts'
@@ -58,10 +59,13 @@ export async function gatherWheels(host: PipHost, want: WheelWant): Promise<Stor
 
 /** Asks the index for the files that the lock names. */
 async function largeWheels(host: PipHost, { lock, folder, maxBytes, signal }: WheelWant): Promise<IndexedWheel[]> {
-  const { env } = await host.settings()
+  const settings = await host.settings()
+  const { env, files: pages } = await listLocalWheels(settings.env)
   const own = await makeFolder(folder, 'list')
   const script = `cd "$TMPDIR" && ${UV} pip compile --quiet --no-deps --no-header --python "$0" --only-binary=:all: -o pylock.toml /build/lock.txt${uvFlags(env)} && exec "$0" -I -c '${LIST_WHEELS}' > /build/${LIST}`
-  const { code } = await runPip(host, { folder: own, signal, files: { 'lock.txt': formatLock(lock) }, script })
+  const files = { ...pages, 'lock.txt': formatLock(lock) }
+  const listing = { ...host, settings: async () => ({ ...settings, env }) }
+  const { code } = await runPip(listing, { folder: own, signal, files, script })
   if (code !== 0) return []
   const hashes = new Set(lock.flatMap((entry) => entry.hashes))
   const large = wheelsOf(await readFile(join(own, LIST), 'utf8')).filter(

@@ -136,7 +136,7 @@ test('versions are read from pip’s output, and its lines become progress for a
   t.is(buildPhase('Installing collected packages: a, b'), 'installing 2 packages')
   t.is(buildPhase('  Using cached x'), undefined)
   const uv = ['Downloading py-spy (2.8MiB)', ' Downloaded py-spy', 'Prepared 3 packages in 2s']
-  t.deepEqual(uv.map(buildPhase), ['downloading py-spy (2.8 MiB)', 'unpacked py-spy', 'unpacked 3 packages'])
+  t.deepEqual(uv.map(buildPhase), ['downloading py-spy (2.8 MiB)', 'unpacked py-spy', undefined])
   t.is(buildPhase(' + tqdm==4.70.2'), undefined)
 })
 

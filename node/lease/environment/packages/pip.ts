@@ -142,8 +142,6 @@ export function buildPhase(line: string): string | undefined {
   if (name !== '') return `downloading ${name} (${size} MiB)`
   const [, unpacked] = /^\s*Downloaded (\S+)$/.exec(line) ?? []
   if (unpacked !== undefined) return `unpacked ${unpacked}`
-  const [, prepared] = /^Prepared (\d+) packages? in /.exec(line) ?? []
-  if (prepared !== undefined) return `unpacked ${prepared} packages`
   const installing = /^Installing collected packages: (.*)/.exec(line)
   return installing === null ? undefined : `installing ${installing[1]?.split(',').length} packages`
 }

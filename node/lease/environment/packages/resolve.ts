@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { explainPip } from './explain.ts'
+import { listLocalWheels } from './local-wheels.ts'
 import { type Machine, machineOf, mergeLocks } from './merged-lock.ts'
 import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
 import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
@@ -179,11 +180,13 @@ class Resolver {
     const { folder: parent, signal, wish, mirrors, withoutRay = false } = this.#run
     const { env, ...settings } = await this.#host.settings()
     const { constraints = [] } = settings
-    const own = { ...settings, env: withoutExplicit(env, wish?.explicit, mirrors) }
+    const local = await listLocalWheels(withoutExplicit(env, wish?.explicit, mirrors))
+    const own = { ...settings, env: local.env }
     // A later run cannot write to the files of this one.
     const folder = await mkdtemp(join(parent, 'uv-'))
     const pinning = pinningProject(requirements)
     const files = {
+      ...local.files,
       ...uvFiles(requirements, this.#base, wish, pins),
       ...(pinning === undefined ? {} : { 'pyproject.toml': pinning })
     }
@@ -203,7 +206,7 @@ class Resolver {
     const unbuilt = await readFile(join(folder, UNBUILT), 'utf8').catch(() => '')
     for (const { name, version } of parseRequirements(unbuilt).toReversed()) this.#unbuilt.set(name, version)
     if (code !== 0) return { output }
-    return { result: parsePylock(await readFile(join(folder, REPORT), 'utf8')) }
+    return { result: await local.withHashes(parsePylock(await readFile(join(folder, REPORT), 'utf8'))) }
   }
 
   /**

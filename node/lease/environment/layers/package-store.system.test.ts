@@ -1,0 +1,147 @@
+/** Environments that share packages equal those that pip installs afresh, and `du` agrees with their accounts. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { ownerName, whyNot } from '../../../machine/privileged/_lab.ts'
+import { createPrivileged } from '../../../machine/privileged/privileged.ts'
+import { readOnlyPaths } from '../../sandbox/spec.ts'
+import { MIB, never } from '../_layers.ts'
+import { findEnvironment } from '../environment.ts'
+import { sitePackages } from '../layer-names.ts'
+import { whyNoUv } from '../packages/uv.ts'
+import { eraseEnvironment } from './erase.ts'
+import { diskUsageBytes } from './layer.ts'
+import { LayerIndex } from './layer-index.ts'
+import { usedBytes } from './layer-policy.ts'
+import { digestOfText, Layers } from './layers.ts'
+
+const environment = await findEnvironment()
+const lacks = environment === undefined ? 'the managed Python environment: npm run setup' : whyNoUv(environment)
+const reason = lacks ?? (await whyNot())
+const it = reason === '' ? test.serial : test.skip
+const NEEDS = `[needs root, cgroups, bubblewrap, uv${reason === '' ? '' : `: ${reason}`}]`
+
+const MAKE = `import json, sys, zipfile
+for stem, files in json.load(sys.stdin).items():
+    info = stem + ".dist-info/"
+    files[info + "METADATA"] = "Metadata-Version: 2.1\\nName: %s\\nVersion: %s\\n" % tuple(stem.split("-"))
+    files[info + "WHEEL"] = "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: py3-none-any\\n"
+    files[info + "RECORD"] = "".join(name + ",,\\n" for name in [*files, info + "RECORD"])
+    with zipfile.ZipFile(stem + "-py3-none-any.whl", "w") as wheel:
+        for name, text in files.items(): wheel.writestr(name, text)`
+
+type Wheels = Record<string, Record<string, string>>
+
+async function host(t: ExecutionContext, wheels: Wheels, maxBytes = 100 * MIB) {
+  const root = mkdtempSync(join(tmpdir(), 'swarm-packages-'))
+  t.teardown(() => rmSync(root, { recursive: true, force: true }))
+  const [dir, links] = [join(root, 'layers'), join(root, 'links')]
+  mkdirSync(links)
+  const publish = (some: Wheels): void =>
+    void execFileSync(environment!.python, ['-I', '-c', MAKE], { cwd: links, input: JSON.stringify(some) })
+  publish(wheels)
+  const env = { PIP_NO_INDEX: '1', PIP_FIND_LINKS: links, PIP_CONFIG_FILE: '/dev/null' }
+  const layers = new Layers({
+    ...{ dir, maxBytes, wallMs: Date.now, onChange: () => {} },
+    privileged: createPrivileged({ owner: ownerName(), stateDir: join(root, 'state') }),
+    environment: environment!,
+    readOnly: readOnlyPaths(environment!),
+    settings: async () => ({ env, readOnly: [links] })
+  })
+  await layers.open()
+  const build = async (...lines: string[]) => {
+    const text = lines.join('\n')
+    const digest = digestOfText(text)
+    const lock = await layers.locks.find({ digest, text }, () => {}, never)
+    const want = { lock, text, requirements: digest, lease: 'l', isForeign: false }
+    const { path = '', release } = await layers.use(want, () => {}, never)
+    await release()
+    return { path, lock, site: join(path, sitePackages(environment!)) }
+  }
+  const copiesOf = (name: string): string[] => globSync(`**/${name}`, { cwd: dir })
+  return { root, dir, env, layers, build, publish, copiesOf }
+}
+
+/** Without the content of what each installer writes in its own way. */
+function filesOf(prefix: string): Record<string, unknown> {
+  const paths = execFileSync('find', ['.', '-type', 'f'], { cwd: prefix, encoding: 'utf8' }).trim().split('\n')
+  const describe = (path: string): unknown => [
+    statSync(join(prefix, path)).mode & 0o111,
+    /\.pyc$|\/bin\//.test(path) || readFileSync(join(prefix, path), 'utf8')
+  ]
+  const common = paths.filter((path) => !/dist-info\/(?!METADATA)/.test(path))
+  return Object.fromEntries(common.map((path) => [path, describe(path)]))
+}
+
+it(`after packages are added, changed and removed, an environment equals a fresh one ${NEEDS}`, async (t) => {
+  const { build, root, env } = await host(t, {
+    'early-1': { 'space/early.py': '', 'same.py': 'by = "a"' },
+    'kit-1': {
+      'space/kit.py': 'def main(): import same; print(same.by, main.__code__.co_name)',
+      'same.py': 'by = "b"',
+      'kit.pth': 'space\n',
+      'kit-1.data/data/share/kit/table.txt': 'table',
+      'kit-1.dist-info/entry_points.txt': '[console_scripts]\nkit = space.kit:main\n'
+    },
+    'late-1': { 'space/old.py': '', 'same.py': 'by = "c"' },
+    'late-2': { 'space/new.py': '' },
+    'gone-1': { 'space/gone.py': '' }
+  })
+  const first = await build('gone', 'kit', 'late==1')
+  const before = filesOf(first.path)
+  const second = await build('early', 'kit', 'late==2')
+  const fresh = join(root, 'fresh')
+  const pip = ['-m', 'pip', 'install', '-qq', '--no-deps', '--prefix', fresh]
+  execFileSync(environment!.python, [...pip, 'early', 'kit', 'late==2'], { env })
+  // pip installs in an order of its own, so the one that has to win comes again.
+  execFileSync(environment!.python, [...pip, '--ignore-installed', 'kit'], { env })
+  t.deepEqual(filesOf(second.path), filesOf(fresh))
+  t.deepEqual(filesOf(first.path), before)
+  const said = [first, second].map(({ path, site }) => String(execFileSync(join(path, 'bin/kit'), { env: { PYTHONPATH: site } })))
+  t.deepEqual(said, ['c main\n', 'b main\n'])
+  const shared = globSync('space/**/kit.*', { cwd: first.site })
+  t.is(shared.length, 2, 'source and bytecode')
+  for (const path of shared) t.like(statSync(join(second.site, path)), { ino: statSync(join(first.site, path)).ino, uid: 0 })
+})
+
+it(`a rebuilt wheel and a damaged package are installed again, and conflicts are errors ${NEEDS}`, async (t) => {
+  const { build, publish, copiesOf, dir } = await host(t, { 'one-1': { 'one.py': '1' }, 'two-1': { 'two/x.py': '' } })
+  const first = await build('one', 'two')
+  publish({ 'one-1': { 'one.py': '2' }, 'file-1': { two: '', 'file.py': '' } })
+  for (const path of globSync(join(dir, 'packages/**/x.py'))) rmSync(path)
+  const second = await build('two', 'one')
+  t.deepEqual([first, second].map(({ site }) => readFileSync(join(site, 'one.py'), 'utf8')), ['1', '2'])
+  t.true(existsSync(join(second.site, 'two/x.py')))
+  await t.throwsAsync(build('file', 'two'), { message: /two' is a file in one package and a directory in another/ })
+  t.deepEqual(copiesOf('file.py'), [])
+  await t.throwsAsync(build(first.lock, second.lock.replace('one==1', 'one==2')))
+})
+
+it(`shared files count once, and go with their last environment ${NEEDS}`, async (t) => {
+  const large = 'x'.repeat(4 * MIB)
+  const wheels = { 'large-1': { 'large.txt': large }, 'other-1': { 'other.txt': large }, 'small-1': { 'small.py': '' } }
+  const { build, dir, layers, copiesOf } = await host(t, wheels, 6 * MIB)
+  const index = new LayerIndex(dir, '')
+  const [first, second] = [await build('large'), await build('large', 'small')]
+  t.is((await index.stamps()).length, 2)
+  t.true(Math.abs(usedBytes(await index.stamps()) - (await diskUsageBytes(dir))) < MIB / 10)
+
+  t.true(await eraseEnvironment(dir, digestOfText(second.lock)))
+  t.deepEqual(copiesOf('small.py'), [])
+  t.true(existsSync(join(first.site, 'large.txt')))
+
+  await build('large', 'small')
+  const last = await build('other')
+  t.deepEqual(copiesOf('large.txt'), [], 'both environments are evicted')
+
+  // As after a crash before the stamp, while another node's build needs the package.
+  rmSync(`${last.path}.json`)
+  const mark = await index.markUse('next', 'build', readdirSync(join(dir, 'packages')))
+  await layers.open()
+  t.is(copiesOf('other.txt').length, 1)
+  await index.unmark(mark)
+  await layers.open()
+  t.deepEqual(copiesOf('other.txt'), [])
+})
