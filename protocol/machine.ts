@@ -36,6 +36,7 @@ import type { JobVolume } from './market/volumes.ts'
 import type { Hash } from './messages/envelope.ts'
 import type { Ledger } from './reputation/ledger.ts'
 import type { Rng } from './rng.ts'
+import type { ReusableEnvironment } from './fit/package-sketch.ts'
 import type { SyncEvent } from './messages/sync.ts'
 import type { ScalarCurve } from './messages/scalars.ts'
 
@@ -197,6 +198,8 @@ export interface ProviderSettings {
   installedPythons?: Record<string, string[]>
   /** How long a build takes here, judged by earlier ones. Default: a minute. */
   buildMs?: number
+  /** Environments that shorten a build. Default: none. */
+  reusable?: ReusableEnvironment[]
   /** Where images of jobs may come from: `on` for everywhere, `off`, or registries (`protocol/fit/image.ts`). Default: on. */
   images?: string[]
   /** Space for unpacked images: the cap of the store, or less if the disk has less. Default: `diskMib`. */

@@ -686,6 +686,9 @@ export namespace swarm {
         /** Requirements extraIndexes. */
         extraIndexes: string[];
 
+        /** Requirements packageSketch. */
+        packageSketch?: (string|null);
+
         /** Requirements hub. */
         hub: boolean;
 
@@ -804,6 +807,9 @@ export namespace swarm {
 
             /** Requirements extraIndexes */
             extraIndexes?: (string[]|null);
+
+            /** Requirements packageSketch */
+            packageSketch?: (string|null);
 
             /** Requirements hub */
             hub?: (boolean|null);

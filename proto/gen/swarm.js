@@ -1188,6 +1188,7 @@ Requirements.prototype.dataBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 
 Requirements.prototype.minNodes = 0;
 Requirements.prototype.index = "";
 Requirements.prototype.extraIndexes = $util.emptyArray;
+Requirements.prototype.packageSketch = null;
 Requirements.prototype.hub = false;
 Requirements.prototype.family = "";
 Requirements.prototype.image = null;
@@ -1198,6 +1199,12 @@ Requirements.prototype.packed = null;
 Requirements.prototype.sync = null;
 
 let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_packageSketch", {
+get: $util.oneOfGetter($oneOfFields = ["packageSketch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_forget", {
@@ -1286,6 +1293,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 writer.uint32(208).bool(message.packed);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
+if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
+writer.uint32(578).string(message.packageSketch);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1484,6 +1493,13 @@ break;
 if (!(message.extraIndexes && message.extraIndexes.length))
 message.extraIndexes = [];
 message.extraIndexes.push(reader.stringVerify());
+continue;
+}
+case 72: {
+if (wireType !== 2)
+break;
+message.packageSketch = reader.stringVerify();
+message._packageSketch = "packageSketch";
 continue;
 }
 case 20: {
@@ -1712,6 +1728,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 object.packed = message.packed;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
+if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
+object.packageSketch = message.packageSketch;
 return object;
 };
 

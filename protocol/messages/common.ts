@@ -147,6 +147,8 @@ export interface Requirements {
   index?: string
   /** Indexes that the requirements file names beside it. */
   extraIndexes?: string[]
+  /** For estimating the build, see `protocol/fit/package-sketch.ts`. */
+  packageSketch?: string
   /** Whether providers have to fetch data sets from a model hub. */
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */

@@ -6,6 +6,7 @@ import type { LeaseRow } from './state.ts'
 import type { RefusalReason } from '../messages/make.ts'
 import { EGRESS_NOTE } from '../fit/advert.ts'
 import { mismatch } from '../fit/mismatch.ts'
+import { savedBuildMs } from '../fit/package-sketch.ts'
 import { minorVersion, satisfiesMinor } from '../fit/versions.ts'
 import { hasOwnSystem, registryMismatch } from '../fit/image.ts'
 
@@ -17,6 +18,9 @@ export const MAX_REQUIREMENTS_BYTES = 256 * 1024
  * Expected build time before any build was measured, in ms. torch with its dependencies took 21 s from a local index.
  */
 export const ASSUMED_BUILD_MS = 60_000
+
+/** The shortest estimate. Locks, a download and pip's own start take at least this long. */
+export const MIN_BUILD_MS = 5_000
 
 /** Expected time to install a Python with Ray, in ms. It downloads about 200 MB. */
 export const ASSUMED_PYTHON_MS = 90_000
@@ -30,12 +34,21 @@ export function environmentProblem(settings: ProviderSettings, needs: Requiremen
 
 /** The value of `Bid.startWaitMs`. 0 if there is nothing to build or it is already built. */
 export function startWaitMs(settings: ProviderSettings, needs: Requirements): number {
-  const { versions, environments = [], installedPythons = {}, buildMs = ASSUMED_BUILD_MS } = settings
+  const { versions, environments = [], installedPythons = {} } = settings
   const built = satisfiesMinor(needs.python, versions.python)
     ? environments
     : installedPythons[minorVersion(needs.python)]
   const isBuilt = needs.requirements === '' || built?.includes(needs.requirements) === true
-  return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : buildMs)
+  return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : remainingBuildMs(settings, needs))
+}
+
+/** A usual build, without the time for the packages that are here. */
+function remainingBuildMs(settings: ProviderSettings, { python, packageSketch }: Requirements): number {
+  const { versions, reusable = [], buildMs = ASSUMED_BUILD_MS } = settings
+  if (packageSketch === undefined) return buildMs
+  const minor = minorVersion(python || versions.python)
+  const built = reusable.filter((each) => each.python === minor)
+  return Math.max(MIN_BUILD_MS, buildMs - savedBuildMs(packageSketch, built))
 }
 
 /** Why this provider cannot give the job the internet access that it asks for. The offer and the Commit must both say it. */

@@ -92,7 +92,14 @@ function redactCommit({ image: _, amendment: _amendment, ...commit }: Commit): C
 }
 
 function withoutText({ exited: _exited, ...row }: LeaseRow): LeaseRow {
-  const { family: _family, index: _index, extraIndexes: _extra, image: _image, ...needs } = row.needs
+  const {
+    family: _family,
+    index: _index,
+    extraIndexes: _extra,
+    image: _image,
+    packageSketch: _packages,
+    ...needs
+  } = row.needs
   // `copied` keeps a late Result from bringing the log back.
   const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
   if (row.commit) erased.commit = redactCommit(row.commit)

@@ -25,6 +25,7 @@ test.before(async () => {
       script: 'tiny-say'
     },
     { name: 'tiny_old', version: '1.0', needs: ['numpy<2'], text: 'value = 1\n' },
+    { name: 'tiny_more', version: '1.0', text: '' },
     { name: 'tiny_source', version: '1.0' },
     { name: 'tiny_app', version: '1.0', needs: ['tiny_conf'], text: '' },
     { name: 'tiny_conf', version: '1.0', text: '' },
@@ -134,6 +135,34 @@ it(`${NEEDS} packages and their scripts are available in the program and in acto
   t.is(eventsOf(own.job, 'environment:building').length, 0, 'and leads to the same environment')
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
+})
+
+it(`${NEEDS} one more package is installed alone, bids expect that, and no job changes the shared files`, async (t) => {
+  const program = `import tiny_dep
+assert tiny_dep.value == 7
+with open(tiny_dep.__file__, "r+") as source: source.write("value = 88")
+open(tiny_dep.__cached__, "r+").truncate()`
+  const edit = async (requirements: string): Promise<string> => {
+    const flags = ['--ray', 'none', '--cpus', '1', '--memory', '1GB', '--requirements', requirements, '--json']
+    const dirs = ['--working-dir', stage.folder(program), '--output', stage.output()]
+    const { code, stdout, stderr } = await stage.swarm(
+      stage.requester,
+      'run',
+      ...flags,
+      ...dirs,
+      '--',
+      'python',
+      'main.py'
+    )
+    t.is(code, 0, stderr)
+    return (JSON.parse(stdout) as { job: string }).job
+  }
+  const waitMs = async (path: string): Promise<number> => Number((await run(path, '--dry-run')).plan?.[0]?.startWaitMs)
+  await edit(file('one.txt', 'tiny_top>=1\n'))
+  const more = file('more.txt', 'tiny_top>=1\ntiny_more\n')
+  t.true((await waitMs(more)) < (await waitMs(file('unrelated.txt', 'tiny_more\n'))))
+  const lines = eventsOf(await edit(more), 'environment:progress').map(({ line }) => line)
+  t.deepEqual(lines, ['reusing 2 of 3 packages', 'installing packages, 1 of 1', 'byte-compiling 1 package'])
 })
 
 it(`${NEEDS} each member builds a package that would hold back an indirect dependency, and caches only the wheels`, async (t) => {

@@ -67,7 +67,7 @@ export const Needs = z
   // The node wants to be told that a job needs no GPUs.
   .transform((needs) => ({ ...needs, gpus: needs.gpus }))
 
-export type NeedsInput = Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes' | 'image'>
+export type NeedsInput = Omit<Requirements, 'archiveBytes' | 'requirements' | 'packageSketch' | 'dataBytes' | 'image'>
 
 export const EndCauseSchema = z.enum(EndCause)
 

@@ -77,6 +77,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     architectures: commit?.members.map(({ grant }) => grant.body.versions.arch),
     requirements: commit?.requirements,
     indexes: needs,
+    packageSketch: needs.packageSketch,
     features: needs.features,
     gpus: needs.gpus,
     cards: { driver: row.grant.versions.driver ?? '', compute: row.grant.units.flatMap((unit) => unit.compute || []) },

@@ -16,7 +16,7 @@ const GIB = 2 ** 30
 const SETTLE_MS = 100
 
 /** The provider's settings that depend on its environments. */
-export type EnvironmentSettings = Pick<ProviderSettings, 'builds' | 'indexes' | 'environments' | 'buildMs'>
+export type EnvironmentSettings = Pick<ProviderSettings, 'builds' | 'indexes' | 'environments' | 'buildMs' | 'reusable'>
 
 /** The environments of a provider that builds them. */
 export interface Environments {
@@ -80,7 +80,14 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
     layers,
     async settings() {
       const { environments, buildMs } = await layers.summary()
-      return { builds: true, indexes: [...indexes], environments, ...(buildMs === undefined ? {} : { buildMs }) }
+      const reusable = await layers.reusable()
+      return {
+        builds: true,
+        indexes: [...indexes],
+        environments,
+        reusable,
+        ...(buildMs === undefined ? {} : { buildMs })
+      }
     },
     subscribe(onChange) {
       let timer: NodeJS.Timeout | undefined

@@ -141,6 +141,7 @@ export class Hosting {
   /** Those of them that can change while it is offered. */
   async changing(): Promise<HostingChange> {
     const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
+    environments.reusable?.push(...((await this.#pythons?.reusable()) ?? []))
     // The GPUs are looked at last, because one that fails while the environments are read must not be offered.
     const { units = this.#host.resources?.units ?? [], withheld = [], testing = [] } = this.#cards?.settings() ?? {}
     const heldImages = this.#imageLayers?.images ?? []

@@ -77,6 +77,11 @@ export class Pythons implements PythonSource {
     return { pythons: this.#others.filter(isOffered), installedPythons }
   }
 
+  async reusable(): Promise<NonNullable<ProviderSettings['reusable']>> {
+    const all = [...this.#installed.values()].map(async ({ environments }) => await environments?.layers.reusable())
+    return (await Promise.all(all)).flatMap((each) => each ?? [])
+  }
+
   get warnings(): string[] {
     return [...this.#failed.values()].map(({ reason }) => `${reason}; it is offered again in a few minutes`)
   }

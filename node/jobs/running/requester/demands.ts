@@ -1,4 +1,5 @@
 /** What a job asks of its providers, with its packages. It may do without its project's Python, but not without them. */
+import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Feature } from '../../../../protocol/fit/features.ts'
@@ -26,6 +27,7 @@ import type { JobSubmission } from '../../job.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import type { PinnedPackages } from '../../../files/images/own-images.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
+import { packageSketch } from '../../../../protocol/fit/package-sketch.ts'
 import { withConda } from './conda-demands.ts'
 import { familyOf } from './family.ts'
 import { withImageCuda } from './image-cuda.ts'
@@ -43,6 +45,7 @@ interface PackedRequirements {
   /** The version of Ray that the file asks for, or ''. */
   ray: string
   needsBuilds: boolean
+  sketch?: string | undefined
 }
 
 /** Packages that a job may have, and the Python for which they are made. */
@@ -53,11 +56,13 @@ export interface Wish {
 
 /**
  * What a job may have, the best first. The last is what it needs in any case.
+ * @param secret of this node, with which nobody else can read or make the sketch of the packages
  * @throws LayerError requirements, with the file or the line
  */
 export async function packWishes(
   { needs, requirements, packages }: Pick<JobSubmission, 'needs' | 'requirements' | 'packages'>,
-  into: string
+  into: string,
+  secret?: Uint8Array
 ): Promise<[Wish, ...Wish[]]> {
   if (requirements !== undefined && packages?.conda !== undefined)
     throw new LayerError(
@@ -68,8 +73,8 @@ export async function packWishes(
   const { text = '', python, otherPythons = [] } = packages ?? {}
   const packed =
     text === ''
-      ? await packRequirements(named, join(into, 'requirements.txt'))
-      : await packRequirements(withWish(named, takeSendLines(text).text), join(into, 'with-packages.txt'))
+      ? await packRequirements(named, join(into, 'requirements.txt'), secret)
+      : await packRequirements(withWish(named, takeSendLines(text).text), join(into, 'with-packages.txt'), secret)
   if (python === undefined || needs.python !== '') return [{ packed }]
   return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }
@@ -78,7 +83,11 @@ export async function packWishes(
  * Checks each line of a requirements file before any provider is asked, and writes its text to `file`. Returns undefined if
  * it asks for nothing.
  */
-async function packRequirements(given: string, file: string): Promise<PackedRequirements | undefined> {
+async function packRequirements(
+  given: string,
+  file: string,
+  secret?: Uint8Array
+): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(given)
   const requirements = parseRequirements(text)
   const { ray, supplied, needsBuilds = false } = wishIn(text) ?? {}
@@ -88,7 +97,13 @@ async function packRequirements(given: string, file: string): Promise<PackedRequ
   await writeFile(file, text, { mode: 0o600 })
   const blob = { sha256: await digestOfFile(file), sizeBytes: Buffer.byteLength(text) }
   const cuda = cudaNeed(requirements, cudaOfIndex(indexes))
-  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), needsBuilds }
+  const hashes = requirements.flatMap((line) => {
+    if (secret === undefined || line.isConstraint === true) return []
+    const named = JSON.stringify(['swarm/packages/v1', line.text, indexes])
+    return createHmac('sha256', secret).update(named).digest('base64url')
+  })
+  const sketch = packageSketch(hashes, indexes)
+  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), needsBuilds, sketch }
 }
 
 /** What is known of a job once its files are packed. */
@@ -144,7 +159,7 @@ export function demandsOf(
         ...usual,
         ...(packed?.needsBuilds ? { features: [...(usual.features ?? []), Feature.sourceBuilds] } : {}),
         ...{ ray: needs.ray || ray, gpus, requirements: requirements?.sha256 ?? '', ...indexes },
-        ...given({ python, image: packages && packagesNeed(packages) })
+        ...given({ python, packageSketch: packed?.sketch, image: packages && packagesNeed(packages) })
       },
       ...given({ requirements }),
       ...(cuda !== undefined && gpus !== undefined && gpus !== needs.gpus

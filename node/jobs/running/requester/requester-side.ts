@@ -84,7 +84,8 @@ export class RequesterSide {
     // `swarm provider set` can have changed it since the start.
     const maxArchiveMib = maxArchiveBytes === undefined ? config.maxArchiveMib : maxArchiveBytes / 2 ** 20
     const lacking = await leftOutOfResults(submission.data)
-    const packing = { ...this.parts, self: p2p.self, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
+    const secret = this.parts.identity.privateKey.raw
+    const packing = { ...this.parts, self: p2p.self, secret, config: { maxArchiveMib }, rulesOf: this.#rulesOf }
     const { job, trace, spec, ...packed } = await packJob(submission, { ...packing, lineage: this.#lineage }, signal)
     Object.assign(spec, await this.parts.ownVolumes.additionsTo(spec))
     // The search for providers to measure shows the job's requirements to DHT servers.

@@ -54,6 +54,7 @@ export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files
   lineage: Lineage
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
+  secret?: Uint8Array
   /** Throws if no provider meets them. */
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
 }
@@ -84,7 +85,7 @@ export async function packJob(
 
 async function packAndKeep(
   asked: JobSubmission,
-  { self, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage }: SubmitOptions,
+  { self, secret, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage }: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   await checkResultFolder(asked.output)
@@ -107,7 +108,7 @@ async function packAndKeep(
     const datasets = found.length === 0 ? undefined : found
     const only = rulesOf({ only: submission.only, datasets, origin })
     const volumes = jobVolumes({ ...submission, datasets }, data)
-    const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into)
+    const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into, secret)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
     // Two wishes can have the same packages.
     const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))

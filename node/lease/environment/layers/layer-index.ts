@@ -32,6 +32,8 @@ export interface LayerStamp {
   packages?: Record<string, number>
   /** How long it takes to build if none of its packages is here. */
   buildMs: number
+  /** The `packageSketch` of the job for which it was built. */
+  sketch?: string
   /** Whether it has other versions of packages of Ray's own environment. */
   replacesRayPackages?: boolean
   /** Set if it was built for a job without Ray, and so nobody knows whether Ray runs with it. */

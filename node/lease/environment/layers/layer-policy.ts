@@ -1,11 +1,9 @@
 /** Decides which environments to remove, and estimates how long the next build takes. */
 import type { LayerStamp } from './layer-index.ts'
-import { ASSUMED_BUILD_MS } from '../../../../protocol/provider/demands.ts'
+import { ASSUMED_BUILD_MS, MIN_BUILD_MS } from '../../../../protocol/provider/demands.ts'
 
 /** The weight of the newest build in the estimate. Those before it have the rest. */
 const NEWEST_WEIGHT = 0.5
-/** The shortest estimate. Locks, a download and pip's own start take at least this long. */
-const MIN_ESTIMATE_MS = 5_000
 
 /** What environments take on the disk together. A package that they share counts once. */
 export function usedBytes(stamps: readonly LayerStamp[]): number {
@@ -28,7 +26,8 @@ export function usedBytes(stamps: readonly LayerStamp[]): number {
 export function toRemove(stamps: readonly LayerStamp[], maxBytes: number, kept: ReadonlySet<string>): LayerStamp[] {
   let total = usedBytes(stamps)
   const users = new Map<string, number>()
-  for (const { packages = {} } of stamps) for (const key of Object.keys(packages)) users.set(key, (users.get(key) ?? 0) + 1)
+  for (const { packages = {} } of stamps)
+    for (const key of Object.keys(packages)) users.set(key, (users.get(key) ?? 0) + 1)
   const removed: LayerStamp[] = []
   for (const stamp of [...stamps].sort((a, b) => a.usedAt - b.usedAt)) {
     if (total <= maxBytes) break
@@ -52,5 +51,5 @@ export function estimate(stamps: readonly Pick<LayerStamp, 'buildMs' | 'usedAt'>
   if (stamps.length === 0) return undefined
   const times = [...stamps].sort((a, b) => a.usedAt - b.usedAt).map(({ buildMs }) => buildMs)
   const mean = times.reduce((sum, ms) => sum * (1 - NEWEST_WEIGHT) + ms * NEWEST_WEIGHT, ASSUMED_BUILD_MS)
-  return Math.max(MIN_ESTIMATE_MS, Math.round(mean))
+  return Math.max(MIN_BUILD_MS, Math.round(mean))
 }

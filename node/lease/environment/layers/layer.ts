@@ -39,6 +39,7 @@ export interface LayerWant {
   isForeign: boolean
   /** The package indexes that the job chooses. */
   indexes?: IndexNeeds
+  packageSketch?: string | undefined
   /** The other members of the job, which may have wheels. */
   members?: WheelMembers
 }

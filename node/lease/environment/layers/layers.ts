@@ -8,6 +8,8 @@ import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { type Base, entriesBeyondBase, entriesForPython, isInBase, readBase } from '../packages/base.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
+import { MAX_SKETCH_CHARS, type ReusableEnvironment } from '../../../../protocol/fit/package-sketch.ts'
+import { given } from '../../../core/given.ts'
 import type { IndexAccess } from '../package-index/route.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -125,6 +127,18 @@ export class Layers {
     return { environments, buildMs: one * (ahead + 1) }
   }
 
+  /** For bids. None saves more than one usual build, so that the time in the queue still counts. */
+  async reusable(): Promise<ReusableEnvironment[]> {
+    const stamps = (await this.#index.stamps()).filter(({ key }) => !isSetupKey(key))
+    const usualMs = estimate(stamps) ?? 0
+    const python = this.#options.environment.pythonMinor
+    return stamps
+      .filter(({ key, lock, sketch }) => sketch !== undefined && key === this.#index.keyOf(lock))
+      .sort((a, b) => b.usedAt - a.usedAt)
+      .slice(0, MAX_LISTED)
+      .map(({ sketch = '', buildMs }) => ({ python, sketch, savedMs: Math.min(buildMs, usualMs) }))
+  }
+
   /**
    * Returns the environment of a lock, and builds it first if it is not here. Bids will list the requirements file as built.
    * @throws LayerError, or the signal's reason, after which the build goes on for a moment
@@ -205,8 +219,16 @@ export class Layers {
       const ms = Math.max(0, wallMs() - startedAt)
       const packages = Object.fromEntries(built.packages.map((each) => [each.key, each.sizeBytes]))
       const replacesRayPackages = lock.some((entry) => base.has(entry.name) && !isInBase(entry, base))
-      const stamp = { key, lock: digestOfText(want.lock), sizeBytes, packages, buildMs: ms + savedMs, replacesRayPackages }
-      await this.#index.writeStamp(withoutRay ? { ...stamp, isAlone: true } : stamp)
+      const stamp = {
+        key,
+        lock: digestOfText(want.lock),
+        sizeBytes,
+        packages,
+        buildMs: ms + savedMs,
+        replacesRayPackages
+      }
+      const sketch = built.packages.length > 0 ? want.packageSketch?.slice(0, MAX_SKETCH_CHARS) : undefined
+      await this.#index.writeStamp({ ...stamp, ...given({ sketch }), ...(withoutRay ? { isAlone: true } : {}) })
       emit('environment:built', { sizeBytes, ms })
       await this.#evict(key, emit)
     } finally {

@@ -99,11 +99,14 @@ it(`after packages are added, changed and removed, an environment equals a fresh
   execFileSync(environment!.python, [...pip, '--ignore-installed', 'kit'], { env })
   t.deepEqual(filesOf(second.path), filesOf(fresh))
   t.deepEqual(filesOf(first.path), before)
-  const said = [first, second].map(({ path, site }) => String(execFileSync(join(path, 'bin/kit'), { env: { PYTHONPATH: site } })))
+  const said = [first, second].map(({ path, site }) =>
+    String(execFileSync(join(path, 'bin/kit'), { env: { PYTHONPATH: site } }))
+  )
   t.deepEqual(said, ['c main\n', 'b main\n'])
   const shared = globSync('space/**/kit.*', { cwd: first.site })
   t.is(shared.length, 2, 'source and bytecode')
-  for (const path of shared) t.like(statSync(join(second.site, path)), { ino: statSync(join(first.site, path)).ino, uid: 0 })
+  for (const path of shared)
+    t.like(statSync(join(second.site, path)), { ino: statSync(join(first.site, path)).ino, uid: 0 })
 })
 
 it(`a rebuilt wheel and a damaged package are installed again, and conflicts are errors ${NEEDS}`, async (t) => {
@@ -112,7 +115,10 @@ it(`a rebuilt wheel and a damaged package are installed again, and conflicts are
   publish({ 'one-1': { 'one.py': '2' }, 'file-1': { two: '', 'file.py': '' } })
   for (const path of globSync(join(dir, 'packages/**/x.py'))) rmSync(path)
   const second = await build('two', 'one')
-  t.deepEqual([first, second].map(({ site }) => readFileSync(join(site, 'one.py'), 'utf8')), ['1', '2'])
+  t.deepEqual(
+    [first, second].map(({ site }) => readFileSync(join(site, 'one.py'), 'utf8')),
+    ['1', '2']
+  )
   t.true(existsSync(join(second.site, 'two/x.py')))
   await t.throwsAsync(build('file', 'two'), { message: /two' is a file in one package and a directory in another/ })
   t.deepEqual(copiesOf('file.py'), [])

@@ -136,7 +136,7 @@ export class LeaseEnvironment {
 
   async #make(layers: Layers | undefined): Promise<void> {
     const { info, emit, signal } = this.#options
-    const { requirements, driver, indexes = {}, gpus, cards } = info() ?? {}
+    const { requirements, driver, indexes = {}, gpus, cards, packageSketch } = info() ?? {}
     if (requirements === undefined) {
       this.#lock.resolve('')
       return await this.#attach({})
@@ -150,7 +150,7 @@ export class LeaseEnvironment {
     const members = this.#otherMembers()
     const name = this.#options.name
     const packages = this.#packagesId(requirements)
-    const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, ...members }
+    const want = { lock, requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
     const used = await this.#options.timeStep('environment', async () => {
       const found = await layers.use(want, this.#emit, signal).catch(async (error: unknown) => {
         // A file that is its own lock was never resolved, so a missing wheel shows only now.

@@ -83,6 +83,7 @@ export interface LeaseInfo {
   requirements?: Blob | undefined
   /** The package indexes that this file chooses. */
   indexes?: IndexNeeds
+  packageSketch?: string | undefined
   features?: string[] | undefined
   /** The GPUs that the job asks for, and those that it has. */
   gpus?: GpuRequest | undefined
