@@ -3,6 +3,7 @@
  * effects and the next state. `driver.ts` runs it: in a node, where effects are real, and in simulators under a virtual
  * clock.
  */
+import type { HeldArchive } from './messages/held-archives.ts'
 import type {
   Blob,
   Commit,
@@ -295,6 +296,8 @@ export type Report =
   | { type: 'tunnelFailed'; lease: LeaseKey; epoch: number; peer: PeerId; reason: string }
   /** The job's archive came from its requester at this rate. Not reported if it is too small to measure. */
   | { type: 'archiveFetched'; lease: LeaseKey; epoch: number; bytesPerSecond: number }
+  /** All archives that this provider keeps for incremental uploads. */
+  | { type: 'heldArchives'; archives: readonly HeldArchive[] }
   /** Ray's head accepts connections, so the other members may join. */
   | { type: 'headListening'; lease: LeaseKey; epoch: number }
   | { type: 'workReady'; lease: LeaseKey; epoch: number }

@@ -39,6 +39,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/homes-lab.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
+  'testnet/local/uploads.system.test.ts',
   'testnet/scalars/libraries.system.test.ts',
   'testnet/local/volumes.system.test.ts',
   'testnet/soak/soak.system.test.ts',

@@ -160,6 +160,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   p2p.onPeerSlow((peer) => interpreter.report({ type: 'peerSlow', peer }))
   p2p.handleStream(async (stream, from) => await server.serve(stream, from))
   p2p.handleBlobStream(async (stream, from) => await bulk.serve(stream, from))
+  // Housekeeping repeats this, and reports a failure.
+  await parts.uploadCache.sweep().catch(() => {})
   // Bids show them, and are as good without. So the start does not wait for them.
   void speedNotes(parts.receipts, { network: config.network, verify })
     .then((notes) => report({ type: 'speedNotes', notes }))

@@ -713,6 +713,9 @@ export namespace swarm {
         /** Requirements sync. */
         sync?: (string|null);
 
+        /** Requirements archiveSketch. */
+        archiveSketch?: (string|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -834,6 +837,9 @@ export namespace swarm {
 
             /** Requirements sync */
             sync?: (string|null);
+
+            /** Requirements archiveSketch */
+            archiveSketch?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1564,6 +1570,9 @@ export namespace swarm {
         /** Bid volumes. */
         volumes: swarm.HeldVolume.$Properties[];
 
+        /** Bid heldArchiveBytes. */
+        heldArchiveBytes?: (number|null);
+
         /**
          * Encodes the specified Bid message. Does not implicitly {@link swarm.Bid.verify|verify} messages.
          * @param message Bid message or plain object to encode
@@ -1649,6 +1658,9 @@ export namespace swarm {
 
             /** Bid volumes */
             volumes?: (swarm.HeldVolume.$Properties[]|null);
+
+            /** Bid heldArchiveBytes */
+            heldArchiveBytes?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

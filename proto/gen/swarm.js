@@ -1197,6 +1197,7 @@ Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
 Requirements.prototype.sync = null;
+Requirements.prototype.archiveSketch = null;
 
 let $oneOfFields;
 
@@ -1227,6 +1228,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_sync", {
 get: $util.oneOfGetter($oneOfFields = ["sync"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_archiveSketch", {
+get: $util.oneOfGetter($oneOfFields = ["archiveSketch"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1293,6 +1300,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 writer.uint32(208).bool(message.packed);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
+if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
+writer.uint32(562).string(message.archiveSketch);
 if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
 writer.uint32(578).string(message.packageSketch);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -1562,6 +1571,13 @@ message.sync = reader.stringVerify();
 message._sync = "sync";
 continue;
 }
+case 70: {
+if (wireType !== 2)
+break;
+message.archiveSketch = reader.stringVerify();
+message._archiveSketch = "archiveSketch";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -1728,6 +1744,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 object.packed = message.packed;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
+if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
+object.archiveSketch = message.archiveSketch;
 if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
 object.packageSketch = message.packageSketch;
 return object;
@@ -3080,6 +3098,15 @@ Bid.prototype.relays = 0;
 Bid.prototype.speeds = $util.emptyArray;
 Bid.prototype.imageBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Bid.prototype.volumes = $util.emptyArray;
+Bid.prototype.heldArchiveBytes = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_heldArchiveBytes", {
+get: $util.oneOfGetter($oneOfFields = ["heldArchiveBytes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Bid.encode = function (message, writer, _depth) {
 if (!writer)
@@ -3121,6 +3148,8 @@ for (let i = 0; i < message.speeds.length; ++i)
 writer.uint32(114).bytes(message.speeds[i]);
 if (message.imageBytes != null && $Object.hasOwnProperty.call(message, "imageBytes") && (typeof message.imageBytes === "object" ? message.imageBytes.low || message.imageBytes.high : message.imageBytes !== 0))
 writer.uint32(120).uint64(message.imageBytes);
+if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
+writer.uint32(560).uint64(message.heldArchiveBytes);
 if (message.volumes != null && message.volumes.length)
 for (let i = 0; i < message.volumes.length; ++i)
 $root.swarm.HeldVolume.encode(message.volumes[i], writer.uint32(602).fork(), _depth + 1).ldelim();
@@ -3294,6 +3323,13 @@ message.volumes = [];
 message.volumes.push($root.swarm.HeldVolume.decode(reader, reader.size(), $undefined, _depth + 1));
 continue;
 }
+case 70: {
+if (wireType !== 0)
+break;
+message.heldArchiveBytes = reader.uint64();
+message._heldArchiveBytes = "heldArchiveBytes";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3423,6 +3459,13 @@ else if (typeof message.imageBytes === "number")
 object.imageBytes = options.longs === $String ? $String(message.imageBytes) : message.imageBytes;
 else
 object.imageBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.imageBytes) : options.longs === $Number ? new $util.LongBits(message.imageBytes.low >>> 0, message.imageBytes.high >>> 0).toNumber(true) : message.imageBytes;
+if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.heldArchiveBytes = typeof message.heldArchiveBytes === "number" ? $BigInt(message.heldArchiveBytes) : $util.Long.fromBits(message.heldArchiveBytes.low >>> 0, message.heldArchiveBytes.high >>> 0, true).toBigInt();
+else if (typeof message.heldArchiveBytes === "number")
+object.heldArchiveBytes = options.longs === $String ? $String(message.heldArchiveBytes) : message.heldArchiveBytes;
+else
+object.heldArchiveBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.heldArchiveBytes) : options.longs === $Number ? new $util.LongBits(message.heldArchiveBytes.low >>> 0, message.heldArchiveBytes.high >>> 0).toNumber(true) : message.heldArchiveBytes;
 if (message.volumes && message.volumes.length) {
 object.volumes = $Array(message.volumes.length);
 for (let j = 0; j < message.volumes.length; ++j)

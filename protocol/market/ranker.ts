@@ -86,7 +86,8 @@ export function createCompletionRanker(hash: Hash, speedIn = speedOf): Ranker {
       const runs = estimateRuns(bids, needs, view.speeds, speedIn)
       const refillMs = refillTimes(bids, view.volumesAt)
       const rows = bids.map((row) => {
-        const moveMs = transferMs(needs.archiveBytes, row.bid.transferBytesPerSecond)
+        const missingBytes = Math.max(0, needs.archiveBytes - (row.bid.heldArchiveBytes ?? 0))
+        const moveMs = transferMs(missingBytes, row.bid.transferBytesPerSecond)
         const run = runs.get(row.peer) ?? { runMs: 0 }
         const completionMs = row.bid.startWaitMs + moveMs + refillMs(row) + run.runMs
         const priceMicroPerHour = row.bid.priceMicroPerGpuHour * units

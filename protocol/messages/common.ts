@@ -122,6 +122,8 @@ export interface Requirements {
   maxPriceMicroPerGpuHour: number
   acceptClaimed: boolean
   archiveBytes: number
+  /** Similar archives of one requester have similar sketches. Absent: it is uploaded whole, and not kept. */
+  archiveSketch?: string
   /** Expected run time. 0: unknown. */
   durationMs: number
   /** The longest time that the lease may last (`--max-time`). */

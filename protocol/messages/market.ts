@@ -65,6 +65,8 @@ export interface Bid extends OfAttempt {
   imageBytes?: number
   /** The requester's volumes at this provider. Offers name none, because everybody hears them. */
   volumes?: Array<{ name: string; sizeBytes: number }>
+  /** About how much of the archive the provider has from this requester's earlier jobs. */
+  heldArchiveBytes?: number
 }
 
 export const RefusalCode = {

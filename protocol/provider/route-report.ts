@@ -22,6 +22,10 @@ import { onSyncReported } from './lease/sync.ts'
 export function onReport(turn: Turn, report: Report): LeaseKey[] {
   if (report.type === 'kept') return onKeptReport(turn, report)
   if (report.type === 'advertSeen') return onAdvertSeen(turn, report)
+  if (report.type === 'heldArchives') {
+    turn.updateLive({ archives: report.archives })
+    return []
+  }
   if (report.type === 'speedNotes') {
     noteSpeeds(turn, report.notes)
     return []

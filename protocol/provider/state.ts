@@ -2,6 +2,7 @@
  * The state of a provider. `table` is the fold of the durable records. `live` comes from volatile records and is empty
  * after a restart.
  */
+import type { HeldArchive } from '../messages/held-archives.ts'
 import type { LeaseKey, ProviderSettings } from '../machine.ts'
 import type {
   Blob,
@@ -219,6 +220,8 @@ export interface ProviderLive {
   refused: ReadonlyArray<{ key: string; refusal: Refusal; mono: number }>
   /** Download rates in bytes per second by requester, the latest last. A new measurement counts half. */
   rates: Record<PeerId, number>
+  /** What is kept for incremental uploads. */
+  archives?: readonly HeldArchive[]
   members: Record<LeaseKey, MemberState>
   /** What requesters wrote about this provider's speed, the newest first. */
   speeds: ReadonlyArray<Signed<SpeedNote>>

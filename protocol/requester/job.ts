@@ -43,6 +43,8 @@ export interface PlanRow {
   /** The job's volumes there. One of size 0 starts empty. */
   volumes?: Array<{ name: string; isDefault: boolean; sizeBytes: number }>
   transferMs: number
+  /** How much longer the transfer would take without the provider's upload cache. */
+  savedTransferMs?: number
   /** How long it takes to send the job's data sets there. Absent if it has none, or if a hub has them. */
   dataMs?: number
   completionMs: number

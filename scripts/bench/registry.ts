@@ -29,6 +29,14 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/leases.ts')).bench
   },
   { names: ['work_folder_ms'], load: async () => (await import('./job/work-folder.ts')).bench },
+  {
+    names: ['edit_upload_kb', 'edit_line_over_empty'],
+    load: async () => (await import('./job/upload.ts')).bench
+  },
+  {
+    names: ['upload_time_growth', 'upload_memory_growth'],
+    load: async () => (await import('./job/upload-growth.ts')).bench
+  },
   { names: ['mesh_over_wireguard'], load: async () => (await import('./job/mesh.ts')).bench },
   {
     names: ['second_line_s', 'second_answer_s', 'second_line_over_plain', 'second_answer_over_hand'],

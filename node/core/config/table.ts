@@ -333,6 +333,12 @@ const provider = {
     topic: 'disk',
     description: 'Size of the dataset cache, in MiB; the least recently used datasets are evicted first'
   }),
+  uploadCacheMib: setting<number>({
+    kind: kinds.integer(0, 64 * 1024 * 1024, 'MIB'),
+    default: 4096,
+    topic: 'disk',
+    description: 'Size of the cache of working directories for incremental uploads, in MiB; 0 keeps none'
+  }),
   modelHub: optional<string>({
     kind: kinds.text(new RegExp(`^(${HUB_ADDRESS}|none)$`), 'an address like https://huggingface.co, or none', 'URL'),
     defaultText: 'https://huggingface.co',

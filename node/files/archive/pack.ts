@@ -4,13 +4,15 @@ import { createWriteStream } from 'node:fs'
 import { mkdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { constants, createZstdCompress } from 'node:zlib'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
+import { EarlierArchive, type PackCache } from './pack-cache.ts'
+import { GroupPacker } from './pack-groups.ts'
+import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, selectEntries } from './select.ts'
-import { ChangedError, writeEntries, type WrittenFiles, writeTar } from './write-tar.ts'
+import { ChangedError, type WrittenFiles } from './write-tar.ts'
 
 export interface PackedArchive {
   /** Absolute path, `<into>/<sha256>.tar.zst`. */
@@ -35,16 +37,14 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
   alsoFrom?: readonly string[] | undefined
   /** See `SelectOptions`. */
   isOwn?: boolean
+  /** Makes packing the same folder again faster. The archive is the same without it. */
+  cache?: PackCache
   signal?: AbortSignal
 }
 
-/**
- * Compression level. 3 is zstd's default: 3.5 times faster than gzip at a better ratio. Higher levels take more time
- * than they save on most connections.
- */
-const COMPRESSION_LEVEL = 3
+const WRITE_BYTES = 1 << 20
 
-/** So often a folder is packed anew if a file in it became shorter. */
+/** So often a folder is packed anew if a file in it changed while it was read. */
 const MAX_TRIES = 3
 
 /**
@@ -68,6 +68,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     without,
     alsoFrom = [],
     isOwn,
+    cache,
     signal,
     maxBytes = ARCHIVE_LIMITS.maxBytes,
     maxEntries = ARCHIVE_LIMITS.maxEntries
@@ -76,14 +77,18 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     dir === '' ? { entries: [], leftOut: [] } : await selectEntries(dir, { maxEntries, without, isOwn, signal })
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
+  using earlier = cache?.take(dir)
+  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
+      yield FRAME_START
       for (const folder of alsoFrom) {
         const { entries: more } = await selectEntries(folder, { maxEntries, isOwn: false })
-        yield* writeEntries(folder, more, written)
+        yield* packer.pack(folder, more)
       }
-      yield* writeTar(dir, entries, written)
+      yield* packer.pack(dir, entries)
+      yield FRAME_END
     }
     const { sha256, sizeBytes } = await write(source(), partial, signal, (packedBytes) => {
       if (packedBytes > maxBytes) throw tooLarge(dir, entries, maxBytes)
@@ -92,6 +97,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     if (written.bytes > maxUnpackedBytes) throw tooLarge(dir, entries, maxUnpackedBytes, 'unpacks')
     const file = join(into, `${sha256}.tar.zst`)
     await rename(partial, file)
+    if (dir !== '') cache?.put(dir, new EarlierArchive(file, packer.groups))
     return { file, sha256, sizeBytes, files: written.files, leftOut }
   } catch (cause) {
     throw isDiskFull(cause) ? noRoom(into, cause) : cause
@@ -100,9 +106,9 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   }
 }
 
-/** Compresses and hashes a tar stream. `check` gets the number of bytes so far. */
+/** Writes and hashes an archive. `check` gets the number of bytes so far. */
 async function write(
-  tar: AsyncIterable<Buffer>,
+  blocks: AsyncIterable<Buffer>,
   file: string,
   signal: AbortSignal | undefined,
   check: (packedBytes: number) => void
@@ -111,22 +117,15 @@ async function write(
   let sizeBytes = 0
   async function* measured(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of source) {
+      signal?.throwIfAborted()
       sizeBytes += chunk.length
       check(sizeBytes)
       hash.update(chunk)
       yield chunk
     }
   }
-  const zstd = createZstdCompress({ params: { [constants.ZSTD_c_compressionLevel]: COMPRESSION_LEVEL } })
-  /**
-   * Node adds an empty frame if a stream is ended while its last chunk still waits. Then the same folder would have another
-   * digest now and then, and all that was done with it would be repeated.
-   */
-  async function* inOneFrame(): AsyncGenerator<Buffer> {
-    yield* tar
-    await new Promise((resolve) => zstd.write(Buffer.alloc(0), resolve))
-  }
-  await pipeline(inOneFrame, zstd, measured, createWriteStream(file, { flags: 'wx', mode: 0o600 }), { signal })
+  const target = createWriteStream(file, { flags: 'wx', mode: 0o600, highWaterMark: WRITE_BYTES })
+  await pipeline(blocks, measured, target, { signal })
   return { sha256: hash.digest('hex'), sizeBytes }
 }
 

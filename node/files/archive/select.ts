@@ -1,6 +1,6 @@
 /** Selects what is packed of a folder, in an order that only depends on the names. */
-import type { Dirent } from 'node:fs'
-import { lstat, readdir, readFile, readlink, realpath, stat } from 'node:fs/promises'
+import { type Dirent, existsSync, lstatSync } from 'node:fs'
+import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
@@ -12,6 +12,7 @@ import { trackedPaths } from './git-tracked.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
+import { pacer } from './pacer.ts'
 
 /** `entries` are relative to the folder, parents first. `leftOut` has a sentence for everything else. */
 export interface Selection {
@@ -63,6 +64,7 @@ export async function selectEntries(
   const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
   const ignored = new GitIgnored(top, never)
+  const pause = pacer()
   let tracked: Set<string> | undefined
   const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules): Promise<boolean> => {
     if (rules.ignores(child.name, child.isFolder, false)) return false
@@ -82,6 +84,7 @@ export async function selectEntries(
     const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
     const isGenerated = path !== '' && (isInIgnored ?? isMarked) && (await ignored.isOfTool(path, true))
     for (const child of children) {
+      await pause()
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`
       if (never.has(join(top, name))) continue
@@ -154,7 +157,7 @@ async function addEntry(
     const target = type === 'link' ? nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' })) : undefined
     const wrong = target === undefined ? undefined : targetProblem(path, target)
     if (wrong !== undefined) throw unsafe(path, wrong)
-    entries.push({ path, type, sizeBytes: type === 'file' ? (await lstat(pathIn(dir, path))).size : 0 })
+    entries.push({ path, type, sizeBytes: type === 'file' ? lstatSync(pathIn(dir, path)).size : 0 })
     return true
   } catch (cause) {
     if (cause instanceof ArchiveError) throw cause
@@ -223,6 +226,7 @@ export async function readRules(path: string, above?: Parameters<typeof IgnoreRu
  * @throws TextFileError if a pattern is not UTF-8. It would match nothing, and what it names would be packed
  */
 async function readPatterns(file: string): Promise<string> {
+  if (!existsSync(bytesOf(file))) return ''
   const bytes = await readFile(bytesOf(file)).catch(() => new Uint8Array())
   try {
     return decodeText(bytes, shownName(file))

@@ -12,7 +12,13 @@ const CHUNK_BYTES = 256 * 1024
 /** Earlier times are raised to this one: programs that zip their sources, as Ray does, refuse times before 1980. */
 const EARLIEST_MS = Date.UTC(1980, 0, 2)
 
+export const GREW = 'it grew while it was packed, so its end is missing'
+
 type EntryData = HeaderData & { path: string }
+
+const EXTENDED: EntryData = { path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, mtime: new Date(EARLIEST_MS) }
+/** By the length of their records, in which alone they differ. */
+const EXTENDED_HEADERS = new Map<number, Buffer>()
 
 /** What was written. */
 export interface WrittenFiles {
@@ -23,7 +29,7 @@ export interface WrittenFiles {
   leftOut: string[]
 }
 
-/** A file became shorter while it was packed, or another one took its place. Packing may work at the next try. */
+/** A file changed while it was packed, or another one took its place. Packing may work at the next try. */
 export class ChangedError extends ArchiveError {
   constructor(path: string) {
     super(
@@ -70,13 +76,26 @@ export async function* writeEntries(
 }
 
 async function folderHeader(dir: string, path: string, keepsModes: boolean): Promise<Buffer> {
-  const info = await stat(pathIn(dir, path))
-  return header({ path: `${path}/`, type: 'Directory', mode: keepsModes ? modeOf(info) : 0o755, size: 0 }, info)
+  return entryHeader({ path, type: 'folder', sizeBytes: 0 }, await stat(pathIn(dir, path)), keepsModes)
 }
 
 async function linkHeader(dir: string, path: string): Promise<Buffer> {
-  const linkpath = nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' }))
-  return header({ path, type: 'SymbolicLink', mode: 0o777, size: 0, linkpath }, await lstat(pathIn(dir, path)))
+  const target = nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' }))
+  return entryHeader({ path, type: 'link', sizeBytes: 0, target }, await lstat(pathIn(dir, path)))
+}
+
+/** All that comes before the content of an entry. */
+export function entryHeader(entry: SelectedEntry & { target?: string }, info: Stats, keepsModes = false): Buffer {
+  const { path, type, sizeBytes: size, target: linkpath = '' } = entry
+  if (type === 'link') return header({ path, type: 'SymbolicLink', mode: 0o777, size, linkpath }, info)
+  const mode = keepsModes ? info.mode & 0o777 : type === 'file' && (info.mode & 0o100) === 0 ? 0o644 : 0o755
+  if (type === 'folder') return header({ path: `${path}/`, type: 'Directory', mode, size }, info)
+  return header({ path, type: 'File', mode, size }, info)
+}
+
+/** The zeros after content of this size. */
+export function paddingOf(size: number): Buffer {
+  return Buffer.allocUnsafe((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES).fill(0)
 }
 
 async function* writeFile(
@@ -91,19 +110,14 @@ async function* writeFile(
   // Programs rewrite small files again and again. One that fits into memory is read before its size is announced.
   const whole = info.size <= CHUNK_BYTES ? await readChunk(handle, info.size) : undefined
   const size = whole?.length ?? info.size
-  const mode = keepsModes ? modeOf(info) : (info.mode & 0o100) === 0 ? 0o644 : 0o755
-  yield header({ path, type: 'File', mode, size }, info)
+  yield entryHeader({ path, type: 'file', sizeBytes: size }, info, keepsModes)
   if (whole === undefined) yield* content(handle, path, size)
   else yield whole
-  if (size % BLOCK_BYTES !== 0) yield Buffer.alloc(BLOCK_BYTES - (size % BLOCK_BYTES))
+  if (size % BLOCK_BYTES !== 0) yield paddingOf(size)
   written.files += 1
   written.bytes += size
   const change = changeOf(info, size, await handle.stat())
   if (change !== '') written.leftOut.push(`${shownName(path)}: ${change}`)
-}
-
-function modeOf({ mode }: Stats): number {
-  return mode & 0o777
 }
 
 async function openFile(dir: string, path: string): Promise<FileHandle> {
@@ -143,7 +157,7 @@ async function* content(handle: FileHandle, path: string, size: number): AsyncGe
 
 /** Says what a program wrote to a file while it was packed; '' if nothing. */
 function changeOf(before: Stats, packedBytes: number, after: Stats): string {
-  if (after.size > packedBytes) return 'it grew while it was packed, so its end is missing'
+  if (after.size > packedBytes) return GREW
   if (after.mtimeMs !== before.mtimeMs) return 'it was written to while it was packed, and may mix old and new content'
   return ''
 }
@@ -168,9 +182,9 @@ function header(data: EntryData, { mtimeMs }: Stats): Buffer {
     if (linkpath !== undefined) records.push(paxRecord('linkpath', bytesOf(linkpath)))
   }
   const pax = Buffer.concat(records)
-  const padding = Buffer.alloc((BLOCK_BYTES - (pax.length % BLOCK_BYTES)) % BLOCK_BYTES)
-  const extended = encode({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: pax.length, mtime })
-  return Buffer.concat([extended.block, pax, padding, block])
+  const extended = EXTENDED_HEADERS.get(pax.length) ?? encode({ ...EXTENDED, size: pax.length }).block
+  EXTENDED_HEADERS.set(pax.length, extended)
+  return Buffer.concat([extended, pax, paddingOf(pax.length), block])
 }
 
 function encode(data: EntryData): { block: Buffer; needsPax: boolean } {

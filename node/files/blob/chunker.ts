@@ -1,6 +1,6 @@
 /**
  * Makes manifests of files on this disk. All chunks have the same size. Cutting by content would find no repeated
- * chunks, since archives and outputs are compressed as a whole and data sets are shards that are written once, and it
+ * chunks, since outputs are compressed as a whole and data sets are shards that are written once, and it
  * would take seven times as long.
  */
 import { type FileHandle, open, stat } from 'node:fs/promises'

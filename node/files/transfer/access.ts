@@ -42,6 +42,8 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   // The request carries a ticket of its requester, which is checked against the storage's note.
   storage: 'elsewhere',
   saved: 'elsewhere',
+  // `mayFetchWork` is checked with the archive's digest.
+  upload: 'elsewhere',
   // The key of the invitation is checked.
   service: 'elsewhere',
   // What it brings is signed, and the answer says nothing of this node's own jobs.

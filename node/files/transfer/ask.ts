@@ -102,7 +102,7 @@ export async function* readAnswer({ reader, sizeBytes }: Answer, signal: AbortSi
 }
 
 /** Aborts a stream, and so whoever reads it, once the signal aborts or nothing has come for too long. */
-function guard(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
+export function guard(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
   const listening = addAbortListener(signal, () => stream.abort(new Error('no longer wanted')))
   const onSilence = (): void =>
     stream.abort(new TransferError(TransferErrorCode.cut, `no data received for ${STALL_MS / 1000} s`))

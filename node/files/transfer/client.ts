@@ -27,6 +27,8 @@ import { askToKeep } from './kept-results.ts'
 import { askLock } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
 import { type KeepRequest, MAX_JSON_BYTES, type StepSpan, type TransferRequest } from './wire.ts'
+import { withChannel } from './upload/channel.ts'
+import type { Channel } from './upload/difference.ts'
 import { findWheels } from './wheel-holders.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
@@ -95,6 +97,22 @@ export class TransferClient {
     } finally {
       for (const source of sources) source.close()
     }
+  }
+
+  /** Runs the provider's side of an incremental upload. Undefined if the requester does not want its archive kept here. */
+  async upload<T>(
+    requester: PeerId,
+    request: TransferRequest & { kind: 'upload' },
+    signal: AbortSignal,
+    receive: (channel: Channel) => Promise<T>
+  ): Promise<T | undefined> {
+    const { reader, sizeBytes } = await ask(this.#network, requester, request, signal)
+    return await withChannel(
+      reader,
+      signal,
+      (direction, bytes) => this.#metrics.transferredBytes.inc({ kind: 'work', direction }, bytes),
+      async (channel) => (sizeBytes === 0 ? undefined : await receive(channel))
+    )
   }
 
   /** Which of these wheels the members of a job have, see `findWheels`. */

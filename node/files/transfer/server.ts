@@ -13,6 +13,7 @@ import { type Access, isAllowed } from './access.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
 import { forgetIn, leaseIn, type Local } from './local.ts'
+import type { Uploader } from './upload/uploader.ts'
 import { lockAnswer } from './lock.ts'
 import { Slots, type Slot } from '../../core/slots.ts'
 import {
@@ -62,6 +63,7 @@ export interface ServerOptions {
   storages: StorageAccess
   /** What was saved of the files that programs wrote elsewhere. */
   saved: Pick<StorageAccess, 'serve'>
+  uploader: Pick<Uploader, 'serve'>
   /** How long each step of an attempt took on this node. */
   spans: (job: JobId, attempt: number) => Promise<StepSpan[]>
   /** How much of the attempt's data sets this node has. */
@@ -161,6 +163,8 @@ export class TransferServer {
         return await this.#options.storages.serve(stream, request, from, this.#stopping.signal)
       case 'saved':
         return await this.#options.saved.serve(stream, request, from, this.#stopping.signal)
+      case 'upload':
+        return await this.#options.uploader.serve(reader, request, from, this.#stopping.signal)
       case 'log':
         return await this.#log(stream, request)
       case 'paths':

@@ -81,6 +81,8 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
   /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
   z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
+  /** A job's archive as a difference, see `upload/difference.ts`. Versions up to 0.3.0 do not know it. */
+  z.object({ kind: z.literal('upload'), ...OF_JOB, sha256: DIGEST }),
   /** A member asks the requester about a model, see `job-hub/requester-hub.ts`. Versions up to 0.3.0 do not know it. */
   z.object({ kind: z.literal('hub'), ...OF_JOB, question: HUB_QUESTION }),
   /** Lists the asking peer's volumes, or removes one and lists that. Versions up to 0.3.0 do not know it. */
@@ -91,6 +93,7 @@ const REQUEST = z.discriminatedUnion('kind', [
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
 export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
+export type UploadRequest = Extract<TransferRequest, { kind: 'upload' }>
 export type KeepRequest = Extract<TransferRequest, { kind: 'keep' }>
 
 /** First line of the answer. `sizeBytes` is the size of the whole answer. One that is not valid becomes a failure. */

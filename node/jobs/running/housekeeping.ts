@@ -14,7 +14,7 @@ const RELEASED_AT_ONCE = 20
 
 type Parts = Pick<
   NodeParts,
-  'blobs' | 'files' | 'receipts' | 'events' | 'clock' | 'config' | 'ownSets' | 'ownImages' | 'endedJobs' | 'interpreter'
+  'blobs' | 'files' | 'receipts' | 'events' | 'clock' | 'config' | 'ownSets' | 'ownImages' | 'endedJobs' | 'interpreter' | 'uploadCache'
 >
 
 /** Reacts to events, and sweeps at an interval. */
@@ -79,6 +79,7 @@ export class Housekeeping {
     }
     this.#enqueue(async () => await endedJobs.moveOut(() => this.#state, forget))
     this.#enqueue(async () => await this.#sweep())
+    this.#enqueue(async () => await this.#parts.uploadCache.sweep())
   }
 
   #onEvent({ event, job }: LogEvent): void {

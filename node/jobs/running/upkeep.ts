@@ -3,12 +3,13 @@ import { Notifier } from '../../core/notify/notifier.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { isWhole } from './requester/results.ts'
 import { jobView } from './views.ts'
+import type { Exchange } from './assembly/exchange.ts'
 import type { Foundation } from './assembly/foundation.ts'
 import type { RunningProtocol } from './assembly/interpreter.ts'
 import type { Records } from './assembly/records.ts'
 
 export async function startUpkeep(
-  parts: Foundation & Records & Pick<RunningProtocol, 'interpreter'>,
+  parts: Foundation & Records & Pick<RunningProtocol, 'interpreter'> & Pick<Exchange, 'uploadCache'>,
   cleanup: AsyncDisposableStack
 ): Promise<void> {
   const { config, events, files, hosted, interpreter } = parts

@@ -5,6 +5,7 @@ import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { featureMismatch } from '../../fit/features.ts'
+import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
 import { mismatch } from '../../fit/mismatch.ts'
@@ -93,6 +94,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
   const transferBytesPerSecond = expectedRate(turn, from)
   const missing = imageBytes(settings, body.needs)
   const volumes = settings.heldVolumes?.[from]?.slice(0, MAX_VOLUMES_PER_REQUESTER)
+  const held = heldArchiveBytes(turn.state.live.archives ?? [], { ...asking, self: turn.options.self }, body.needs)
   const bid = {
     type: 'bid',
     job: body.job,
@@ -110,6 +112,7 @@ function makeBid(turn: Turn, asking: Attempt, body: JobOffer, via: 'gossip' | 'd
     addrs: settings.addrs,
     ...udpWord(settings),
     ...(volumes && { volumes }),
+    ...(held === 0 ? {} : { heldArchiveBytes: held }),
     ...(speeds.length === 0 ? {} : { speeds }),
     ...(missing === 0 ? {} : { imageBytes: missing })
   } as const

@@ -176,8 +176,9 @@ function storageOf(job: Job, self: PeerId): PeerId[] {
   return job.spec.needs.nodes === 1 && holders.length > 0 ? [...holders, self] : holders
 }
 
-function preparation(row: { startWaitMs: number; transferMs: number } | undefined): number {
-  return row === undefined ? 0 : row.startWaitMs + row.transferMs
+/** Leaves time for the whole archive, since a cached one may be evicted or damaged. */
+function preparation(row: Job['plan'][number] | undefined): number {
+  return row === undefined ? 0 : row.startWaitMs + row.transferMs + (row.savedTransferMs ?? 0)
 }
 
 export function gangFrom(

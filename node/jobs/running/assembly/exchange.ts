@@ -1,4 +1,6 @@
 /** What nodes fetch from each other for jobs: files, logs, results, checkpoints, and ways into a running program. */
+import { join } from 'node:path'
+import { relationOf } from '../../../../protocol/requester/audience.ts'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
@@ -18,6 +20,8 @@ import { logWriters } from '../views.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import type { Local } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
+import { UploadCache } from '../../../files/transfer/upload/cache.ts'
+import { Uploader } from '../../../files/transfer/upload/uploader.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import type { InterpreterLink } from './interpreter.ts'
 import type { Connection } from './connection.ts'
@@ -81,6 +85,15 @@ export function openExchange(
     }
   })
   const client = new TransferClient(p2p, local, metrics, emit)
+  const mayKeep = (peer: string): boolean => relationOf(stateOf().requester.contacts, peer) !== 'stranger'
+  const uploader = stoppedAtEnd(new Uploader({ ...parts, access, mayKeep }))
+  const uploadCache = new UploadCache({
+    dir: join(config.dataDir, 'upload-cache'),
+    maxBytes: config.uploadCacheMib * 2 ** 20,
+    client,
+    now: () => parts.clock.wallMs(),
+    onChange: (archives) => report({ type: 'heldArchives', archives })
+  })
   const shared = { ...parts, client, report, emit }
   const keeper = stoppedAtEnd(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
@@ -109,7 +122,7 @@ export function openExchange(
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stoppedAtEnd(new RequesterCopies({ ...copied, storages }))
   stoppedAtEnd(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
-  return { local, access, ownVolumes, bulk, client, keeper, kept, collector, storages, saved }
+  return { local, access, uploader, uploadCache, ownVolumes, bulk, client, keeper, kept, collector, storages, saved }
 }
 
 export type Exchange = ReturnType<typeof openExchange>

@@ -18,7 +18,8 @@ export async function openHosting(
 ): Promise<Hosting> {
   const { config, version, self, clock, events, metrics, machineUsage, p2p, probe } = parts
   const { blobs, models, images: registries, packages, bulk, client, storages, saved, meetingPoints } = parts
-  const context = { self, config, clock, blobs, models, bulk, client, storages, saved, meetingPoints, ...link }
+  const { uploadCache } = parts
+  const context = { self, uploadCache, config, clock, blobs, models, bulk, client, storages, saved, meetingPoints, ...link }
   const options: HostingOptions = {
     ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
     leased: () => leasedUnits(link.stateOf()),

@@ -31,6 +31,7 @@ export async function deleteFiles(
     if (keeper.isFetching(job, attempt)) throw notYet('its result is still being copied')
     await blobs.erase(lease)
   }
+  await parts.uploadCache.forget(requester)
   for (const { stores } of [parts.storages, parts.saved])
     if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
 }
@@ -63,6 +64,6 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
     await emptyTrash(trash)
     throw notYet('files are still being removed')
   }
-  const others = ['blobs', 'blob-cache', 'storage', 'saved', 'store', 'image-layers/layers', 'image-layers/images']
+  const others = ['blobs', 'blob-cache', 'upload-cache', 'storage', 'saved', 'store', 'image-layers/layers', 'image-layers/images']
   await syncAll(dataDir, [...withTrash, ...others.map((name) => join(dataDir, name))])
 }

@@ -78,6 +78,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     requirements: commit?.requirements,
     indexes: needs,
     packageSketch: needs.packageSketch,
+    archiveSketch: needs.archiveSketch,
     features: needs.features,
     gpus: needs.gpus,
     cards: { driver: row.grant.versions.driver ?? '', compute: row.grant.units.flatMap((unit) => unit.compute || []) },

@@ -22,6 +22,7 @@ export interface WorkContext
   config: Config
   host: Host
   volumes?: WorkOptions['volumes']
+  uploadCache?: WorkOptions['uploadCache']
   traffic?: WorkOptions['traffic']
   stateOf: () => PeerState
 }

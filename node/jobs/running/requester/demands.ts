@@ -109,6 +109,7 @@ async function packRequirements(
 /** What is known of a job once its files are packed. */
 export interface PackedParts {
   archive: Blob
+  archiveSketch?: string | undefined
   data: readonly JobData[]
   image: PinnedImage | undefined
   /** Packages of Debian that are added to the providers' systems. */
@@ -132,13 +133,14 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
 /** What the job asks for with each of its wishes. */
 export function demandsOf(
   submission: JobSubmission,
-  { archive, data, image, packages, wishes }: PackedParts,
+  { archive, archiveSketch, data, image, packages, wishes }: PackedParts,
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
   const needs = withVolumeFeature(withMpi(submission), submission)
   const common = (requirements: Digest): Requirements => ({
     ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
+    ...given({ archiveSketch }),
     family: family ?? familyOf({ command, requirements }, self),
     ...(submission.setup === undefined ? {} : { features: [...(needs.features ?? []), Feature.setup] }),
     dataBytes: data.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),

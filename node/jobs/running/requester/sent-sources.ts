@@ -2,10 +2,11 @@
 import { createReadStream, createWriteStream } from 'node:fs'
 import { stat, utimes } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
-import { createZstdCompress } from 'node:zlib'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { compressLongEntries, FRAME_END, FRAME_START, isSegmented } from '../../../files/archive/segments.ts'
 import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
 import { SENT_FOLDER, takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 
@@ -20,6 +21,8 @@ export async function withSentSources<T extends { file: string; blob: Blob }>(
   const { writeEntries } = await import('../../../files/archive/write-tar.ts')
   const { decompressZstd } = await import('../../../files/archive/zstd.ts')
   const { entriesIn } = await import('../../../lease/environment/project/source-store.ts')
+  // Its segments stay as they are, so that it is still uploaded incrementally.
+  const hasSegments = isSegmented(await buffer(createReadStream(archive.file, { end: 1023 })))
   async function* entries(): AsyncGenerator<Buffer> {
     for (const [at, folder] of folders.entries()) {
       const inside = `${SENT_FOLDER}/${basename(folder)}`
@@ -38,10 +41,16 @@ export async function withSentSources<T extends { file: string; blob: Blob }>(
       const files = names.map((entry) => ({ ...entry, path: `${inside}/${entry.path}` }))
       yield* writeEntries(folder, [...parents, ...files], { files: 0, bytes: 0, leftOut: [] })
     }
-    yield* decompressZstd()(createReadStream(archive.file))
+    if (!hasSegments) yield* decompressZstd()(createReadStream(archive.file))
+  }
+  async function* blocks(): AsyncGenerator<Buffer> {
+    yield FRAME_START
+    await using tar = entries()
+    yield* compressLongEntries((await tar.next()).value as Buffer, tar)
+    yield* hasSegments ? createReadStream(archive.file, { start: FRAME_START.length }) : [FRAME_END]
   }
   const file = `${archive.file}-with-sources`
-  await pipeline(entries, createZstdCompress(), createWriteStream(file, { mode: 0o600 }))
+  await pipeline(blocks, createWriteStream(file, { mode: 0o600 }))
   const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
   if (blob.sizeBytes <= maxBytes) return { ...archive, file, blob }
   throw new LayerError(

@@ -9,6 +9,7 @@ import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/machin
 import type { Blob, Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
+import type { PackCache } from '../../../files/archive/pack-cache.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
@@ -52,6 +53,7 @@ export interface PackedJob extends SubmittedJob {
 /** The parts of the node that keep a packed job. `self` is the requester. */
 export interface SubmitOptions extends Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets' | 'library'> {
   lineage: Lineage
+  uploader: NodeParts['uploader']
   config: Pick<Config, 'maxArchiveMib'>
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
   secret?: Uint8Array
@@ -85,7 +87,7 @@ export async function packJob(
 
 async function packAndKeep(
   asked: JobSubmission,
-  { self, secret, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage }: SubmitOptions,
+  { self, secret, blobs, files, clock, config, ownSets, ownImages, rulesOf, library, lineage, uploader }: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   await checkResultFolder(asked.output)
@@ -99,7 +101,7 @@ async function packAndKeep(
   try {
     const data = await ownSets.resolve(submission.data ?? [], submission.command)
     const maxBytes = config.maxArchiveMib * MIB
-    const source = await packSource(submission, data, into, maxBytes)
+    const source = await packSource(submission, data, into, maxBytes, uploader.packCache)
     const { file, blob, count, leftOut } = await withSentSources(source, submission.packages?.text, maxBytes)
     const system = systemOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
@@ -110,6 +112,7 @@ async function packAndKeep(
     const volumes = jobVolumes({ ...submission, datasets }, data)
     const wishes = await packWishes(image === undefined ? submission : { needs: submission.needs }, into, secret)
     await blobs.adopt(file, blob, archiveOwner(job), clock.wallMs())
+    const archiveSketch = submission.needs.forget === true ? undefined : await uploader.sketch(blob)
     // Two wishes can have the same packages.
     const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
@@ -138,7 +141,7 @@ async function packAndKeep(
       ...{ job, trace, archive: { ...blob, files: count, leftOut } },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: restricted(
-        { ...specOf(submission, { archive: blob, data, image, packages, wishes }, self), ...volumes },
+        { ...specOf(submission, { archive: blob, archiveSketch, data, image, packages, wishes }, self), ...volumes },
         only
       ),
       ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
@@ -188,7 +191,8 @@ async function packSource(
   { source, output, image }: JobSubmission,
   data: readonly JobData[],
   into: string,
-  maxBytes: number
+  maxBytes: number,
+  cache: PackCache
 ): Promise<{ file: string; blob: Blob; count: number; leftOut: string[] }> {
   // Imported only when there is something to pack, which saves an idle node 9 MB.
   const { inspectArchive } = await import('../../../files/archive/inspect.ts')
@@ -203,7 +207,7 @@ async function packSource(
       output
     ]
     const { file, sha256, sizeBytes, files, leftOut } = await packDirectory(source.dir, {
-      ...{ into, maxBytes, without },
+      ...{ into, maxBytes, without, cache },
       alsoFrom: source.alsoFrom
     })
     return { file, blob: { sha256, sizeBytes }, count: files, leftOut }

@@ -11,15 +11,17 @@ import type { BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { attemptOwner } from '../../../files/transfer/result-holder.ts'
 import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
+import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { LeaseContext } from './parts.ts'
 
 /** Downloads below this size say little about the rate, because most of their time is round trips. */
 const MIN_MEASURED_BYTES = 1 << 20
 
 /** What `LeaseFiles` needs. */
-export interface LeaseFilesOptions extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock'> {
+export interface LeaseFilesOptions extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock' | 'info' | 'emit'> {
   client: TransferClient
   blobs: BlobStore
+  uploadCache?: UploadCache | undefined
 }
 
 /** The files of one lease. */
@@ -61,25 +63,45 @@ export class LeaseFiles {
   /**
    * Downloads, verifies and unpacks the working directory. The folder is mounted in a running sandbox, so it is filled
    * and not replaced. Returns the rate of the download in bytes per second. Undefined if the requester is this node, or
-   * if the download was too small.
+   * if the download was too small or incremental.
    */
   async fetchWork(signal: AbortSignal): Promise<number | undefined> {
     const { folder, effect, client, clock, self } = this.#options
     const { requester, job, attempt, archive: blob } = effect
     const file = join(folder, 'archive')
     const unpacked = join(folder, 'unpacked')
+    const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
-    await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
+    // This keeps what is right of a rebuilt archive, so a damaged cache costs only its damaged parts.
+    if (upload?.isComplete !== true) await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const ms = Math.max(1, clock.monoMs() - startMono)
+    const unverified = upload?.isComplete === true ? {} : { sha256: blob.sha256 }
     // The size was agreed with the Award, and a provider may accept more than the default.
-    await unpackArchive(file, unpacked, { sha256: blob.sha256, ...limitsFor(blob.sizeBytes), signal })
+    await unpackArchive(file, unpacked, { ...unverified, ...limitsFor(blob.sizeBytes), signal })
     // Names need not be UTF-8, so they stay bytes.
     for (const name of await readdir(unpacked, { encoding: 'buffer' }))
       await rename(
         ...([unpacked, this.workDir].map((at) => Buffer.concat([Buffer.from(`${at}/`), name])) as [Buffer, Buffer])
       )
-    await rm(file)
+    await upload?.keep().catch(this.#onCacheError)
+    await rm(file, { force: true })
+    if ((upload?.reusedBytes ?? 0) > 0) return undefined
     return requester === self || blob.sizeBytes < MIN_MEASURED_BYTES ? undefined : (blob.sizeBytes * 1000) / ms
+  }
+
+  async #receiveChanges(file: string, signal: AbortSignal): Promise<ReceivedUpload | undefined> {
+    const { effect, self, info, uploadCache } = this.#options
+    const { archiveSketch: sketch, forgets } = info() ?? {}
+    if (sketch === undefined || forgets === true || effect.requester === self) return undefined
+    return await uploadCache?.receive({ ...effect, sketch }, file, signal).catch((error: Error) => {
+      signal.throwIfAborted()
+      return this.#onCacheError(error)
+    })
+  }
+
+  /** The job can do without the cache. */
+  readonly #onCacheError = ({ message: reason }: Error): undefined => {
+    this.#options.emit('upload:uncached', { reason })
   }
 
   /** Makes a log file before the program starts, so that the job cannot make it. */

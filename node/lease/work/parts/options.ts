@@ -29,6 +29,7 @@ import type { StorageService } from '../../../files/storage/service.ts'
 import type { BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
+import type { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { MeetingPoints } from './network.ts'
@@ -61,6 +62,7 @@ export interface LeaseInfo {
   hasSetup?: boolean
   /** Whether the job has `--forget`. */
   forgets?: boolean
+  archiveSketch?: string | undefined
   /** What this provider has granted. */
   versions?: Versions
   /** The job's command. Undefined before the Commit. */
@@ -120,6 +122,8 @@ export interface WorkOptions {
   blobs: BlobStore
   /** Fetches data sets in chunks, and caches them. Absent in tests without data sets. */
   bulk?: NodeBlobs
+  /** Absent only in tests. */
+  uploadCache?: UploadCache | undefined
   /** The model hub that this node's owner chose. */
   models?: Models
   /** What remains of the owner's monthly traffic. Absent only in tests. */

@@ -1,0 +1,135 @@
+/**
+ * The archives that a provider keeps as bases for later uploads. Each serves only the requester that sent it. A file is
+ * named `REQUESTER.SKETCH.SIZE`, and has the archive and then its listing. Nothing in it is trusted, so nothing is synced.
+ */
+import { appendFile, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import type { Blob, PeerId } from '../../../../protocol/messages/messages.ts'
+import { closestArchive, type HeldArchive, isSketch } from '../../../../protocol/messages/held-archives.ts'
+import { usableBytes } from '../../../core/disk/disk-space.ts'
+import { unlessMissing } from '../../../core/disk/missing.ts'
+import { Queue } from '../../../core/turns.ts'
+import type { UploadRequest } from '../wire.ts'
+import { type Channel, type Received, receiveDifference } from './difference.ts'
+import { MAX_LISTING_BYTES } from './listing.ts'
+
+const KEEP_MS = 7 * 86_400_000
+const MAX_PER_REQUESTER = 8
+const MAX_ARCHIVES = 256
+
+export interface UploadCacheOptions {
+  dir: string
+  maxBytes: number
+  client: {
+    upload: (requester: PeerId, request: UploadRequest, signal: AbortSignal, receive: (channel: Channel) => Promise<Received>) => Promise<Received | undefined>
+  }
+  now: () => number
+  onChange: (archives: HeldArchive[]) => void
+}
+
+export interface Upload extends Pick<UploadRequest, 'job' | 'attempt'> {
+  requester: PeerId
+  archive: Blob
+  sketch: string
+}
+
+export interface ReceivedUpload extends Received {
+  /** Moves the file into the cache. Call it once the file is verified and unpacked. */
+  keep: () => Promise<void>
+}
+
+export class UploadCache {
+  readonly #options: UploadCacheOptions
+  readonly #queue = new Queue()
+  /** The newest first. */
+  #archives: HeldArchive[] = []
+
+  constructor(options: UploadCacheOptions) {
+    this.#options = options
+  }
+
+  /** Rebuilds as much of an archive as it can. Undefined if the archive is not to be kept here. */
+  async receive(upload: Upload, file: string, signal: AbortSignal): Promise<ReceivedUpload | undefined> {
+    const { client, maxBytes, dir } = this.#options
+    const { requester, job, attempt, archive, sketch } = upload
+    const { sha256, sizeBytes } = archive
+    if (!isSketch(sketch) || sizeBytes > maxBytes) return undefined
+    const base = closestArchive(this.#archives, requester, sketch)
+    await using handle = base && (await open(this.#fileOf(base)).catch(() => undefined))
+    const start = base?.sizeBytes ?? 0
+    const known = handle?.createReadStream({ start, end: start + MAX_LISTING_BYTES, autoClose: false })
+    const listing = known && (await buffer(known))
+    const received = await client.upload(
+      requester,
+      { kind: 'upload', job, attempt, sha256 },
+      signal,
+      async (channel) => await receiveDifference(channel, archive, handle && listing && { handle, listing }, file)
+    )
+    if (received === undefined) {
+      await this.forget(requester)
+      return undefined
+    }
+    const keep = async (): Promise<void> =>
+      await this.#change(async () => {
+        await appendFile(file, received.listing)
+        await mkdir(dir, { recursive: true, mode: 0o700 })
+        const isSuperseded = base !== undefined && received.reusedBytes > base.sizeBytes / 2
+        if (isSuperseded) await rm(this.#fileOf(base), { force: true })
+        await rename(file, this.#fileOf({ requester, sketch, sizeBytes }))
+      })
+    return { ...received, keep }
+  }
+
+  /** Deletes all archives of a requester: the files of one job are also in those of her later jobs. */
+  async forget(requester: PeerId): Promise<void> {
+    await this.#change(async () => {
+      for (const name of await this.#names())
+        if (name.startsWith(`${requester}.`)) await rm(join(this.#options.dir, name), { force: true })
+    })
+  }
+
+  /** Reads what is there, and deletes what is too old or too much. */
+  async sweep(): Promise<void> {
+    await this.#change(async () => {})
+  }
+
+  async #change(change: () => Promise<void>): Promise<void> {
+    await this.#queue.run(async () => {
+      await change()
+      const before = this.#archives
+      this.#archives = await this.#evict()
+      if (before.length + this.#archives.length > 0) this.#options.onChange(this.#archives)
+    })
+  }
+
+  async #evict(): Promise<HeldArchive[]> {
+    const { dir, maxBytes, now } = this.#options
+    const names = await this.#names()
+    if (names.length === 0) return []
+    const files = await Promise.all(names.map(async (name) => ({ name, info: await stat(join(dir, name)) })))
+    const usedBytes = files.reduce((sum, { info }) => sum + info.size, 0)
+    const freeBytes = await usableBytes(dir)
+    // Jobs need the disk more.
+    let room = freeBytes === 0 ? 0 : Math.min(maxBytes, (usedBytes + freeBytes) / 2)
+    const kept: HeldArchive[] = []
+    for (const { name, info } of files.sort((a, b) => b.info.mtimeMs - a.info.mtimeMs)) {
+      const [requester = '', sketch = '', size = ''] = name.split('.')
+      const own = kept.filter((one) => one.requester === requester)
+      const fits = info.size <= room && own.length < MAX_PER_REQUESTER && kept.length < MAX_ARCHIVES
+      if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - KEEP_MS) {
+        kept.push({ requester, sketch, sizeBytes: Number(size) })
+        room -= info.size
+      } else await rm(join(dir, name), { recursive: true, force: true })
+    }
+    return kept
+  }
+
+  async #names(): Promise<string[]> {
+    return (await readdir(this.#options.dir).catch(unlessMissing)) ?? []
+  }
+
+  #fileOf({ requester, sketch, sizeBytes }: HeldArchive): string {
+    return join(this.#options.dir, `${requester}.${sketch}.${sizeBytes}`)
+  }
+}

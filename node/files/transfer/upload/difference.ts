@@ -1,0 +1,128 @@
+/**
+ * Transfers an archive as the difference to one that the provider has (protocol/README.md, "Incremental uploads"). The
+ * requester sends the index. The provider answers with the pages that it lacks, and after those with the chunks.
+ */
+import { createHash } from 'node:crypto'
+import { type FileHandle, open } from 'node:fs/promises'
+import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { writeAll } from '../../../core/disk/file-bytes.ts'
+import { Bitfield } from '../../blob/bitfield.ts'
+import { indexOf, MAX_LISTING_BYTES, partsOf, type Range, ROW_BYTES } from './listing.ts'
+
+const PIECE_BYTES = 1 << 20
+/** Small enough to arrive on a slow link before the stream counts as stalled. */
+const SENT_PIECE_BYTES = 64 * 1024
+
+export interface Channel {
+  send(bytes: Uint8Array): Promise<void>
+  receive(length: number): Promise<Buffer>
+}
+
+export interface ListedArchive {
+  handle: FileHandle
+  listing: Buffer
+}
+
+export interface Received {
+  listing: Buffer
+  reusedBytes: number
+  /** Whether the file has the archive's SHA-256. Otherwise it is missing or partly wrong. */
+  isComplete: boolean
+}
+
+/** Consecutive parts that lie at `at` in the base. Without it, they have to be sent. */
+interface Run {
+  at: number | undefined
+  length: number
+}
+
+export async function sendDifference(channel: Channel, { handle, listing }: ListedArchive): Promise<void> {
+  const index = indexOf(listing)
+  const length = Buffer.alloc(4)
+  length.writeUInt32BE(index.length)
+  await channel.send(Buffer.concat([length, index]))
+  for (const { at, length } of await wantedOf(channel, index)) await channel.send(listing.subarray(at, at + length))
+  for (const range of await wantedOf(channel, listing))
+    for (const piece of piecesOf(range, SENT_PIECE_BYTES)) await channel.send(await readRange(handle, piece))
+}
+
+async function wantedOf(channel: Channel, rows: Buffer): Promise<Range[]> {
+  const count = rows.length / ROW_BYTES
+  const wanted = new Bitfield(count, await channel.receive(Math.ceil(count / 8)))
+  const ranges: Range[] = []
+  for (const { at, length } of partsOf(rows).filter((_, row) => wanted.has(row))) {
+    const last = ranges.at(-1)
+    if (last !== undefined && last.at + last.length === at) last.length += length
+    else ranges.push({ at, length })
+  }
+  return ranges
+}
+
+/** Without a base it only fetches the listing: a whole archive is better fetched as a blob, which can be resumed. */
+export async function receiveDifference(
+  channel: Channel,
+  blob: Blob,
+  base: ListedArchive | undefined,
+  file: string
+): Promise<Received> {
+  const known = base?.listing ?? Buffer.alloc(0)
+  const listing = await receiveListing(channel, known)
+  const { runs, wanted } = compare(listing, known)
+  if (lengthOf(runs) !== blob.sizeBytes) throw new Error('the listing does not match the size of the archive')
+  await channel.send((base === undefined ? new Bitfield(wanted.length) : wanted).bytes)
+  if (base === undefined) return { listing, reusedBytes: 0, isComplete: false }
+  await using target = await open(file, 'w', 0o600)
+  const hash = createHash('sha256')
+  let written = 0
+  for (const { at, length } of runs)
+    for (const piece of piecesOf({ at: at ?? 0, length }, at === undefined ? SENT_PIECE_BYTES : PIECE_BYTES)) {
+      const bytes = await (at === undefined ? channel.receive(piece.length) : readRange(base.handle, piece))
+      const writing = writeAll(target, bytes, written)
+      hash.update(bytes)
+      await writing
+      written += bytes.length
+    }
+  const reusedBytes = lengthOf(runs.filter(({ at }) => at !== undefined))
+  return { listing, reusedBytes, isComplete: hash.digest('hex') === blob.sha256 }
+}
+
+async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> {
+  const indexBytes = (await channel.receive(4)).readUInt32BE()
+  if (indexBytes > MAX_LISTING_BYTES) throw new Error('the index of the archive is too large')
+  const { runs, wanted } = compare(await channel.receive(indexBytes), indexOf(known))
+  if (lengthOf(runs) > MAX_LISTING_BYTES) throw new Error('the listing of the archive is too large')
+  await channel.send(wanted.bytes)
+  const pages: Buffer[] = []
+  for (const { at, length } of runs)
+    pages.push(at === undefined ? await channel.receive(length) : known.subarray(at, at + length))
+  return Buffer.concat(pages)
+}
+
+function compare(rows: Buffer, baseRows: Buffer): { runs: Run[]; wanted: Bitfield } {
+  const places = new Map(partsOf(baseRows).map(({ key, at }) => [key, at]))
+  const wanted = new Bitfield(Math.floor(rows.length / ROW_BYTES))
+  const runs: Run[] = []
+  let row = 0
+  for (const { key, length } of partsOf(rows)) {
+    const [at, last] = [places.get(key), runs.at(-1)]
+    if (at === undefined) wanted.set(row)
+    if (last !== undefined && at === (last.at === undefined ? undefined : last.at + last.length)) last.length += length
+    else runs.push({ at, length })
+    row += 1
+  }
+  return { runs, wanted }
+}
+
+function lengthOf(runs: readonly Run[]): number {
+  return runs.reduce((sum, { length }) => sum + length, 0)
+}
+
+function* piecesOf({ at, length }: Range, pieceBytes: number): Generator<Range> {
+  for (let done = 0; done < length; done += pieceBytes)
+    yield { at: at + done, length: Math.min(pieceBytes, length - done) }
+}
+
+/** Zeros stand for what a damaged file lacks. The SHA-256 then shows it. */
+async function readRange(handle: FileHandle, { at, length }: Range): Promise<Buffer> {
+  return (await handle.read(Buffer.alloc(length), 0, length, at)).buffer
+}

@@ -1,0 +1,100 @@
+/**
+ * The listing of an archive names its chunks, and an index names the pages of the listing. Both are rows of 12 bytes: a
+ * length and two CRC-32. Checksums suffice, because a rebuilt archive is verified by its SHA-256.
+ */
+import { createHmac } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { crc32 } from 'node:zlib'
+import { SKETCH_SAMPLES, SAMPLE_DIGITS } from '../../../../protocol/messages/held-archives.ts'
+import { blockBytes, FRAME_START, isSegmented, RESET } from '../../archive/segments.ts'
+
+export const ROW_BYTES = 12
+/** Enough for the most entries that an archive may have, and for 64 GiB. */
+export const MAX_LISTING_BYTES: number = 12 << 20
+const MEAN_PAGE_ROWS = 128
+/** A chunk ends with its segment. A long segment is also cut between two blocks of this size. */
+const LARGE_BLOCK_BYTES = 64
+const MAX_CHUNK_BYTES = 256 * 1024
+const RESET_END = RESET.subarray(RESET.length / 2)
+
+export interface Range {
+  at: number
+  length: number
+}
+
+/** Undefined if the archive was not packed in segments. */
+export async function listingOf(file: string): Promise<Buffer | undefined> {
+  const rows: Buffer[] = []
+  let bytes: Buffer = Buffer.alloc(0)
+  let at = FRAME_START.length
+  for await (const piece of createReadStream(file, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
+    if (rows.length === 0 && bytes.length === 0 && !isSegmented(piece)) return undefined
+    bytes = Buffer.concat([bytes, piece])
+    let from = 0
+    for (let length = blockBytes(bytes, at); at + length <= bytes.length; length = blockBytes(bytes, at)) {
+      const isAfterReset = at - from >= RESET_END.length && RESET_END.compare(bytes, at - RESET_END.length, at) === 0
+      if (isAfterReset || Math.min(length, at - from) >= LARGE_BLOCK_BYTES || at - from >= MAX_CHUNK_BYTES) {
+        rows.push(rowOf(bytes.subarray(from, at)))
+        from = at
+      }
+      at += length
+    }
+    bytes = bytes.subarray(from)
+    at -= from
+    if (rows.length * ROW_BYTES >= MAX_LISTING_BYTES) return undefined
+  }
+  return Buffer.concat([...rows, rowOf(bytes)])
+}
+
+/** A page ends at a row with a certain checksum, so a new or removed row changes only its own page. */
+export function indexOf(listing: Buffer): Buffer {
+  const rows: Buffer[] = []
+  for (let from = 0, end = ROW_BYTES; end <= listing.length; end += ROW_BYTES) {
+    if (end < listing.length && listing.readUInt32BE(end - 4) % MEAN_PAGE_ROWS !== 0) continue
+    rows.push(rowOf(listing.subarray(from, end)))
+    from = end
+  }
+  return Buffer.concat(rows)
+}
+
+function rowOf(bytes: Buffer): Buffer {
+  const row = Buffer.allocUnsafe(ROW_BYTES)
+  const half = bytes.length >> 1
+  row.writeUInt32BE(bytes.length, 0)
+  row.writeUInt32BE(crc32(bytes.subarray(0, half)), 4)
+  row.writeUInt32BE(crc32(bytes.subarray(half)), 8)
+  return row
+}
+
+/** Where the parts that these rows name lie. Equal parts have the same key. */
+export function* partsOf(rows: Buffer): Generator<Range & { key: string }> {
+  for (let row = 0, at = 0; row + ROW_BYTES <= rows.length; row += ROW_BYTES) {
+    const length = rows.readUInt32BE(row)
+    yield { key: rows.toString('latin1', row, row + ROW_BYTES), at, length }
+    at += length
+  }
+}
+
+/**
+ * A MinHash of the chunks, weighted by their size: two archives agree in about as many samples as they share bytes.
+ * @param secret keeps those who see an offer from testing for files that they know
+ */
+export function sketchOf(listing: Buffer, secret: Uint8Array): string {
+  return Array.from({ length: SKETCH_SAMPLES }, (_, sample) => {
+    let [chosen, least] = [0, Infinity]
+    for (let row = 0; row < listing.length; row += ROW_BYTES) {
+      const random = mix(mix(listing.readUInt32BE(row + 4) + sample) ^ listing.readUInt32BE(row + 8))
+      const rank = -Math.log((random + 1) / 2 ** 32) / listing.readUInt32BE(row)
+      if (rank < least) [chosen, least] = [row, rank]
+    }
+    const row = listing.subarray(chosen, chosen + ROW_BYTES)
+    return createHmac('sha256', secret).update(Buffer.of(sample)).update(row).digest('hex').slice(0, SAMPLE_DIGITS)
+  }).join('')
+}
+
+/** The finalizer of MurmurHash3. */
+function mix(value: number): number {
+  const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b)
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35)
+  return (second ^ (second >>> 16)) >>> 0
+}

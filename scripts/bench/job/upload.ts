@@ -1,0 +1,79 @@
+/**
+ * A run after a one-line edit in 5,000 files of 80 MB, over an uplink of 20 Mbit/s. `edit_upload_kb` is all that leaves the
+ * requester's network until the program's first line, with messages and packet headers. `edit_line_over_empty` divides the
+ * time from the start of `swarm run` to that line by the same for an empty directory.
+ */
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { appendFileSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SETTLE_MS } from '../../../node/files/archive/pack-cache.ts'
+import { projectFile, writeProject } from '../../../node/files/transfer/upload/_projects.ts'
+import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { sentBytes } from '../../../testnet/local/_sent-bytes.ts'
+import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
+import type { Bench } from '../bench.ts'
+import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
+
+const FILES = 5000
+const TURNS = 3
+const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
+
+export const bench: Bench = {
+  figures: [
+    { name: 'edit_upload_kb', unit: 'kB', goal: 50, better: 'less' },
+    { name: 'edit_line_over_empty', unit: 'ratio', goal: 1.5, better: 'less' }
+  ],
+  missing: async () => (await whyNot()) || undefined,
+  run: async (report) => {
+    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    try {
+      const [project, empty] = [join(world.folder, 'project'), join(world.folder, 'empty')]
+      mkdirSync(empty)
+      writeProject(project, FILES)
+      // Most files of a real project are older than this.
+      const settled = sleep(SETTLE_MS)
+      execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
+      for (const node of world.providers) await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
+      const first = await run(world, project)
+      report(`first upload: ${first.kb.toFixed(0)} kB, ${first.ms.toFixed(0)} ms`)
+      await settled
+      await run(world, project)
+      const runs = { edit_upload_kb: [] as number[], edit_line_over_empty: [] as number[] }
+      for (let turn = 1; turn <= TURNS; turn++) {
+        appendFileSync(projectFile(project, turn * 1237), 'one more line\n')
+        const [edited, plain] = [await run(world, project), await run(world, empty)]
+        const shown = [edited, plain].map(({ kb, ms }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms`)
+        report(`round ${turn} of ${TURNS}: edited ${shown[0]}; empty ${shown[1]}`)
+        runs.edit_upload_kb.push(edited.kb)
+        runs.edit_line_over_empty.push(edited.ms / plain.ms)
+      }
+      return runs
+    } finally {
+      await world.down()
+    }
+  }
+}
+
+async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: number }> {
+  await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
+  const flags = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '500MB', '--wait', '1m', '-C', dir]
+  const [before, began] = [sentBytes(world.requester), performance.now()]
+  let measured = { ms: Number.NaN, kb: Number.NaN }
+  await swarm(world, ['run', ...flags, '--', 'python', '-c', 'print("first line")'], (output) => {
+    if (output.includes('first line'))
+      measured = { ms: performance.now() - began, kb: (sentBytes(world.requester) - before) / 1000 }
+  })
+  return measured
+}
+
+async function swarm({ requester, folder }: BenchTestnet, args: string[], onOutput = (_: Buffer): void => {}): Promise<void> {
+  const [file = '', ...rest] = inNamespace(requester.namespace, [process.execPath, cliMain, ...args])
+  const env = testnetEnvironment(requester.env)
+  const child = spawn(file, rest, { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: 300_000 })
+  child.stdout.on('data', onOutput)
+  const [errors] = await Promise.all([text(child.stderr), once(child, 'close')])
+  if (child.exitCode !== 0) throw new Error(`swarm ${args.join(' ')} failed:\n${errors}`)
+}
