@@ -24,7 +24,11 @@ function similarity(one: string, other: string): number {
 }
 
 /** Archives of other requesters never count, or a bid would reveal what they have. */
-export function closestArchive(held: readonly HeldArchive[], requester: PeerId, sketch: string): HeldArchive | undefined {
+export function closestArchive(
+  held: readonly HeldArchive[],
+  requester: PeerId,
+  sketch: string
+): HeldArchive | undefined {
   return held
     .filter((one) => one.requester === requester && similarity(one.sketch, sketch) > 0)
     .sort((a, b) => similarity(b.sketch, sketch) - similarity(a.sketch, sketch))[0]

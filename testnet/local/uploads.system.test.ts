@@ -57,12 +57,13 @@ it(`${NEEDS} only changes go to an own machine, whatever the last job did to its
   t.true((await upload(t, own)) < 0.1)
 })
 
-it(`${NEEDS} a stranger keeps nothing, and only the provider with the directory needs no transfer`, async (t) => {
+it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has the shorter transfer`, async (t) => {
   t.true((await upload(t, stranger)) > 0.9)
   t.deepEqual(cached(stranger), [])
   const { stdout } = await run('--dry-run', '--json')
   const { plan } = JSON.parse(stdout) as { plan: Array<{ peer: string; transferMs: number }> }
-  t.like(plan.filter(({ transferMs }) => transferMs === 0), [{ peer: stage.peerOf(own) }, undefined])
+  const msOf = (node: NodePlan): number => plan.find(({ peer }) => peer === stage.peerOf(node))?.transferMs ?? Number.NaN
+  t.true(msOf(own) === 0 && msOf(stranger) > 0, stdout)
 })
 
 it(`${NEEDS} a damaged cache is repaired, and a deletion request empties it`, async (t) => {

@@ -46,7 +46,10 @@ test('segments are one zstd frame with the plain tar stream, as release 0.3.0 ne
   execFileSync('diff', ['-r', dir, join(into, 'out')])
 })
 
-for (const [age, aheadMs] of [['recent', 0], ['old', 3_600_000]] as const)
+for (const [age, aheadMs] of [
+  ['recent', 0],
+  ['old', 3_600_000]
+] as const)
   test(`the cache never changes the archive of ${age} files`, async (t) => {
     const { dir, into } = folders(t)
     const cache = new PackCache(() => Date.now() + aheadMs)

@@ -120,7 +120,8 @@ export class GroupPacker {
       using file = new SourceFile(dir, path)
       if (file.info.size > 2 * PIECE_BYTES) break
       const bytes = file.read(0, file.info.size)
-      if (bytes.length === file.info.size && this.#isIntact(file, () => addCrc(0, bytes))) return { path, type, info: file.info, bytes }
+      if (bytes.length === file.info.size && this.#isIntact(file, () => addCrc(0, bytes)))
+        return { path, type, info: file.info, bytes }
     }
     throw new ChangedError(path)
   }

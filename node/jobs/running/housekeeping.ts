@@ -14,7 +14,17 @@ const RELEASED_AT_ONCE = 20
 
 type Parts = Pick<
   NodeParts,
-  'blobs' | 'files' | 'receipts' | 'events' | 'clock' | 'config' | 'ownSets' | 'ownImages' | 'endedJobs' | 'interpreter' | 'uploadCache'
+  | 'blobs'
+  | 'files'
+  | 'receipts'
+  | 'events'
+  | 'clock'
+  | 'config'
+  | 'ownSets'
+  | 'ownImages'
+  | 'endedJobs'
+  | 'interpreter'
+  | 'uploadCache'
 >
 
 /** Reacts to events, and sweeps at an interval. */

@@ -186,7 +186,11 @@ export function spares(nodes: number): number {
   return nodes <= 4 ? 1 : 2
 }
 
-export function planRows(ranked: RankedBid[], nodes: number, { archiveBytes, dataBytes, hub }: Requirements): PlanRow[] {
+export function planRows(
+  ranked: RankedBid[],
+  nodes: number,
+  { archiveBytes, dataBytes, hub }: Requirements
+): PlanRow[] {
   return ranked.map((row, at) => ({
     peer: row.peer,
     name: row.bid.name,
@@ -198,7 +202,9 @@ export function planRows(ranked: RankedBid[], nodes: number, { archiveBytes, dat
     startWaitMs: row.bid.startWaitMs,
     ...((row.bid.imageBytes ?? 0) === 0 ? {} : { imageBytes: row.bid.imageBytes }),
     transferMs: row.transferMs,
-    ...(row.bid.heldArchiveBytes === undefined ? {} : { savedTransferMs: transferMs(archiveBytes, row.bid.transferBytesPerSecond) - row.transferMs }),
+    ...(row.bid.heldArchiveBytes === undefined
+      ? {}
+      : { savedTransferMs: transferMs(archiveBytes, row.bid.transferBytesPerSecond) - row.transferMs }),
     ...(dataBytes > 0 && hub !== true ? { dataMs: transferMs(dataBytes, row.bid.transferBytesPerSecond) } : {}),
     completionMs: row.completionMs,
     ...(row.expected === undefined ? {} : { expected: row.expected }),

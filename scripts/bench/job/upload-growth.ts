@@ -48,7 +48,11 @@ async function measure(into: string): Promise<Measured> {
   await using handle = await open(first.file)
   const base = { handle, listing: (await listingOf(first.file)) as Buffer }
   const [[{ isComplete }, sentBytes], rebuildMs] = await timed(
-    async () => await served(second.file, async (channel) => await receiveDifference(channel, second, base, join(into, 'rebuilt')))
+    async () =>
+      await served(
+        second.file,
+        async (channel) => await receiveDifference(channel, second, base, join(into, 'rebuilt'))
+      )
   )
   if (!isComplete) throw new Error('the rebuilt archive is wrong')
   const addedMib = Math.round((process.resourceUsage().maxRSS * 1024 - rssBefore) / 2 ** 20)

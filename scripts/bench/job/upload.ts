@@ -36,7 +36,8 @@ export const bench: Bench = {
       // Most files of a real project are older than this.
       const settled = sleep(SETTLE_MS)
       execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
-      for (const node of world.providers) await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
+      for (const node of world.providers)
+        await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
       const first = await run(world, project)
       report(`first upload: ${first.kb.toFixed(0)} kB, ${first.ms.toFixed(0)} ms`)
       await settled
@@ -69,7 +70,11 @@ async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: 
   return measured
 }
 
-async function swarm({ requester, folder }: BenchTestnet, args: string[], onOutput = (_: Buffer): void => {}): Promise<void> {
+async function swarm(
+  { requester, folder }: BenchTestnet,
+  args: string[],
+  onOutput = (_: Buffer): void => {}
+): Promise<void> {
   const [file = '', ...rest] = inNamespace(requester.namespace, [process.execPath, cliMain, ...args])
   const env = testnetEnvironment(requester.env)
   const child = spawn(file, rest, { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: 300_000 })

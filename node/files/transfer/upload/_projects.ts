@@ -47,6 +47,9 @@ export async function served<T>(file: string, receive: (channel: Channel) => Pro
   const [up, down] = [new PassThrough(), new PassThrough()]
   await using handle = await open(file)
   const listing = (await listingOf(file)) as Buffer
-  const [result] = await Promise.all([receive(channel(up, down)), sendDifference(channel(down, up), { handle, listing })])
+  const [result] = await Promise.all([
+    receive(channel(up, down)),
+    sendDifference(channel(down, up), { handle, listing })
+  ])
   return [result, bytes]
 }

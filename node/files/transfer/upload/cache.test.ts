@@ -36,13 +36,23 @@ function provider(t: ExecutionContext, maxBytes = 1e9) {
     const sketch = sketchOf((await listingOf(archive.file)) as Buffer, Buffer.from('the same for all'))
     const needs = { ...NO_REQUIREMENTS, archiveSketch: sketch, archiveBytes: archive.sizeBytes }
     const held = heldArchiveBytes(state.held, { requester, self: 'provider' }, needs) / archive.sizeBytes
-    const got = await cache.receive({ requester, job: '', attempt: 1, archive, sketch }, file, new AbortController().signal)
+    const got = await cache.receive(
+      { requester, job: '', attempt: 1, archive, sketch },
+      file,
+      new AbortController().signal
+    )
     if (got?.isComplete === true) t.true(fs.readFileSync(file).equals(fs.readFileSync(archive.file)))
     else fs.copyFileSync(archive.file, file)
     await got?.keep()
     return { held, sent: got?.isComplete === true ? state.sentBytes / archive.sizeBytes : 1 }
   }
-  return { dir, cache, state, upload, kept: () => fs.readdirSync(join(into, 'cache')).map((name) => name.split('.')[0]) }
+  return {
+    dir,
+    cache,
+    state,
+    upload,
+    kept: () => fs.readdirSync(join(into, 'cache')).map((name) => name.split('.')[0])
+  }
 }
 
 test('edits, moves and new timestamps upload little', async (t) => {

@@ -22,7 +22,12 @@ export interface UploadCacheOptions {
   dir: string
   maxBytes: number
   client: {
-    upload: (requester: PeerId, request: UploadRequest, signal: AbortSignal, receive: (channel: Channel) => Promise<Received>) => Promise<Received | undefined>
+    upload: (
+      requester: PeerId,
+      request: UploadRequest,
+      signal: AbortSignal,
+      receive: (channel: Channel) => Promise<Received>
+    ) => Promise<Received | undefined>
   }
   now: () => number
   onChange: (archives: HeldArchive[]) => void

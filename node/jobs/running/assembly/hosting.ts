@@ -19,7 +19,20 @@ export async function openHosting(
   const { config, version, self, clock, events, metrics, machineUsage, p2p, probe } = parts
   const { blobs, models, images: registries, packages, bulk, client, storages, saved, meetingPoints } = parts
   const { uploadCache } = parts
-  const context = { self, uploadCache, config, clock, blobs, models, bulk, client, storages, saved, meetingPoints, ...link }
+  const context = {
+    self,
+    uploadCache,
+    config,
+    clock,
+    blobs,
+    models,
+    bulk,
+    client,
+    storages,
+    saved,
+    meetingPoints,
+    ...link
+  }
   const options: HostingOptions = {
     ...{ config, version, clock, bulk, self, events, stateOf: link.stateOf },
     leased: () => leasedUnits(link.stateOf()),

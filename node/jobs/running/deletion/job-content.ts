@@ -64,6 +64,15 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
     await emptyTrash(trash)
     throw notYet('files are still being removed')
   }
-  const others = ['blobs', 'blob-cache', 'upload-cache', 'storage', 'saved', 'store', 'image-layers/layers', 'image-layers/images']
+  const others = [
+    'blobs',
+    'blob-cache',
+    'upload-cache',
+    'storage',
+    'saved',
+    'store',
+    'image-layers/layers',
+    'image-layers/images'
+  ]
   await syncAll(dataDir, [...withTrash, ...others.map((name) => join(dataDir, name))])
 }

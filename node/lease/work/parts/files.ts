@@ -18,7 +18,8 @@ import type { LeaseContext } from './parts.ts'
 const MIN_MEASURED_BYTES = 1 << 20
 
 /** What `LeaseFiles` needs. */
-export interface LeaseFilesOptions extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock' | 'info' | 'emit'> {
+export interface LeaseFilesOptions
+  extends Pick<LeaseContext, 'self' | 'folder' | 'effect' | 'clock' | 'info' | 'emit'> {
   client: TransferClient
   blobs: BlobStore
   uploadCache?: UploadCache | undefined
@@ -73,9 +74,11 @@ export class LeaseFiles {
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
     // This keeps what is right of a rebuilt archive, so a damaged cache costs only its damaged parts.
-    if (upload?.isComplete !== true) await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
+    if (upload?.isComplete !== true)
+      await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const ms = Math.max(1, clock.monoMs() - startMono)
-    const unverified = upload?.isComplete === true ? {} : { sha256: blob.sha256 }
+    // What comes from another node has just been verified.
+    const unverified = requester === self ? { sha256: blob.sha256 } : {}
     // The size was agreed with the Award, and a provider may accept more than the default.
     await unpackArchive(file, unpacked, { ...unverified, ...limitsFor(blob.sizeBytes), signal })
     // Names need not be UTF-8, so they stay bytes.
