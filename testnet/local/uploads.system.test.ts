@@ -62,7 +62,8 @@ it(`${NEEDS} a stranger keeps nothing, and the provider with the directory has t
   t.deepEqual(cached(stranger), [])
   const { stdout } = await run('--dry-run', '--json')
   const { plan } = JSON.parse(stdout) as { plan: Array<{ peer: string; transferMs: number }> }
-  const msOf = (node: NodePlan): number => plan.find(({ peer }) => peer === stage.peerOf(node))?.transferMs ?? Number.NaN
+  const msOf = (node: NodePlan): number =>
+    plan.find(({ peer }) => peer === stage.peerOf(node))?.transferMs ?? Number.NaN
   t.true(msOf(own) === 0 && msOf(stranger) > 0, stdout)
 })
 

@@ -148,7 +148,7 @@ export class GroupPacker {
   #isIntact(file: SourceFile, crcOfRead: () => number): boolean {
     const now = file.stat()
     if (stampOf(now) === stampOf(file.info)) return true
-    if (now.size < file.info.size || file.pieces().reduce(addCrc, 0) !== crcOfRead()) return false
+    if (now.size < file.info.size || file.crc() !== crcOfRead()) return false
     if (now.size > file.info.size) this.#written.leftOut.push(`${shownName(file.path)}: ${GREW}`)
     return true
   }
@@ -210,6 +210,12 @@ class SourceFile implements Disposable {
     for (let got = -1; got !== 0 && have < length; have += got)
       got = readSync(this.#fd, bytes, have, length - have, at + have)
     return bytes.subarray(0, have)
+  }
+
+  crc(): number {
+    let crc = 0
+    for (const piece of this.pieces()) crc = addCrc(crc, piece)
+    return crc
   }
 
   *pieces(): Generator<Buffer> {

@@ -14,7 +14,7 @@ const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windo
 /** The header of a frame with that window, and without size and checksum. */
 export const FRAME_START: Buffer = Buffer.from('28b52ffd0058', 'hex')
 /** Two blocks that copy 3 bytes each from the offsets 8, 4 and 1. After 8 zeros, they add 9 more. */
-export const RESET: Buffer = Buffer.from('3c00000001540003000b' + '3c00000002540002001c', 'hex')
+export const RESET: Buffer = Buffer.from('3c00000001540003000b3c00000002540002001c', 'hex')
 const RESET_ZEROS = 9
 const ZEROS_AT_CUT = Buffer.alloc(8 + RESET_ZEROS)
 /** How each entry of `write-tar.ts` begins, and the same as a raw block and `RESET`. */

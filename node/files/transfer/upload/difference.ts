@@ -50,7 +50,7 @@ async function wantedOf(channel: Channel, rows: Buffer): Promise<Range[]> {
   const count = rows.length / ROW_BYTES
   const wanted = new Bitfield(count, await channel.receive(Math.ceil(count / 8)))
   const ranges: Range[] = []
-  for (const { at, length } of partsOf(rows).filter((_, row) => wanted.has(row))) {
+  for (const { at, length } of [...partsOf(rows)].filter((_, row) => wanted.has(row))) {
     const last = ranges.at(-1)
     if (last !== undefined && last.at + last.length === at) last.length += length
     else ranges.push({ at, length })
@@ -99,7 +99,7 @@ async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> 
 }
 
 function compare(rows: Buffer, baseRows: Buffer): { runs: Run[]; wanted: Bitfield } {
-  const places = new Map(partsOf(baseRows).map(({ key, at }) => [key, at]))
+  const places = new Map(Array.from(partsOf(baseRows), ({ key, at }) => [key, at]))
   const wanted = new Bitfield(Math.floor(rows.length / ROW_BYTES))
   const runs: Run[] = []
   let row = 0
