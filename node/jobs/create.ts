@@ -186,7 +186,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
     audit,
     stopping: new AbortController(),
-    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images),
+    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
     teardown: async () => await teardown.disposeAsync()
   })
   ready.provider = node.provider

@@ -22,11 +22,13 @@ import type { JobDataView } from '../files/data/progress.ts'
 import type { LogPart } from '../files/transfer/job-files.ts'
 import type { LogEvent } from '../core/events/events.ts'
 import type { PairView } from '../network/paths/view.ts'
-import type { JobRecipe } from '../files/transfer/job-files.ts'
+import type { JobRecipe, ResultUpload } from '../files/transfer/job-files.ts'
 import type { PartOf } from './fields/parts.ts'
 import type { Idle } from '../core/usage/idle.ts'
 import type { MemberUsage } from '../core/usage/view.ts'
 import type { LatestScalar } from '../../protocol/messages/scalars.ts'
+import type { Location } from '../files/buckets/logins.ts'
+import type { RequestedData } from '../files/data/own-sets.ts'
 
 /** A job as a user submits it, with fields of `fields/table.ts`. The node fills in the sizes and digests in `needs`. */
 export interface JobSubmission extends PartOf<'job'> {
@@ -44,6 +46,8 @@ export interface JobSubmission extends PartOf<'job'> {
   env: Record<string, string>
   /** Absolute folder that receives `log.txt` and a folder for each provider when the job ends. */
   output: string
+  /** The bucket to which the result is uploaded from there. */
+  uploadTo?: Location | undefined
   /** Ends once it is known which providers would take it. */
   dryRun?: boolean | undefined
   /** Waits with the plan for `SwarmNode.confirm`. */
@@ -75,7 +79,7 @@ export interface JobSubmission extends PartOf<'job'> {
    * Without a path, the node looks for a data set that it knows by this name. `hub` is the address of the hub that has it,
    * if the user named one. With `isResult`, a map has written the folder, so no file of it is left out. Default: none.
    */
-  data?: Array<{ name: string; path?: string | undefined; hub?: string | undefined; isResult?: boolean }>
+  data?: Array<Omit<RequestedData, 'from' | 'kept'>>
   /** The named datasets whose content it carries or derives from. Their rules restrict it. */
   datasets?: DatasetUse[] | undefined
   /** Set by workloads, so that the node finds those datasets. */
@@ -97,6 +101,7 @@ export const OF_ONE_JOB = [
   'source',
   'env',
   'output',
+  'uploadTo',
   'waitMs',
   'dryRun',
   'confirm',
@@ -353,6 +358,8 @@ export interface JobResult {
   job: JobId
   outcome: Outcome
   output: string
+  /** Set if the result belongs in a bucket. */
+  upload?: ResultUpload | undefined
   /** Absolute path of the log. */
   log: string
   /** How the installed packages differ from those of the project, one entry for each. Absent if none does. */
@@ -375,6 +382,8 @@ export interface JobResult {
 
 export interface ResultOptions {
   output?: string
+  /** A bucket to upload the result to. */
+  uploadTo?: Location | undefined
   /** A pipeline step has yet to read the provider's copy, so this download does not allow its deletion. */
   isStillNeeded?: boolean
 }

@@ -6944,6 +6944,9 @@ export namespace swarm {
         /** BlobFile sha256. */
         sha256: Uint8Array;
 
+        /** BlobFile etag. */
+        etag: string;
+
         /**
          * Encodes the specified BlobFile message. Does not implicitly {@link swarm.BlobFile.verify|verify} messages.
          * @param message BlobFile message or plain object to encode
@@ -6994,6 +6997,9 @@ export namespace swarm {
             /** BlobFile sha256 */
             sha256?: (Uint8Array|null);
 
+            /** BlobFile etag */
+            etag?: (string|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -7035,6 +7041,9 @@ export namespace swarm {
 
         /** BlobManifest hub. */
         hub: string;
+
+        /** BlobManifest store. */
+        store: string;
 
         /**
          * Encodes the specified BlobManifest message. Does not implicitly {@link swarm.BlobManifest.verify|verify} messages.
@@ -7088,6 +7097,9 @@ export namespace swarm {
 
             /** BlobManifest hub */
             hub?: (string|null);
+
+            /** BlobManifest store */
+            store?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -7214,6 +7226,9 @@ export namespace swarm {
         /** BlobRequest chunks. */
         chunks: swarm.BlobRange.$Properties[];
 
+        /** BlobRequest links. */
+        links: number[];
+
         /**
          * Encodes the specified BlobRequest message. Does not implicitly {@link swarm.BlobRequest.verify|verify} messages.
          * @param message BlobRequest message or plain object to encode
@@ -7273,6 +7288,9 @@ export namespace swarm {
             /** BlobRequest chunks */
             chunks?: (swarm.BlobRange.$Properties[]|null);
 
+            /** BlobRequest links */
+            links?: (number[]|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -7311,6 +7329,9 @@ export namespace swarm {
 
         /** BlobReply have. */
         have: Uint8Array;
+
+        /** BlobReply links. */
+        links: string[];
 
         /**
          * Encodes the specified BlobReply message. Does not implicitly {@link swarm.BlobReply.verify|verify} messages.
@@ -7361,6 +7382,9 @@ export namespace swarm {
 
             /** BlobReply have */
             have?: (Uint8Array|null);
+
+            /** BlobReply links */
+            links?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

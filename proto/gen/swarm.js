@@ -13297,6 +13297,7 @@ BlobFile.prototype.path = "";
 BlobFile.prototype.sizeBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 BlobFile.prototype.chunks = $util.emptyArray;
 BlobFile.prototype.sha256 = $util.newBuffer([]);
+BlobFile.prototype.etag = "";
 
 BlobFile.encode = function (message, writer, _depth) {
 if (!writer)
@@ -13314,6 +13315,8 @@ for (let i = 0; i < message.chunks.length; ++i)
 $root.swarm.BlobChunk.encode(message.chunks[i], writer.uint32(26).fork(), _depth + 1).ldelim();
 if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256") && message.sha256.length)
 writer.uint32(34).bytes(message.sha256);
+if (message.etag != null && $Object.hasOwnProperty.call(message, "etag") && message.etag !== "")
+writer.uint32(642).string(message.etag);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -13382,6 +13385,15 @@ else
 delete message.sha256;
 continue;
 }
+case 80: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.etag = value;
+else
+delete message.etag;
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -13423,6 +13435,7 @@ object.sha256 = [];
 if (options.bytes !== $Array)
 object.sha256 = $util.newBuffer(object.sha256);
 }
+object.etag = "";
 }
 if (message.path != null && $Object.hasOwnProperty.call(message, "path"))
 object.path = message.path;
@@ -13440,6 +13453,8 @@ object.chunks[j] = $root.swarm.BlobChunk.toObject(message.chunks[j], options, _d
 }
 if (message.sha256 != null && $Object.hasOwnProperty.call(message, "sha256"))
 object.sha256 = options.bytes === $String ? $util.base64.encode(message.sha256, 0, message.sha256.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.sha256) : message.sha256;
+if (message.etag != null && $Object.hasOwnProperty.call(message, "etag"))
+object.etag = message.etag;
 return object;
 };
 
@@ -13465,6 +13480,7 @@ BlobManifest.prototype.sizeBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 
 BlobManifest.prototype.chunker = "";
 BlobManifest.prototype.files = $util.emptyArray;
 BlobManifest.prototype.hub = "";
+BlobManifest.prototype.store = "";
 
 BlobManifest.encode = function (message, writer, _depth) {
 if (!writer)
@@ -13484,6 +13500,8 @@ for (let i = 0; i < message.files.length; ++i)
 $root.swarm.BlobFile.encode(message.files[i], writer.uint32(34).fork(), _depth + 1).ldelim();
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub") && message.hub !== "")
 writer.uint32(42).string(message.hub);
+if (message.store != null && $Object.hasOwnProperty.call(message, "store") && message.store !== "")
+writer.uint32(642).string(message.store);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -13561,6 +13579,15 @@ else
 delete message.hub;
 continue;
 }
+case 80: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.store = value;
+else
+delete message.store;
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -13597,6 +13624,7 @@ object.sizeBytes = options.longs === $String ? long.toString() : options.longs =
 object.sizeBytes = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
 object.chunker = "";
 object.hub = "";
+object.store = "";
 }
 if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
 object.name = message.name;
@@ -13616,6 +13644,8 @@ object.files[j] = $root.swarm.BlobFile.toObject(message.files[j], options, _dept
 }
 if (message.hub != null && $Object.hasOwnProperty.call(message, "hub"))
 object.hub = message.hub;
+if (message.store != null && $Object.hasOwnProperty.call(message, "store"))
+object.store = message.store;
 return object;
 };
 
@@ -13747,6 +13777,7 @@ swarm.BlobRequest = (function() {
 
 const BlobRequest = function (properties) {
 this.chunks = [];
+this.links = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -13760,6 +13791,7 @@ BlobRequest.prototype.address = "";
 BlobRequest.prototype.manifest = false;
 BlobRequest.prototype.have = false;
 BlobRequest.prototype.chunks = $util.emptyArray;
+BlobRequest.prototype.links = $util.emptyArray;
 
 BlobRequest.encode = function (message, writer, _depth) {
 if (!writer)
@@ -13783,6 +13815,8 @@ writer.uint32(48).bool(message.have);
 if (message.chunks != null && message.chunks.length)
 for (let i = 0; i < message.chunks.length; ++i)
 $root.swarm.BlobRange.encode(message.chunks[i], writer.uint32(58).fork(), _depth + 1).ldelim();
+if (message.links != null && message.links.length)
+writer.uint32(642).uint32s(message.links);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -13878,6 +13912,20 @@ message.chunks = [];
 message.chunks.push($root.swarm.BlobRange.decode(reader, reader.size(), $undefined, _depth + 1));
 continue;
 }
+case 80: {
+if (wireType === 2) {
+if (!(message.links && message.links.length))
+message.links = [];
+reader.uint32s(message.links);
+continue;
+}
+if (wireType !== 0)
+break;
+if (!(message.links && message.links.length))
+message.links = [];
+message.links.push(reader.uint32());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -13903,8 +13951,10 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
-if (options.arrays || options.defaults)
+if (options.arrays || options.defaults) {
 object.chunks = [];
+object.links = [];
+}
 if (options.defaults) {
 object.kind = "";
 object.job = "";
@@ -13930,6 +13980,11 @@ object.chunks = $Array(message.chunks.length);
 for (let j = 0; j < message.chunks.length; ++j)
 object.chunks[j] = $root.swarm.BlobRange.toObject(message.chunks[j], options, _depth + 1);
 }
+if (message.links && message.links.length) {
+object.links = $Array(message.links.length);
+for (let j = 0; j < message.links.length; ++j)
+object.links[j] = message.links[j];
+}
 return object;
 };
 
@@ -13943,6 +13998,7 @@ return BlobRequest;
 swarm.BlobReply = (function() {
 
 const BlobReply = function (properties) {
+this.links = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -13953,6 +14009,7 @@ BlobReply.prototype.code = "";
 BlobReply.prototype.message = "";
 BlobReply.prototype.manifest = $util.newBuffer([]);
 BlobReply.prototype.have = $util.newBuffer([]);
+BlobReply.prototype.links = $util.emptyArray;
 
 BlobReply.encode = function (message, writer, _depth) {
 if (!writer)
@@ -13969,6 +14026,9 @@ if (message.manifest != null && $Object.hasOwnProperty.call(message, "manifest")
 writer.uint32(26).bytes(message.manifest);
 if (message.have != null && $Object.hasOwnProperty.call(message, "have") && message.have.length)
 writer.uint32(34).bytes(message.have);
+if (message.links != null && message.links.length)
+for (let i = 0; i < message.links.length; ++i)
+writer.uint32(642).string(message.links[i]);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -14038,6 +14098,14 @@ else
 delete message.have;
 continue;
 }
+case 80: {
+if (wireType !== 2)
+break;
+if (!(message.links && message.links.length))
+message.links = [];
+message.links.push(reader.stringVerify());
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -14063,6 +14131,8 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
+if (options.arrays || options.defaults)
+object.links = [];
 if (options.defaults) {
 object.code = "";
 object.message = "";
@@ -14089,6 +14159,11 @@ if (message.manifest != null && $Object.hasOwnProperty.call(message, "manifest")
 object.manifest = options.bytes === $String ? $util.base64.encode(message.manifest, 0, message.manifest.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.manifest) : message.manifest;
 if (message.have != null && $Object.hasOwnProperty.call(message, "have"))
 object.have = options.bytes === $String ? $util.base64.encode(message.have, 0, message.have.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.have) : message.have;
+if (message.links && message.links.length) {
+object.links = $Array(message.links.length);
+for (let j = 0; j < message.links.length; ++j)
+object.links[j] = message.links[j];
+}
 return object;
 };
 

@@ -10,6 +10,7 @@ export const Feature = {
   slurm: 'slurm',
   sourceBuilds: 'builds',
   sync: 'sync',
+  urls: 'urls',
   volumes: 'volumes'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]

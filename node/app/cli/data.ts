@@ -10,12 +10,16 @@ import { bytes, count } from './format/units.ts'
 import { printJson } from './terminal/output.ts'
 import { UsageError } from './command/errors.ts'
 import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
+import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
+import { giveBucketLogin } from './run/submission/bucket-login.ts'
 
 /** Names a file or folder, and reads it once to hash it. Like `swarm run`, this starts a node if none runs. */
 export async function addData(invocation: Invocation<{ only?: string }>): Promise<void> {
   const { args, flags, env, output } = invocation
   const [name = '', path = ''] = args
   const { only } = flags
+  if (isUrl(path))
+    throw new UsageError('only local files can be a named dataset', `pass the URL with --data ${plain(name)}=URL`)
   if (only !== undefined && !ONLY_PATTERN.test(only))
     throw new UsageError(`--only '${plain(only)}' is not valid`, `use ${ONLY}`)
   const client = await ensureNode(await findNode(flags, env), invocation)
@@ -38,6 +42,19 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
     output.err.line(`new jobs with its files, or with results derived from them, go only to: ${plain(set.only)}`)
   output.err.line(output.err.colors.dim(`use it with: swarm run --data ${set.name} -- …`))
 }
+
+/** Commands that name a bucket do this by themselves. It renews the keys of running jobs, and serves clients of the API. */
+export async function logInToBuckets(invocation: Invocation<unknown>): Promise<void> {
+  const { args: urls, flags, env, output } = invocation
+  for (const url of urls) parseBucketUrl(url)
+  await giveBucketLogin(await ensureNode(await findNode(flags, env), invocation), urls, env)
+  if (output.json) return printJson(output, { urls })
+  output.err.line(`the node now uses this shell's AWS settings for ${urls.map(plain).join(', ')}`)
+}
+
+export const logOutOfBuckets = asking((client) => client.data.buckets.login.$delete()).telling((_, { err }) =>
+  err.line('the node has deleted the keys of all buckets')
+)
 
 export const listData = asking((client) => client.data.$get()).telling(({ sets, cache }, { out, err }) => {
   if (sets.length === 0) err.line('no datasets yet; add one: swarm data add corpus ./corpus')

@@ -61,9 +61,10 @@ export async function connect({
   const send = async <Made>(job: Sending, submit: () => Promise<Made>, inputs: string[] = []): Promise<Made> => {
     await waitForProviders(client, place, err)
     await warnOfStrangers(job, inputs)
-    const { image, apt, data = {} } = job
+    const { image, apt, data = {}, output } = job
+    const uploadTo = output === undefined ? undefined : { url: output }
     const sets = Object.entries(data).map(([name, path]) => ({ name, ...(path === null ? {} : { path }) }))
-    return await withHubNotices(client, { image, apt, data: sets }, onNote, submit)
+    return await withHubNotices(client, { image, apt, data: sets, uploadTo }, onNote, submit)
   }
   const noteLeftOut = (reasons: readonly string[] = []): void => {
     for (const reason of reasons) say(`left out ${reason}`)
@@ -103,7 +104,7 @@ export async function connect({
 }
 
 /** What a job takes from hubs and registries, for which the node gets the token or login of this program's user. */
-type Fetching = Pick<JobFields, 'image' | 'apt' | 'data'>
+type Fetching = Pick<JobFields, 'image' | 'apt' | 'data' | 'output'>
 type Sending = Fetching & Pick<JobFields, 'only' | 'env' | 'envFile'>
 
 function outgoingOf({ only, env = {}, envFile = [], data = {} }: Sending, inputs: readonly string[]): Outgoing {

@@ -22,7 +22,9 @@ export function jobOf(client: ApiClient, id: string): Job {
       const { outcome } = state
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)
-      const missing = missingOutputs(await result())
+      const found = await result()
+      const missing = missingOutputs(found)
+      if (found.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
       if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
       return state
     },

@@ -54,7 +54,7 @@ export interface JobFields {
   setup?: string | undefined
   /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
   setupInputs?: string | Array<string> | undefined
-  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
   volume?: string | Array<string> | undefined
@@ -107,7 +107,7 @@ export interface JobFields {
   retention?: string | undefined
   /** where to store the result: here (download it), provider (keep it there for later jobs to read with --data NAME=job:JOB), or both (default: here) */
   result?: 'here' | 'provider' | 'both' | undefined
-  /** directory for the results (default: swarm-results/NAME-TIME) */
+  /** directory for the results, or s3://BUCKET/PREFIX for a single job (default: swarm-results/NAME-TIME) */
   output?: string | undefined
   /** free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE */
   note?: string | undefined
@@ -159,7 +159,7 @@ export interface TrialJob {
   setup?: string | undefined
   /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
   setupInputs?: string | Array<string> | undefined
-  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
   volume?: string | Array<string> | undefined
@@ -254,7 +254,7 @@ export interface ReplicaJob {
   setup?: string | undefined
   /** file, directory or pattern that --setup depends on; its result is reused when only other files change (default: all uploaded files) */
   setupInputs?: string | Array<string> | undefined
-  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
+  /** dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list` */
   data?: Record<string, string | null> | undefined
   /** directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your own and friends' machines, except in maps and pipelines) */
   volume?: string | Array<string> | undefined
@@ -1597,6 +1597,11 @@ export interface Operations {
           }
       env: Record<string, string>
       output: string
+      uploadTo?:
+        | {
+            url: string
+          }
+        | undefined
       dryRun: boolean
       confirm: boolean
       requirements?: string | undefined
@@ -1899,11 +1904,26 @@ export interface Operations {
     params: { job: string }
     body: {
       output?: string | undefined
+      uploadTo?:
+        | {
+            url: string
+          }
+        | undefined
     }
     answer: {
       job: string
       output: string
       log: string
+      upload?:
+        | {
+            url: string
+            endpoint?: string | undefined
+            problem?: string | undefined
+            files?: number | undefined
+            sizeBytes?: number | undefined
+            skipped?: Array<string> | undefined
+          }
+        | undefined
       outcome: Outcome
       packageChanges?: Array<string> | undefined
       providers: Array<{
@@ -2308,6 +2328,32 @@ export interface Operations {
     }
     answer: {
       kept: boolean
+    }
+  }
+  /** Set the endpoint and keys for `s3://` URLs, for this node's own jobs */
+  'PUT /v1/data/buckets/login': {
+    body: {
+      urls: Array<string>
+      endpoint: '' | string
+      region: string
+      keys?:
+        | {
+            accessKeyId: string
+            secretAccessKey: string
+            sessionToken?: string | undefined
+          }
+        | undefined
+      addressing?: 'path' | 'virtual' | undefined
+      caBundle?: string | undefined
+    }
+    answer: {
+      kept: boolean
+    }
+  }
+  /** Delete the keys of all buckets */
+  'DELETE /v1/data/buckets/login': {
+    answer: {
+      removed: boolean
     }
   }
   /** Remove the name and the rule of a dataset */

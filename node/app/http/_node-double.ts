@@ -301,6 +301,9 @@ export function createNodeDouble(): NodeDouble {
       pin: async (address) => address,
       digest: async () => '0'.repeat(64),
       leftOut: async () => [],
+      useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),
+      forgetBucketLogins: () => {},
+      pinUrl: async () => ({}),
       useLogin: (image, login) => void node.calls.push(['useLogin', image, login]),
       useToken: (token, hub) => void node.calls.push(['useToken', token, hub]),
       async remove(name) {

@@ -160,6 +160,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     done('kept')
   ],
   'PUT /v1/data/image-login': ["Set the login for a private container image, for this node's own jobs", done('kept')],
+  'PUT /v1/data/buckets/login': ["Set the endpoint and keys for `s3://` URLs, for this node's own jobs", done('kept')],
+  'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', done('removed')],
   'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
   'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
   'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],

@@ -346,6 +346,13 @@ const provider = {
     description:
       'Hub or mirror from which this machine downloads models (`hf:OWNER/MODEL`), or none; for your own jobs it takes precedence over `HF_ENDPOINT`'
   }),
+  dataHosts: setting<string[]>({
+    kind: { ...kinds.images, accepted: 'on, off, or hosts like on,s3.example.com,http://10.0.0.5:9000' },
+    default: ['on'],
+    topic: 'environment',
+    description:
+      'Buckets and web servers from which this machine downloads datasets directly: on (public HTTPS hosts), off, or a list of hosts; other datasets come through their requester'
+  }),
   aptMirror: setting<string>({
     kind: kinds.text(/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/, 'an address like https://deb.debian.org/debian', 'URL'),
     default: 'https://deb.debian.org/debian',

@@ -271,9 +271,10 @@ export class CachedBlob implements Holding, ChunkTarget {
   }
 }
 
-/** Identifies a file's content by its digest, or by those of its chunks. */
+/** Identifies a file's content by its digest, by those of its chunks, or by its URL and ETag. */
 export function contentOf({ files, chunks }: Pick<Manifest, 'files' | 'chunks'>, file: number): string {
-  const { firstChunk, chunkCount, sha256: whole } = files[file]!
+  const { firstChunk, chunkCount, sha256: whole, object, path } = files[file]!
+  if (object !== undefined) return JSON.stringify([object.store, path, object.etag])
   if (whole !== undefined) return whole
   return chunks
     .slice(firstChunk, firstChunk + chunkCount)

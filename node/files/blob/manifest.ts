@@ -8,6 +8,7 @@ import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { wire } from '../../../proto/wire.ts'
 import { pathProblem } from '../archive/names.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
+import { given } from '../../core/given.ts'
 
 const MIB = 1024 * 1024
 
@@ -55,6 +56,8 @@ export interface ManifestFile {
    * its last chunk arrives.
    */
   sha256?: Digest
+  /** Set for an object of a store that has no digests. Its bytes cannot be verified, so no other provider may send them. */
+  object?: { store: string; etag: string }
 }
 
 /** A checked manifest. `chunks` has the chunks of all files, in order. */
@@ -70,6 +73,8 @@ export interface Manifest {
   chunks: readonly Chunk[]
   /** The repository of a model hub that has the files, and its commit: `OWNER/MODEL@COMMIT`. Absent for other blobs. */
   hub?: string
+  /** The origin of the bucket or web server that has the files, `#`, and the digest of their URL. */
+  store?: string
 }
 
 /** A chunk as the encoded manifest has it. */
@@ -85,9 +90,12 @@ export interface ManifestParts {
   chunker: string
   /** A file with a digest of its own is verified as a whole. */
   files: ReadonlyArray<
-    { path: string; chunks: readonly ManifestChunk[] } | { path: string; sizeBytes: number; sha256: Uint8Array }
+    | { path: string; chunks: readonly ManifestChunk[] }
+    | { path: string; sizeBytes: number; sha256: Uint8Array }
+    | { path: string; sizeBytes: number; etag: string }
   >
   hub?: string
+  store?: string
 }
 
 /** Chunk size for files of these sizes: `CHUNK_BYTES`, doubled until the manifest fits. Throws `manifest`. */
@@ -104,15 +112,16 @@ export function chunkBytesFor(files: ReadonlyArray<{ path: string; sizeBytes: nu
 }
 
 /** Encodes and checks a manifest. Throws `manifest`. */
-export function sealManifest({ name, chunker, files, hub }: ManifestParts): Manifest {
+export function sealManifest({ name, chunker, files, hub, store }: ManifestParts): Manifest {
   const rows = files.map((file) =>
-    'sha256' in file
+    'sizeBytes' in file
       ? { ...file, chunks: [] }
       : { path: file.path, chunks: [...file.chunks], sizeBytes: totalLength(file.chunks) }
   )
   const sizeBytes = rows.reduce((total, row) => total + row.sizeBytes, 0)
-  const ofHub = hub === undefined ? {} : { hub }
-  return openManifest(wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...ofHub }).finish())
+  return openManifest(
+    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...given({ hub, store }) }).finish()
+  )
 }
 
 /** Decodes and checks a manifest, and its digest if one is given. Throws `manifest`. */
@@ -122,15 +131,20 @@ export function openManifest(bytes: Uint8Array, digest?: Digest): Manifest {
   const found = hash('sha256', bytes)
   if (digest !== undefined && digest !== found) throw bad(`its digest is ${found}, but ${digest} was asked for`)
   const decoded = decode(bytes)
+  const { name, hub, store } = decoded
+  // Files of hubs can be shared between requesters, so they need digests.
+  if (hub !== '' && store !== '') throw bad('it names both a hub and a store')
   const files: ManifestFile[] = []
   const chunks: Chunk[] = []
-  for (const { path, sizeBytes, chunks: listed, sha256: whole } of decoded.files) {
+  for (const { path, sizeBytes, chunks: listed, sha256: whole, etag } of decoded.files) {
     const firstChunk = chunks.length
     const isWhole = whole.length === 32 && listed.length === 0
-    const given = isWhole ? unverifiedChunks(sizeBytes, decoded.chunker, MAX_CHUNKS - firstChunk) : listed
+    const isObject = store !== '' && etag !== '' && whole.length + listed.length === 0
+    const hasNoDigests = isWhole || isObject
+    const parts = hasNoDigests ? unverifiedChunks(sizeBytes, decoded.chunker, MAX_CHUNKS - firstChunk) : listed
     let at = 0
-    for (const { sha256, length } of given) {
-      const isDigest = sha256.length === 32 || isWhole
+    for (const { sha256, length } of parts) {
+      const isDigest = sha256.length === 32 || hasNoDigests
       if (!isDigest || length < 1 || length > MAX_CHUNK_BYTES) throw bad(`a chunk of '${path}' is not valid`)
       const index = chunks.length
       chunks.push({ index, sha256: Buffer.from(sha256).toString('hex'), length, file: files.length, at })
@@ -138,14 +152,28 @@ export function openManifest(bytes: Uint8Array, digest?: Digest): Manifest {
     }
     if (at !== sizeBytes) throw bad(`'${path}' has ${sizeBytes} bytes, but its chunks have ${at}`)
     const ofWhole = isWhole ? { sha256: Buffer.from(whole).toString('hex') } : {}
-    files.push({ path, sizeBytes, firstChunk, chunkCount: given.length, ...ofWhole })
+    files.push({
+      path,
+      sizeBytes,
+      firstChunk,
+      chunkCount: parts.length,
+      ...ofWhole,
+      ...(isObject && { object: { store, etag } })
+    })
   }
   checkPaths(files)
   const sizeBytes = files.reduce((total, file) => total + file.sizeBytes, 0)
   if (sizeBytes !== decoded.sizeBytes)
     throw bad(`it announces ${decoded.sizeBytes} bytes, but its files have ${sizeBytes}`)
-  const { name, hub } = decoded
-  return { digest: found, bytes, name, sizeBytes, files, chunks, ...(hub === '' ? {} : { hub }) }
+  return {
+    digest: found,
+    bytes,
+    name,
+    sizeBytes,
+    files,
+    chunks,
+    ...given({ hub: hub || undefined, store: store || undefined })
+  }
 }
 
 /** The chunks of a file without digests for them, which are all as large as the chunker says. Throws `manifest`. */
@@ -206,8 +234,9 @@ interface Decoded {
   name: string
   sizeBytes: number
   chunker: string
-  files: Array<{ path: string; sizeBytes: number; chunks: ManifestChunk[]; sha256: Uint8Array }>
+  files: Array<{ path: string; sizeBytes: number; chunks: ManifestChunk[]; sha256: Uint8Array; etag: string }>
   hub: string
+  store: string
 }
 
 function decode(bytes: Uint8Array): Decoded {

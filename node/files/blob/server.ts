@@ -112,7 +112,8 @@ export class BlobServer {
       client.onUse()
       reply = encodeReply({
         manifest: request.manifest ? (await holding.manifest()).bytes : new Uint8Array(0),
-        have: request.have ? (await holding.bitfield()).bytes : new Uint8Array(0)
+        have: request.have ? (await holding.bitfield()).bytes : new Uint8Array(0),
+        links: (await holding.links?.(request.links ?? [])) ?? []
       })
     } catch (cause) {
       const error = unreadable(cause)

@@ -35,6 +35,8 @@ export interface BlobSource {
   have(address: Digest, signal: AbortSignal): Promise<Uint8Array>
   /** Chunks in the order of the request, each as soon as it is complete. */
   read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncIterable<ReceivedChunk>
+  /** See `Holding`. */
+  links?(address: Digest, files: readonly number[], signal: AbortSignal): Promise<string[]>
   /** Releases its connections. Idempotent. */
   close?(): void
 }
@@ -50,6 +52,8 @@ export interface Holding {
    * `changed` if the file no longer matches the manifest.
    */
   read(index: number): Promise<Uint8Array | undefined>
+  /** URLs from which these files can be downloaded for a while, if they are in a bucket or on a web server. */
+  links?(files: readonly number[]): Promise<string[]>
 }
 
 /** Receives the verified chunks of a fetch. */

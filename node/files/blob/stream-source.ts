@@ -66,6 +66,10 @@ export class StreamSource implements BlobSource {
     return (await this.#ask({ ...this.#request(address), have: true }, signal)).have
   }
 
+  async links(address: Digest, files: readonly number[], signal: AbortSignal): Promise<string[]> {
+    return (await this.#ask({ ...this.#request(address), links: [...files] }, signal)).links ?? []
+  }
+
   async *read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
     const asked = { ...this.#request(address), chunks: chunks.map(({ index }) => index) }
     for await (const reply of this.#exchange(asked, signal)) yield* receiveChunks(reply.reader, chunks, this.id)

@@ -18,6 +18,8 @@ export const MAX_REQUEST_BYTES = 4096
 export const MAX_REPLY_BYTES: number = MAX_MANIFEST_BYTES + 65_536
 /** Most chunks in one request. */
 export const MAX_REQUEST_CHUNKS = 64
+/** Most files whose URLs one request asks for. */
+export const MAX_REQUEST_LINKS = 256
 
 /** Index and length, before each chunk. */
 const HEADER_BYTES = 8
@@ -49,7 +51,8 @@ const REQUEST = z.object({
   address: z.string().refine(isDigest),
   manifest: z.boolean(),
   have: z.boolean(),
-  chunks: RANGES
+  chunks: RANGES,
+  links: z.array(z.int()).max(MAX_REQUEST_LINKS).optional()
 })
 export type BlobRequest = z.infer<typeof REQUEST>
 export type BlobScope = Pick<BlobRequest, 'kind' | 'job' | 'attempt'>
@@ -60,6 +63,7 @@ export interface BlobReply {
   message: string
   manifest: Uint8Array
   have: Uint8Array
+  links?: string[]
 }
 
 export function encodeRequest(request: BlobRequest): Uint8Array {
@@ -69,8 +73,9 @@ export function encodeRequest(request: BlobRequest): Uint8Array {
 /** Decodes and checks a request. Throws `malformed`. */
 export function decodeRequest(bytes: Uint8Array): BlobRequest {
   const { data, error } = REQUEST.safeParse(decodeWith(wire.BlobRequest, bytes))
-  if (data !== undefined) return data
-  throw malformed(String(error.issues[0]?.path[0]))
+  if (data === undefined) throw malformed(String(error.issues[0]?.path[0]))
+  const { links, ...request } = data
+  return links?.length === 0 ? request : data
 }
 
 export function encodeReply(reply: Partial<BlobReply>): Uint8Array {

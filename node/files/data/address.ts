@@ -1,5 +1,6 @@
 /** How data sets are named that are no files of this machine: models by `hf:OWNER/MODEL`, results of earlier jobs by `job:NAME`. */
 import { isHubAddress } from '../models/address.ts'
+import { isUrl } from '../buckets/address.ts'
 
 const JOB = 'job:'
 
@@ -14,5 +15,5 @@ export function jobAddress(job: string): string {
 
 /** Whether a data set is a file or folder of this machine. */
 export function isPlace(text: string): boolean {
-  return !isHubAddress(text) && jobInAddress(text) === undefined
+  return !isHubAddress(text) && !isUrl(text) && jobInAddress(text) === undefined
 }

@@ -48,6 +48,8 @@ export interface ArrivingSetOptions {
   keepers?: readonly BlobSource[]
   /** The model hub as a source, for a set whose files are there. Undefined if this node asks none. */
   hub?: ((manifest: Manifest) => BlobSource | undefined) | undefined
+  /** The bucket or web server as a source. Undefined if this node may not ask it: the requester then passes the files on. */
+  store?: (manifest: Manifest) => BlobSource | undefined
   /** Whether files of this list may come from the hub alone, and from no node. Default: they may come from everywhere. */
   isHubAlone?: (manifest: Manifest) => boolean
   /** Whether other requesters may reuse the cached files. Default: no. */
@@ -84,12 +86,14 @@ export class ArrivingSet implements ServedSet {
   #privateTo: PeerId | undefined
   /** Whether the files come from a model hub. Known once their list has arrived. */
   #isFromHub = false
-  /** The model hub as a source. */
+  /** The model hub or the store as a source. */
   #hub: BlobSource | undefined
   /** Set from the start, or because a file was wrong, which a member may have sent. */
   #isHubAlone = false
   /** Whether the requester is asked for files that it does not have itself. It passes them on. */
   #asksRequester = false
+  /** Whether the store has refused this provider for good. The requester's answers alone count then. */
+  #isStoreRefused = false
   #failure: DataError | undefined
 
   constructor(options: ArrivingSetOptions) {
@@ -140,7 +144,14 @@ export class ArrivingSet implements ServedSet {
   /** Adds a node that may have the set. */
   addSource(source: BlobSource): void {
     this.#sources.set(source.id, source)
-    if (!this.#isHubAlone) this.#fetches.at(-1)?.addSource(source)
+    if (!this.#isHubAlone && this.#trusts(source)) this.#fetches.at(-1)?.addSource(source)
+  }
+
+  /** Nothing would show that another member has altered an object without digests. */
+  #trusts({ id }: BlobSource): boolean {
+    return (
+      id === this.#options.requester || this.#blob?.sealed.files.some(({ object }) => object !== undefined) !== true
+    )
   }
 
   async manifest(): Promise<Manifest> {
@@ -248,6 +259,7 @@ export class ArrivingSet implements ServedSet {
     this.#isFromHub = manifest.hub !== undefined
     this.#isHubAlone = this.#options.isHubAlone?.(manifest) === true
     if (this.#isFromHub || this.#isHubAlone) this.#hub = this.#openHub(manifest)
+    else if (manifest.store !== undefined) this.#hub = this.#options.store?.(manifest)
     this.#blob = await this.#hold(manifest, cached)
     const { have } = this.#blob
     for (const { index, length } of manifest.chunks) if (have.has(index)) this.#cachedBytes += length
@@ -281,11 +293,13 @@ export class ArrivingSet implements ServedSet {
     const first = this.#firstSources
     if (this.#isHubAlone) return [...first]
     const asksAll = first.length === 0 || this.#asksRequester
-    return [...first, ...[...this.#sources.values()].filter(({ id }) => asksAll || id !== this.#options.requester)]
+    const nodes = [...this.#sources.values()].filter((source) => this.#trusts(source))
+    return [...first, ...nodes.filter(({ id }) => asksAll || id !== this.#options.requester)]
   }
 
   /** The hub, or who keeps the result of an earlier job. With these, the files need not pass through the requester. */
   get #firstSources(): readonly BlobSource[] {
+    if (this.#isStoreRefused) return []
     return this.#hub === undefined ? (this.#options.keepers ?? []) : [this.#hub]
   }
 
@@ -301,7 +315,8 @@ export class ArrivingSet implements ServedSet {
    */
   async #retry<T>(work: () => Promise<T>): Promise<T> {
     const { signal } = this.#options
-    const patienceMs = this.#firstSources.length > 0 ? OTHERS_PATIENCE_MS : PATIENCE_MS
+    const isStored = this.#blob?.sealed.store !== undefined
+    const patienceMs = this.#firstSources.length > 0 && !isStored ? OTHERS_PATIENCE_MS : PATIENCE_MS
     let progressMonoMs = performance.now()
     let chunks = this.#blob?.have.count ?? 0
     for (let tries = 0; ; tries++) {
@@ -313,6 +328,7 @@ export class ArrivingSet implements ServedSet {
         if (now > chunks) [chunks, progressMonoMs, tries] = [now, performance.now(), 0]
         if (this.#firstSources.length > 0 && !this.#asksRequester && !isWrongBytes(error)) {
           this.#asksRequester = true
+          this.#isStoreRefused = isStored && !isTransient(error)
           continue
         }
         if (!isTransient(error) || performance.now() - progressMonoMs > patienceMs) throw error

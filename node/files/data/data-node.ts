@@ -7,6 +7,9 @@ import { isPlace } from './address.ts'
 import type { DataLibrary, NamedData } from './library.ts'
 import type { RequestedData } from './own-sets.ts'
 import { leftOutOfSet } from './scan.ts'
+import type { Buckets } from '../buckets/buckets.ts'
+import type { BucketLogin } from '../buckets/logins.ts'
+import { given } from '../../core/given.ts'
 
 /** A data set with a name on this node. */
 export interface DataView {
@@ -47,6 +50,11 @@ export interface DataNode {
   useToken(token: string, hub?: string): void
   /** From now on, jobs of this node read a container image with this login. @throws ImageError */
   useLogin(image: string, login: string): void
+  /** From now on, jobs of this node reach these `s3://` URLs with this login. */
+  useBucketLogin(urls: readonly string[], login: BucketLogin): void
+  forgetBucketLogins(): void
+  /** The server and the listing that a URL means now. Rejects with `BucketError`. */
+  pinUrl(url: string): Promise<Pick<RequestedData, 'endpoint' | 'listing'>>
 }
 
 export function createDataNode(
@@ -54,7 +62,8 @@ export function createDataNode(
   clock: Clock,
   cache: BlobCache,
   models: Pick<Models, 'list' | 'useToken'>,
-  images: Pick<DataNode, 'useLogin'>
+  images: Pick<DataNode, 'useLogin'>,
+  buckets: Buckets
 ): DataNode {
   return {
     list: async () => ({
@@ -66,6 +75,12 @@ export function createDataNode(
     digest: async (name, path, isResult) => (await library.hash(path ?? library.path(name), isResult)).sealed.digest,
     leftOut: async (sets) => await leftOutOf(library, sets),
     pin: async (address, asking) => (await models.list(address, asking)).address,
+    useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
+    forgetBucketLogins: () => buckets.logins.clear(),
+    async pinUrl(url) {
+      const location = buckets.locate({ url })
+      return { ...given({ endpoint: location.endpoint }), listing: (await buckets.list(location)).digest }
+    },
     useToken: (token, hub) => models.useToken(token, hub),
     useLogin: (image, login) => images.useLogin(image, login)
   }

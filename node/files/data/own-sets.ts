@@ -13,14 +13,22 @@ import { DataError, DataErrorCode, ResultGoneError } from './errors.ts'
 import type { InPlaceSet } from './in-place.ts'
 import type { KeptResult } from './kept-result.ts'
 import { checkName, type DataLibrary, keyOf } from './library.ts'
+import { isUrl, shownUrl } from '../buckets/address.ts'
+import type { Buckets } from '../buckets/buckets.ts'
+import { checkPaths } from './scan.ts'
+import { given } from '../../core/given.ts'
 
 /** A data set as a job's user names it. Without a path it is one that has this name on the node. */
 export interface RequestedData {
   name: string
-  /** A file or folder, or the address of a model on a hub. */
+  /** A file or folder, a URL, or the address of a model on a hub. */
   path?: string | undefined
   /** The address of the hub that the user named for it. */
   hub?: string | undefined
+  /** The server of its bucket, see `Location`. */
+  endpoint?: string | undefined
+  /** The digest of the listing that all jobs of a workload get for its URL. */
+  listing?: Digest | undefined
   /** Whether providers have written the folder, so that no file of it is left out. */
   isResult?: boolean
   /** The job whose result it is. `path` has it if it came here. */
@@ -35,6 +43,8 @@ export interface JobData extends Dataset {
   root: string
   /** The hub's address, if the user or this node's owner named one. */
   hub?: string
+  /** The server of its bucket. */
+  endpoint?: string
 }
 
 /** How long the provider of a result may take to answer. */
@@ -44,12 +54,15 @@ interface FoundSet extends Pick<JobData, 'root' | 'keptBy'> {
   sealed: Manifest
   holding: Holding
   hub?: string | undefined
+  endpoint?: string | undefined
 }
 
 export interface OwnSetsOptions {
   library: DataLibrary
   /** Lists the files of models. Absent only in tests. */
   models?: Pick<Models, 'list' | 'hubOf' | 'passedOn'>
+  /** Absent only in tests. */
+  buckets?: Pick<Buckets, 'list' | 'holding' | 'locate'>
   /** The results that a provider keeps. Absent only in tests. */
   keptSource?: (peer: PeerId) => BlobSource
   /** What was stored of a job's sets; undefined if the job is not known. */
@@ -75,7 +88,11 @@ export class OwnSets {
    * the set
    * @param command the program that reads them
    */
-  async resolve(asked: readonly RequestedData[], command: readonly string[] = []): Promise<JobData[]> {
+  async resolve(
+    asked: readonly RequestedData[],
+    command: readonly string[] = [],
+    signal?: AbortSignal
+  ): Promise<JobData[]> {
     const { library } = this.#options
     const twice = asked.find(({ name }, at) => asked.findIndex((each) => each.name === name) !== at)
     if (twice !== undefined)
@@ -89,17 +106,40 @@ export class OwnSets {
       checkName(name)
       const found =
         from === undefined
-          ? await this.#find(name, path ?? library.path(name), { command, hub: named }, isResult)
+          ? ((await this.#findStored(each, signal)) ??
+            (await this.#find(name, path ?? library.path(name), { command, hub: named }, isResult)))
           : await this.#findResult(each, from)
-      const { root, sealed, holding, hub, keptBy } = found
+      const { root, sealed, holding, hub, keptBy, endpoint } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
       this.#open.set(keyOf(root, manifest.sha256), Promise.resolve(holding))
       await this.#pruning
       await library.save({ root, sealed })
-      const more = { ...(hub === undefined ? {} : { hub }), ...(keptBy === undefined ? {} : { keptBy }) }
-      sets.push({ name, root, manifest, sizeBytes: sealed.sizeBytes, ...more })
+      sets.push({ name, root, manifest, sizeBytes: sealed.sizeBytes, ...given({ hub, keptBy, endpoint }) })
     }
     return sets
+  }
+
+  /** Lists a bucket or URL. Undefined for other sets. */
+  async #findStored(
+    { name, path: url = '', endpoint, listing }: RequestedData,
+    signal?: AbortSignal
+  ): Promise<FoundSet | undefined> {
+    const { library, buckets } = this.#options
+    if (!isUrl(url) || buckets === undefined) return undefined
+    const location = buckets.locate({ url, endpoint })
+    const pinned = listing === undefined ? undefined : await library.list(url, listing)
+    const sealed = pinned ?? (await buckets.list(location, signal))
+    const what = `dataset ${name} (${shownUrl(url)})`
+    if ((listing ?? sealed.digest) !== sealed.digest)
+      throw new DataError(DataErrorCode.changed, `${what} changed after this run began: run the command again`)
+    try {
+      checkPaths(sealed)
+    } catch (cause) {
+      throw new DataError(DataErrorCode.unreadable, `${what}: ${(cause as Error).message}; rename that object`, {
+        cause
+      })
+    }
+    return { root: url, sealed, holding: await buckets.holding(location, sealed), endpoint: location.endpoint }
   }
 
   /** Hashes the files at a path, or asks the hub for the list of a model's files. */
@@ -171,12 +211,14 @@ export class OwnSets {
    * Opens a set after a restart. For jobs of older versions no list of files was stored: their folder must be
    * unchanged.
    */
-  async #reopen({ name, root, manifest, hub, keptBy = [] }: JobData): Promise<Holding> {
-    const { library, keptSource } = this.#options
+  async #reopen({ name, root, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<Holding> {
+    const { library, keptSource, buckets } = this.#options
     try {
       const [holder] = keptBy
-      const isElsewhere = holder !== undefined || isHubAddress(root)
+      const isElsewhere = holder !== undefined || isHubAddress(root) || isUrl(root)
       const listed = isElsewhere ? await library.list(root, manifest.sha256) : undefined
+      if (listed?.store !== undefined && isUrl(root) && buckets !== undefined)
+        return await buckets.holding({ url: root, endpoint }, listed)
       if (listed !== undefined)
         return holder === undefined ? this.#listed(listed, hub) : new ListedSet(listed, keptSource?.(holder.peer))
       const set = (await library.saved(root, manifest.sha256)) ?? (await library.hash(root))

@@ -38,6 +38,8 @@ export const archiveOwner = (job: JobId): string => job
 
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
+  /** Uploads a result to its bucket, if it has one. */
+  resultUploads?: { finish: (job: JobId) => Promise<void> }
   /** The providers of an attempt, as long as they are known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
   /** Whether the lead of an attempt has changed since its start. */
@@ -146,6 +148,8 @@ export class Collector {
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     if (isFinal) this.#placedLogs.delete(job)
+    // The job ends after the upload, so a restart repeats it. A failed job must not replace good objects.
+    if (isFinal && this.#options.hasSucceeded?.(job) === true) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }
   }
 

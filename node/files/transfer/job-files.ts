@@ -15,6 +15,7 @@ import { LiveLog } from './live-log.ts'
 import { unmarkedSize } from './log-marks.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
+import type { Location } from '../buckets/logins.ts'
 
 /** How the command line was asked for a job, without the values of variables. It is kept, so that `job again` can repeat it. */
 export interface JobRecipe {
@@ -49,11 +50,22 @@ export interface LogPart {
   members: Array<{ name: string; index: number; roles: Array<'head' | 'driver'> }>
 }
 
+/** The upload of a result to a bucket. */
+export interface ResultUpload extends Location {
+  /** Why the result is not there. Absent once it is. */
+  problem?: string | undefined
+  files?: number | undefined
+  sizeBytes?: number | undefined
+  /** Symbolic links that lead to no file of the result. */
+  skipped?: string[] | undefined
+}
+
 /** What is stored of a job beside the protocol's journal. */
 export interface JobRecord {
   job: JobId
   /** Absolute path of the folder for the result. */
   output: string
+  upload?: ResultUpload
   archive: Blob
   files: number
   /**

@@ -7,10 +7,11 @@ import { getCACertificates } from 'node:tls'
 import type { WebOptions } from './web-client.ts'
 
 /** Throws if a file that a variable names cannot be read. */
-export function ownWebOptions(env: NodeJS.ProcessEnv): Pick<WebOptions, 'ca' | 'proxyEnv'> {
+export function ownWebOptions(env: NodeJS.ProcessEnv, awsBundle?: string): Pick<WebOptions, 'ca' | 'proxyEnv'> {
   const bundle = ['REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE', 'CURL_CA_BUNDLE'].find((name) => env[name])
   const isProxied = Object.keys(env).some((name) => /^https?_proxy$/i.test(name) && env[name] !== '')
   const trusted = [...systemCertificates(), ...(bundle === undefined ? [] : [certificates(bundle, env[bundle]!)])]
+  if (awsBundle !== undefined) trusted.push(certificates('AWS_CA_BUNDLE', awsBundle))
   return {
     ...(trusted.length === 0 ? {} : { ca: [...getCACertificates(), ...trusted] }),
     ...(isProxied ? { proxyEnv: env } : {})

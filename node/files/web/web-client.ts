@@ -66,14 +66,14 @@ export function release(body: IncomingMessage): void {
 
 export interface WebRequest {
   /** @default 'GET' */
-  method?: 'GET' | 'HEAD' | 'POST'
+  method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
   /** Bytes [start, end) of a file. */
   range?: { start: number; end: number } | undefined
   headers?: Record<string, string>
   /** The header of this name. It goes to the server that is asked, and to no other to which that redirects. */
   authorization?: string | undefined
-  /** What a POST sends. It goes to no server to which the asked one redirects, since it may be a login. */
-  content?: string
+  /** What a POST or PUT sends. It goes to no server to which the asked one redirects, since it may be a login. */
+  content?: string | Buffer | undefined
   /** Whether a redirect with these headers is already the answer. */
   isAnswer?: (headers: IncomingHttpHeaders) => boolean
   signal: AbortSignal

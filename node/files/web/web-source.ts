@@ -28,12 +28,16 @@ interface Run {
   chunks: WantedChunk[]
 }
 
+/** Why an answer for a file is not accepted, if it is not. */
+type AnswerCheck = (answer: WebAnswer, file: ManifestFile) => Error | undefined
+
 export class WebSource implements BlobSource {
   readonly id: string
   readonly isComplete = true
   hasTimedOut = false
   readonly #server: WebClient
   readonly #manifest: Manifest
+  readonly #check: AnswerCheck | undefined
   readonly #urlOf: (file: ManifestFile) => string
   /**
    * Where the server redirected to, by file. Servers count how often they are asked for it, and sign it for an hour or so.
@@ -44,7 +48,8 @@ export class WebSource implements BlobSource {
   readonly #spools = new Map<number, Spool>()
 
   /** @param urlOf the address of a file on the server itself */
-  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string) {
+  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string, check?: AnswerCheck) {
+    this.#check = check
     this.id = server.name
     this.#server = server
     this.#manifest = manifest
@@ -139,9 +144,10 @@ export class WebSource implements BlobSource {
     const { path, sizeBytes } = listed
     const [, sent, ofAll = '*'] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
     const isRange = status === 206 && sent === `${run.start}-${run.end - 1}`
-    if (!isRange && status !== 200) {
+    const problem = this.#check?.({ status, body, url }, listed)
+    if (problem !== undefined || (!isRange && status !== 200)) {
       body.destroy()
-      throw refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
+      throw problem ?? refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
     }
     if (this.#isWhole(run)) return body
     const total = isRange ? ofAll : (body.headers['content-length'] ?? '*')
@@ -188,7 +194,7 @@ function refusal(server: string, path: string, status: number, isFinal: boolean)
 }
 
 /** A request for each MiB would take servers longer than the bytes. */
-const MIN_CHUNK_BYTES = 4 * 1024 * 1024
+export const MIN_CHUNK_BYTES: number = 4 * 1024 * 1024
 
 export interface ListedFile {
   path: string

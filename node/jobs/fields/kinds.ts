@@ -9,6 +9,7 @@ import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isPlace } from '../../files/data/address.ts'
+import { isUrl } from '../../files/buckets/address.ts'
 
 /** What a value looks like. */
 export type Form =
@@ -216,7 +217,9 @@ function other<Written>(
 export const gpus = other<string>('GPUs as in A100, A100:40GB, 24GB.. or A100:40GB..80GB:2', 'GPUS', TEXT)
 
 const PATH = "a path, relative to this file's folder"
-const inFolder = (written: string, folder: string): string => resolve(folder, written)
+/** A URL stays as it is, for its reader to accept or refuse. */
+export const inFolder = (written: string, folder: string): string =>
+  isUrl(written) ? written : resolve(folder, written)
 
 export const folder = other(PATH, 'DIR', TEXT, inFolder)
 export const folderOrNone = other(PATH, 'DIR', TEXT, (written: string, at) =>

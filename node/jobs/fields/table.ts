@@ -179,7 +179,7 @@ export const PROGRAM_FIELDS = {
   ),
   data: field(
     kinds.dataSets,
-    'dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',
+    'dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`',
     { topic: 'environment', page: 'data-sets.md' }
   ),
   volume: field(
@@ -324,11 +324,15 @@ export const JOB_FIELDS = {
     'where to store the result: here (download it), provider (keep it there for later jobs to read with --data NAME=job:JOB), or both (default: here)',
     { topic: 'results', to: 'job.result', not: ['study', 'service', 'notebook'], page: 'steps.md' }
   ),
-  output: field(kinds.folder, 'directory for the results (default: swarm-results/NAME-TIME)', {
-    topic: 'results',
-    short: '-o',
-    not: ['study', 'service']
-  }),
+  output: field(
+    kinds.folder,
+    'directory for the results, or s3://BUCKET/PREFIX for a single job (default: swarm-results/NAME-TIME)',
+    {
+      topic: 'results',
+      short: '-o',
+      not: ['study', 'service']
+    }
+  ),
   note: field(
     text(/^[^\0-\x1f\x7f-\x9f]{1,200}$/, 'up to 200 characters in one line', 'TEXT'),
     'free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE',

@@ -6,15 +6,18 @@ import { isHubAddress } from '../../files/models/address.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { JobSubmission, JobView, OfOneJob } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
+import { isUrl } from '../../files/buckets/address.ts'
 
 /** What all jobs of the program have in common, except for its variables. Maps set `notify`, as their jobs are no news. */
 export type ProgramJob = Omit<JobSubmission, OfOneJob> & Pick<JobSubmission, 'notify'>
 
 /** What fixes an image, packages of Debian or a model. */
-export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'> & { data: Pick<SwarmNode['data'], 'pin'> }
+export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages'> & {
+  data: Pick<SwarmNode['data'], 'pin' | 'pinUrl'>
+}
 
 /**
- * Names the image, the packages of Debian and the models of `--data` as they are now, so that all jobs of a program get the
+ * Names the image, the packages of Debian and the models and URLs of `--data` as they are now, so that all jobs of a program get the
  * same, whatever their names mean later. @throws ImageError, PackageError, ModelError
  */
 export async function withPinnedNames(node: PinningNode, job: ProgramJob): Promise<ProgramJob> {
@@ -27,6 +30,7 @@ async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<Pro
   if (job.data === undefined) return job
   const data = job.data.map(async (set) => {
     const { path = '', hub } = set
+    if (isUrl(path) && set.listing === undefined) return { ...set, ...(await node.data.pinUrl(path)) }
     return isHubAddress(path) ? { ...set, path: await node.data.pin(path, { command: job.command, hub }) } : set
   })
   return { ...job, data: await Promise.all(data) }

@@ -57,7 +57,7 @@ export function addJobCommands(program: Command): void {
   add('result', 'show where the result of a job is stored')
     .runs(manage, 'showResult')
     .addArgument(JOB)
-    .option('-o, --output <DIR>', 'also extract the result into this directory')
+    .option('-o, --output <DIR>', 'also extract the result into this directory, or upload it to s3://BUCKET/PREFIX')
   job.commandsGroup('Control jobs:')
   asStop(add('stop', 'stop jobs and download their output files').runs(manage, 'stopJobs'))
   addRunFlags(add('again', 'rerun a job with the same program and flags'))

@@ -13,6 +13,8 @@ import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } fro
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../format/steps.ts'
 import { connectToJob, resolveJob } from './resolve.ts'
+import { isUrl, parseBucketUrl } from '../../../files/buckets/address.ts'
+import { giveBucketLogin } from '../run/submission/bucket-login.ts'
 
 /**
  * Resolves when the jobs have ended or, with `--no-wait`, at once. All are found before any is stopped, so that a mistyped
@@ -107,7 +109,13 @@ export async function waitForJob(invocation: Invocation<unknown>): Promise<numbe
 export async function showResult(invocation: Invocation<{ output?: string }>): Promise<number> {
   const { flags, output } = invocation
   const { client, job } = await connectToJob(invocation)
-  const json = flags.output === undefined ? {} : { output: resolve(flags.output) }
+  const { output: to } = flags
+  const json = to === undefined ? {} : isUrl(to) ? { uploadTo: { url: to } } : { output: resolve(to) }
+  if (json.uploadTo !== undefined) {
+    parseBucketUrl(json.uploadTo.url)
+    await giveBucketLogin(client, [to], invocation.env)
+    if (!output.json) output.err.line(`uploading the result to ${to} …`)
+  }
   const result = await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
   const view = await answer(client.jobs[':job'].$get({ param: { job } }))
   const runExitCode = exitCodeOf(result.outcome, view.startedAt !== undefined)

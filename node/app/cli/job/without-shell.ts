@@ -32,11 +32,12 @@ export async function jobAgain(
   const changed = Object.entries({ ...flagsAgain(earlier).flags, env, envFile, ...change })
   const flags = Object.fromEntries(changed.filter(([, value]) => value !== null)) as RunFlags
   const beside = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
-  return await jobOf({ ...flags, output: flags.output ?? beside }, command, {
+  const made = await jobOf({ ...flags, output: flags.output ?? beside }, command, {
     variables: fromJobFile,
     secretFiles: jobFile === undefined ? [] : [jobFile],
     jobFile
   })
+  return made.body.uploadTo === undefined ? made : { ...made, body: { ...made.body, output: beside } }
 }
 
 /** A program in a folder that was uploaded. Its results go where a person looks for them. */
@@ -69,7 +70,8 @@ export async function jobDescribed(
   // The first one is the job file, and here is none.
   const [, ...envFiles] = secretFiles
   const { body: made, notes } = await jobOf(flags, command, { label, variables: env, secretFiles: envFiles }, imports)
-  const output = flags.output ?? outputFolder(undefined, made.name, new Date(), 'output', folder)
+  const named = made.uploadTo === undefined ? flags.output : undefined
+  const output = named ?? outputFolder(undefined, made.name, new Date(), 'output', folder)
   if ('dir' in made.source && made.source.dir !== '') await keepOutOfArchives(output, made.source.dir, folder)
   return { body: { ...made, output }, notes }
 }

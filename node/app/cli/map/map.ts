@@ -25,6 +25,7 @@ import { type MapFlags, readTyped } from './flags.ts'
 import { progressText, summary } from './text.ts'
 import { noteForget } from '../run/submission/forget-note.ts'
 import { chooseAudience } from '../run/submission/strangers.ts'
+import { withHubNotices } from '../run/submission/hub-notices.ts'
 
 /** The file with all outputs, in the folder for results. */
 const RESULTS_FILE = 'results.txt'
@@ -62,7 +63,8 @@ export async function map(given: Invocation<MapFlags>): Promise<number> {
   noteForget(output.err, [job])
   await keepOutOfArchives(folder, dir)
   const body = { name, job, inputs, ...limits, dir, from, without, env: made.env, output: folder }
-  const view = await answer(client.maps.$post({ json: body }))
+  const begin = async (): Promise<MapView> => await answer(client.maps.$post({ json: body }))
+  const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), begin)
   printLeftOut(output.err, view.leftOut)
   printRestrictions(output.err, view.restrictedBy)
   printPackages(output.err, project)

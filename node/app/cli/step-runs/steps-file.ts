@@ -5,7 +5,7 @@ import type { InferRequestType } from 'hono/client'
 import { parse } from 'yaml'
 import type * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
-import { plainName } from '../../../jobs/fields/kinds.ts'
+import { inFolder, plainName } from '../../../jobs/fields/kinds.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import type { ApiClient } from '../../http/client.ts'
@@ -63,7 +63,7 @@ export function stepsBody(
   const folder = resolve(file, '..')
   const { name: _, output: __, ...typed } = flags
   const results =
-    flags.output ?? (output === undefined ? resolve(folder, 'swarm-results', name) : resolve(folder, output))
+    flags.output ?? (output === undefined ? resolve(folder, 'swarm-results', name) : inFolder(output, folder))
   return {
     name,
     file: resolve(file),

@@ -14,6 +14,7 @@ import { time, whole } from '../run/submission/values.ts'
 import { readYamlFile, type YamlFile } from '../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
 import { given } from '../../../core/given.ts'
+import { inFolder } from '../../../jobs/fields/kinds.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
 export interface TuneFlags {
@@ -59,7 +60,7 @@ export function studyBody(
   const typed = given({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
   const jobFlags = { ...parts.flags, ...typed }
   const label: LabelOf = (key) => (Object.hasOwn(typed, key) ? flagLabel(key) : parts.label(key))
-  const output = flags.output ?? (value.output === undefined ? undefined : resolve(folder, value.output))
+  const output = flags.output ?? (value.output === undefined ? undefined : inFolder(value.output, folder))
   const from = { label, variables: parts.env, secretFiles: parts.secretFiles }
   const made = readSubmission({ ...jobFlags, name: value.name }, parts.command, own, false, from)
   const { env, source } = made

@@ -1,7 +1,14 @@
 /** Routes below `/v1/data`: the data sets that this node knows by name. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
-import { DataAddSchema, DataAdmitSchema, DataParam, HubTokenSchema, ImageLoginSchema } from '../schema/data.ts'
+import {
+  BucketLoginSchema,
+  DataAddSchema,
+  DataAdmitSchema,
+  DataParam,
+  HubTokenSchema,
+  ImageLoginSchema
+} from '../schema/data.ts'
 import { accept } from '../validate.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { memberAt } from '../../../jobs/running/requester/ports.ts'
@@ -36,6 +43,15 @@ export function dataRoutes({ node }: ApiContext) {
       const { image, login } = c.req.valid('json')
       node.data.useLogin(image, login)
       return c.json({ kept: true })
+    })
+    .put('/buckets/login', accept('json', BucketLoginSchema), (c) => {
+      const { urls, ...login } = c.req.valid('json')
+      node.data.useBucketLogin(urls, login)
+      return c.json({ kept: true })
+    })
+    .delete('/buckets/login', (c) => {
+      node.data.forgetBucketLogins()
+      return c.json({ removed: true })
     })
     .delete('/:name', accept('param', DataParam), async (c) => {
       await node.data.remove(c.req.valid('param').name)

@@ -13,6 +13,7 @@ import { RunJobSchema, RunMapSchema, RunServiceSchema, RunStudySchema } from '..
 import { ServiceSubmitSchema } from '../schema/services.ts'
 import { StudySubmitSchema } from '../schema/studies.ts'
 import { accept, check } from '../validate.ts'
+import { refused } from '../../../files/buckets/errors.ts'
 
 export function runRoutes({ node, maker, maps, studies, services }: ApiContext) {
   const describe = async ({ job, folder, alsoFrom, imports, callerPython }: z.output<typeof RunJobSchema>) => {
@@ -31,6 +32,7 @@ export function runRoutes({ node, maker, maps, studies, services }: ApiContext) 
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { inputs, chunk, header, ...asked } = c.req.valid('json')
       const { made, notes } = await describe({ ...asked, job: { ray: NO_RAY, ...asked.job } })
+      if (made.uploadTo !== undefined) throw refused('output: a map cannot write to a bucket; name a directory')
       const { doneBy, env, source, ...job } = made
       const name = plainName.read?.(made.name) ?? 'map'
       // As with `swarm map`, the same map again goes on where it was.

@@ -21,6 +21,20 @@ export const DataAdmitSchema = z.object({
 export const HubTokenSchema = z.object({ token: z.string().min(1).max(1024), hub: z.string().max(1024).optional() })
 /** `login` is what `loginText` writes of the login that docker or podman has. */
 export const ImageLoginSchema = z.object({ image: z.string().min(1).max(4096), login: z.string().min(1).max(65_536) })
+export const BucketUrl = z
+  .string()
+  .max(2048)
+  .regex(/^s3:\/\//, 'must be a URL like s3://BUCKET/PREFIX')
+const Key = z.string().max(8192)
+/** `endpoint` is '' for AWS. Without `keys`, requests are anonymous. */
+export const BucketLoginSchema = z.object({
+  urls: z.array(BucketUrl).min(1).max(1000),
+  endpoint: z.union([z.literal(''), z.url({ protocol: /^https?$/ }).max(1024)]),
+  region: z.string().regex(/^[\w-]{1,64}$/, 'must be a region like us-east-1'),
+  keys: z.object({ accessKeyId: Key, secretAccessKey: Key, sessionToken: Key.optional() }).optional(),
+  addressing: z.enum(['path', 'virtual']).optional(),
+  caBundle: AbsolutePath.optional()
+})
 export const DataParam = z.object({ name: z.string().max(256) })
 
 const DataSchema = z.object({

@@ -26,12 +26,13 @@ import { PHASES } from '../../../jobs/fields/table.ts'
 import { JOB_STATES } from '../../../jobs/history/query.ts'
 import { parseTarget, TARGETS } from '../../../core/notify/target.ts'
 import { all, AbsolutePath, Count, EndCauseSchema, JobParam, Needs, OutcomeSchema, Unit } from './common.ts'
-import { JobDataSchema } from './data.ts'
+import { BucketUrl, JobDataSchema } from './data.ts'
 import { ReceiptSchema } from './receipts.ts'
 import { IdleSchema, MemberUsageSchema } from './usage.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
 import { SYNC_MODES } from '../../../../protocol/messages/messages.ts'
+import { isUrl, MAX_URL_CHARS } from '../../../files/buckets/address.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -53,10 +54,10 @@ export const ProgramName = apiSchema(plainName)
 /** The address of a model on a hub. The node reads it, because its errors say what is accepted. */
 const Address = z
   .string()
-  .max(1024)
-  .regex(
-    /^(hf|job):/,
-    'must be an absolute path, the address of a model like hf:OWNER/MODEL, or the result of an earlier job as job:JOB'
+  .max(MAX_URL_CHARS)
+  .refine(
+    (text) => /^(hf|job):/.test(text) || isUrl(text),
+    'must be an absolute path, a URL, the address of a model like hf:OWNER/MODEL, or the result of an earlier job as job:JOB'
   )
 
 /** The folder of a program. '' if none travels with its image. */
@@ -86,6 +87,8 @@ const RecipeSchema = z.object({
   command: z.array(z.string()).max(1024).optional()
 })
 
+const UploadTo = z.object({ url: BucketUrl })
+
 const SubmitFields = z.object({
   ...apiShape('job'),
   name: z.string().min(1).max(64),
@@ -94,6 +97,7 @@ const SubmitFields = z.object({
   source: z.union([FolderSchema, z.object({ archive: AbsolutePath }).strict()]),
   env: z.record(EnvName, z.string()),
   output: AbsolutePath,
+  uploadTo: UploadTo.optional(),
   dryRun: z.boolean(),
   confirm: z.boolean(),
   requirements: AbsolutePath.optional(),
@@ -165,6 +169,7 @@ export const StepJobSchema = SubmitFields.omit({
   source: true,
   env: true,
   output: true,
+  uploadTo: true,
   dryRun: true,
   confirm: true,
   recipe: true,
@@ -312,6 +317,14 @@ export const TimelineSchema = EventHistorySchema.omit({ receipts: true })
 
 export const ResultSchema: z.ZodType<JobResult> = z.object({
   ...all(z.string(), 'job', 'output', 'log'),
+  upload: z
+    .object({
+      url: z.string(),
+      ...all(z.string().optional(), 'endpoint', 'problem'),
+      ...all(Count.optional(), 'files', 'sizeBytes'),
+      skipped: z.array(z.string()).optional()
+    })
+    .optional(),
   outcome: OutcomeSchema,
   packageChanges: z.array(z.string()).optional(),
   providers: z.array(
@@ -341,7 +354,7 @@ export const ForecastSchema: z.ZodType<Forecast> = z.object({
 })
 
 /** `output` is a folder into which the result is unpacked once more. */
-export const ResultAskSchema = z.object({ output: AbsolutePath.optional() })
+export const ResultAskSchema = z.object({ output: AbsolutePath.optional(), uploadTo: UploadTo.optional() })
 /** Flags of `swarm run` that another run of the same job may have otherwise. None of them names a file of this machine. */
 export const CHANGEABLE = [
   ...(['nodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),

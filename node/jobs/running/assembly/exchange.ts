@@ -29,6 +29,7 @@ import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
+import { ResultUploads } from '../requester/result-uploads.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -102,11 +103,13 @@ export function openExchange(
     stateOf().requester.jobs[job]?.result?.outcome.cause === EndCause.succeeded
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
+  const resultUploads = stoppedAtEnd(new ResultUploads(shared))
   const collector = stoppedAtEnd(
     new Collector({
       ...shared,
       maxBytes,
       hasSucceeded,
+      resultUploads,
       membersOf,
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
     })
@@ -122,7 +125,21 @@ export function openExchange(
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stoppedAtEnd(new RequesterCopies({ ...copied, storages }))
   stoppedAtEnd(new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs }))
-  return { local, access, uploader, uploadCache, ownVolumes, bulk, client, keeper, kept, collector, storages, saved }
+  return {
+    local,
+    access,
+    uploader,
+    uploadCache,
+    ownVolumes,
+    bulk,
+    client,
+    keeper,
+    kept,
+    collector,
+    resultUploads,
+    storages,
+    saved
+  }
 }
 
 export type Exchange = ReturnType<typeof openExchange>

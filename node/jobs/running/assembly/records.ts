@@ -23,6 +23,7 @@ import { JobFiles } from '../../../files/transfer/job-files.ts'
 import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
 import type { P2p } from '../../../network/p2p/p2p.ts'
 import type { Foundation } from './foundation.ts'
+import { Buckets } from '../../../files/buckets/buckets.ts'
 
 const LOOKUP_MS = 5000
 const LOOKUP_LIMIT = 32
@@ -47,10 +48,17 @@ export async function openRecords(
     new StoredTokens(join(config.dataDir, 'hub-tokens.json'))
   )
   cleanup.defer(() => models.close())
+  const buckets = new Buckets({
+    dataDir: config.dataDir,
+    env: process.env,
+    onWait: (reason) => events.emit({ event: 'submission:waiting', reason })
+  })
+  cleanup.defer(() => buckets.close())
   /** Data sets of this node's own jobs. */
   const ownSets = new OwnSets({
     library,
     models,
+    buckets,
     keptSource,
     dataOf: (job) => files.get(job)?.data,
     onChanged: (file) => events.emit({ event: 'data:changed', file })
@@ -103,7 +111,7 @@ export async function openRecords(
   cleanup.defer(events.subscribe((event) => links.onEvent(event)))
   const jobs = { trail, links, files, history, endedJobs, hosted, passedBy, claims }
   return {
-    records: { ...jobs, blobs, receipts, library, models, ownSets, images, packages, ownImages, machine },
+    records: { ...jobs, blobs, receipts, library, models, buckets, ownSets, images, packages, ownImages, machine },
     state
   }
 }

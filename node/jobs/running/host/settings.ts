@@ -62,6 +62,7 @@ export function hostSettings(
         Feature.packing,
         Feature.slurm,
         Feature.sync,
+        Feature.urls,
         // Volumes need ID-mapped mounts, as images do.
         ...(config.volumeMib > 0 && host.imagesMissing === undefined ? [Feature.volumes] : []),
         ...(condaAccess(config) ? [Feature.conda] : []),

@@ -60,6 +60,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
     }
     const options: WorkOptions = {
       ...context,
+      dataHosts: context.config.dataHosts,
       dir: workFolder(context.config.dataDir),
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),

@@ -34,6 +34,7 @@ import { withImageCuda } from './image-cuda.ts'
 import { imageNeed, packagesNeed } from './image-demands.ts'
 import { given } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { isUrl } from '../../../files/buckets/address.ts'
 
 interface PackedRequirements {
   file: string
@@ -130,6 +131,12 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
     : { ...needs, features: [...(needs.features ?? []), Feature.volumes] }
 }
 
+function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
+  return data.some(({ root }) => isUrl(root))
+    ? { ...needs, features: [...(needs.features ?? []), Feature.urls] }
+    : needs
+}
+
 /** What the job asks for with each of its wishes. */
 export function demandsOf(
   submission: JobSubmission,
@@ -137,7 +144,7 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needs = withVolumeFeature(withMpi(submission), submission)
+  const needs = withVolumeFeature(withUrls(withMpi(submission), data), submission)
   const common = (requirements: Digest): Requirements => ({
     ...{ ...PLAIN_PROGRAM, ...needs, archiveBytes: archive.sizeBytes },
     ...given({ archiveSketch }),

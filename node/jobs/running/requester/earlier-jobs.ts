@@ -52,7 +52,7 @@ export class EarlierJobs {
 
   /** Waits for the jobs that have to end well before this one, and finds their results. @throws NodeError, DataError */
   async before(submission: JobSubmission, signal?: AbortSignal): Promise<JobSubmission> {
-    if (submission.dryRun !== true) for (const word of submission.after ?? []) await this.#untilDone(word, signal)
+    if (submission.dryRun !== true) for (const word of submission.after ?? []) await this.#untilUploaded(word, signal)
     const data: RequestedData[] = []
     for (const set of submission.data ?? []) {
       const word = jobInAddress(set.path ?? '')
@@ -60,6 +60,17 @@ export class EarlierJobs {
     }
     const jobs = [...(submission.origin?.jobs ?? []), ...data.flatMap(({ from }) => from ?? [])]
     return { ...submission, data, ...(jobs.length === 0 ? {} : { origin: { ...submission.origin, jobs } }) }
+  }
+
+  /** The next job may read the bucket, and would find older objects there. */
+  async #untilUploaded(word: string, signal: AbortSignal | undefined): Promise<void> {
+    const job = await this.#untilDone(word, signal)
+    const { upload } = (await this.#options.find(job)).record ?? {}
+    if (upload?.problem !== undefined)
+      throw new NodeError(
+        NodeErrorCode.earlierFailed,
+        `this job will not start, because the result of ${word} was not uploaded; see \`swarm job result ${job}\``
+      )
   }
 
   async #untilDone(word: string, signal: AbortSignal | undefined): Promise<JobId> {

@@ -29,6 +29,7 @@ import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
+import { uploadAgain, withBuckets } from './buckets.ts'
 
 /** How far a job is. `JobPhase` has the phases in their order, except for that of jobs without a provider. */
 function placeOf(phase: Job.JobPhase): number {
@@ -76,7 +77,7 @@ export class RequesterSide {
     this.parts.stopping.signal.throwIfAborted()
     // A wrong rule fails before the wait for earlier jobs.
     this.#rulesOf(asked)
-    const submission = await this.#earlier.before(asked, signal)
+    const submission = await this.#earlier.before(await withBuckets(asked, this.parts), signal)
     const { interpreter, files, clock, p2p } = this.parts
     const startMono = clock.monoMs()
     const { maxArchiveBytes } = this.#state.provider.live.settings ?? {}
@@ -266,7 +267,14 @@ export class RequesterSide {
         `job ${job} has not ended: it is ${view.phase}; \`swarm job wait ${job}\` waits for it`
       )
     }
-    const result = await jobResult(view, view.outcome, record, this.parts, options.output)
+    const { outcome } = view
+    const resultIn = async (folder?: string): Promise<Job.JobResult> =>
+      await jobResult(view, outcome, record, this.parts, folder)
+    const result = await resultIn(options.output)
+    await this.parts.resultUploads.settled(job)
+    const { upload } = this.parts.files.get(job) ?? record ?? {}
+    if (options.uploadTo !== undefined) result.upload = await uploadAgain(this.parts, options.uploadTo, resultIn)
+    else if (upload !== undefined && options.output === undefined) result.upload = upload
     if (record !== undefined && options.output !== undefined)
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
     await trackStoredResult(this.parts.trail, result, options)

@@ -41,6 +41,7 @@ export async function jobResult(
 
 /** Whether a job that has succeeded brought back all that its program wrote. */
 export function isWhole(view: JobView, record: JobRecord | undefined): boolean {
+  if (record?.upload?.problem !== undefined) return false
   const present = (record?.unpacked ?? []).map(rowOf)
   return lostOutputs(view, present).length === 0 && present.every(({ missing, reason }) => !missing && reason === '')
 }

@@ -41,6 +41,7 @@ import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
+import { pendingUpload } from './result-uploads.ts'
 
 const MIB = 1024 * 1024
 
@@ -99,7 +100,7 @@ async function packAndKeep(
   const { job, trace } = newJob(self)
   const into = await mkdtemp(join(blobs.dir, '.packing-'))
   try {
-    const data = await ownSets.resolve(submission.data ?? [], submission.command)
+    const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
     const maxBytes = config.maxArchiveMib * MIB
     const source = await packSource(submission, data, into, maxBytes, uploader.packCache)
     const { file, blob, count, leftOut } = await withSentSources(source, submission.packages?.text, maxBytes)
@@ -117,7 +118,12 @@ async function packAndKeep(
     const packed = new Set(wishes.flatMap((wish) => wish.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
-    const more = { variables: Object.keys(env), ...keepOf(submission), ...given({ recipe, datasets, image: system }) }
+    const upload = submission.uploadTo && pendingUpload(submission.uploadTo)
+    const more = {
+      variables: Object.keys(env),
+      ...keepOf(submission),
+      ...given({ recipe, datasets, upload, image: system })
+    }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
     const variables = variablesOf(submission)
     const record = {

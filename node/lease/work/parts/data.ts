@@ -25,6 +25,7 @@ import type { Models } from '../../../files/models/models.ts'
 import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { LeaseContext } from './parts.ts'
 import { whileSaying } from './reports.ts'
+import { directSource } from '../../../files/buckets/direct-source.ts'
 
 /** How long a stopped program goes on waiting for files. Then its call fails, so that it can still save its work. */
 const MAX_WAIT_MS = 2000
@@ -43,6 +44,8 @@ export interface LeaseDataOptions
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
+  /** The setting `dataHosts`. Without it, buckets and URLs are read through the requester. */
+  dataHosts?: readonly string[]
   /** The registries of images, and the mirror of packages. Absent on a node that runs no images. */
   images?:
     | { registries: Pick<Images, 'source' | 'takesAny' | 'isPublic'>; packages: Pick<DebianPackages, 'source'> }
@@ -101,10 +104,18 @@ export class LeaseData {
   begin(data: readonly Dataset[]): void {
     const { models } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
+    const store = (manifest: Manifest): BlobSource | undefined => this.#storeOf(manifest)
     const gate = async (): Promise<FileGate | undefined> => await (this.#gate ??= this.#makeGate())
     const isShared = async (manifest: Manifest): Promise<boolean> =>
       (await models?.isPublic(manifest, this.#stopping.signal)) === true
-    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, gate, isShared })
+    for (const dataset of data) this.#start(dataset, join(this.folder, dataset.name), { hub, store, gate, isShared })
+  }
+
+  #storeOf(manifest: Manifest): BlobSource | undefined {
+    const { requester, dataHosts = [], folder } = this.#options
+    const source = this.#sources.find(({ id }) => id === requester)
+    // This node's own jobs need no links: it reads the store as their requester.
+    return source?.links === undefined ? undefined : directSource(manifest, source, dataHosts, folder)
   }
 
   /** Starts to fetch the layers of the job's image, or its packages. */
@@ -131,7 +142,7 @@ export class LeaseData {
   #start(
     dataset: Dataset,
     folder: string,
-    own: Pick<ArrivingSetOptions, 'hub' | 'gate' | 'isHubAlone' | 'isShared'>
+    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isShared'>
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, lease, requester, job, attempt } = this.#options

@@ -126,6 +126,8 @@ export interface WorkOptions {
   uploadCache?: UploadCache | undefined
   /** The model hub that this node's owner chose. */
   models?: Models
+  /** The buckets and web servers from which leases download datasets directly. */
+  dataHosts?: readonly string[]
   /** What remains of the owner's monthly traffic. Absent only in tests. */
   traffic?: { readonly leftBytes: number } | undefined
   /** Environments of jobs. Absent if none are built here. */

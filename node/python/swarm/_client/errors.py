@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 class JobError(RuntimeError):
     """Raised when a job does not succeed. The `job` attribute gives access to its log and files."""
 
-    def __init__(self, job: Job[Any]) -> None:
+    def __init__(self, job: Job[Any], text: str = "") -> None:
         self.job = job
-        super().__init__(_text(job))
+        super().__init__(text or _text(job))
 
 
 class RemoteTraceback(Exception):

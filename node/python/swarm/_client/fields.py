@@ -68,8 +68,8 @@ class Fields(TypedDict, total=False):
     # file, directory or pattern that setup depends on; its result is reused when only other files change (default:
     # all uploaded files)
     setup_inputs: Union[Text, Sequence[Text]]
-    # dataset to provide at $SWARM_DATA/NAME: a file or directory, a model (hf:OWNER/MODEL), or the result of an
-    # earlier job (job:NAME); NAME alone selects one from `swarm data list`
+    # dataset to provide at $SWARM_DATA/NAME: a file or directory, a URL (s3://BUCKET/PREFIX, https://…), a model
+    # (hf:OWNER/MODEL), or the result of an earlier job (job:NAME); NAME alone selects one from `swarm data list`
     data: Mapping[str, Union[Text, None]]
     # directory that the provider caches for your later jobs; none turns off the default (default: ~/.cache on your
     # own and friends' machines, except in maps and pipelines)
@@ -116,7 +116,7 @@ class Fields(TypedDict, total=False):
     # where to store the result: here (download it), provider (keep it there for later jobs to read with data
     # NAME=job:JOB), or both (default: here)
     result: Literal["here", "provider", "both"]
-    # directory for the results (default: swarm-results/NAME-TIME)
+    # directory for the results, or s3://BUCKET/PREFIX for a single job (default: swarm-results/NAME-TIME)
     output: Text
     # free-text note, shown by `swarm job show` and available to the program as $SWARM_NOTE
     note: str

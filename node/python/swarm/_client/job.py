@@ -115,7 +115,14 @@ class Job(Generic[T]):
         """Waits for the job to finish, and raises a JobError unless it succeeded."""
         if self.wait().state != "succeeded":
             raise JobError(self)
+        self._check_upload(node.ask("POST", f"jobs/{node.part(self.id)}/result", {}))
         return self
+
+    def _check_upload(self, result: dict[str, Any]) -> None:
+        upload = result.get("upload", {})
+        if "problem" in upload and self.state == "succeeded":
+            again = f"swarm job result {self.id} --output {upload['url']}"
+            raise JobError(self, f"the result of {self.id} was not uploaded: {upload['problem']}; repeat with `{again}`")
 
     def __await__(self) -> Generator[Any, None, T]:
         return in_thread(self.result).__await__()

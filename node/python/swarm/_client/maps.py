@@ -233,6 +233,8 @@ def start_map(
     packed = Packed(function, folder, pickled)
     # A map with the same name would go on where an earlier one was.
     name = f"{_plain_name(fields.get('name') or name_of(function))}-{secrets.token_hex(4)}"
+    if submission.is_url(fields.get("output")):
+        raise ValueError("output: a map cannot write to a bucket; name a directory")
     output = os.path.abspath(fields.get("output") or os.path.join(_results(), name))
     os.makedirs(output, exist_ok=True)
     more: dict[str, Any]

@@ -35,6 +35,14 @@ def start_node() -> None:
             print(f"swarm: {line}", file=sys.stderr)
 
 
+def log_in(urls: list[str]) -> None:
+    """Gives the node this program's AWS settings for these buckets."""
+    command = [*_program(), "data", "login", *urls]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=_START_S, text=True)
+    if done.returncode != 0:
+        raise ValueError(done.stderr.strip())
+
+
 def _program() -> list[str]:
     """The command `swarm`, or that of the clone from which this package was installed."""
     found = shutil.which("swarm")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import difflib
 import os
+import re
 import sys
 import tempfile
 import time
@@ -38,6 +39,7 @@ def working_folder(fields: Mapping[str, Any]) -> str:
 def submit(command: list[str], fields: Mapping[str, Any]) -> str:
     """Starts a program, and returns the id of its job."""
     _ensure_node(fields)
+    _log_in(fields)
     _warn_of_strangers(fields)
     answer = node.ask("POST", "run/job", _asked(command, fields))
     _report_left_out(answer)
@@ -49,6 +51,7 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
     from swarm._client.calls import imports
 
     _ensure_node(fields)
+    _log_in(fields)
     _warn_of_strangers(fields)
     notices.say(packed.notices(fields.get("env") or {}))
     notices.say(notices.of_outside(packed.outside, bool(fields.get("data"))))
@@ -73,6 +76,21 @@ def check_names(fields: Mapping[str, Any]) -> None:
             raise TypeError(f"unknown argument `{name}`: {advice}")
 
 
+def is_url(place: object) -> bool:
+    """`pathlib` turns `s3://` into `s3:/`."""
+    return re.match(r"([a-z][a-z\d+.-]*:/|s3:|https?:)/", str(place), re.IGNORECASE) is not None
+
+
+def _log_in(fields: Mapping[str, Any]) -> None:
+    sets = fields.get("data")
+    places = [fields.get("output"), *(sets.values() if isinstance(sets, Mapping) else [])]
+    urls = [place for place in places if isinstance(place, str) and place.startswith("s3://")]
+    if urls:
+        from swarm._client import program
+
+        program.log_in(urls)
+
+
 def _warn_of_strangers(fields: Mapping[str, Any]) -> None:
     files = fields.get("env_file") or []
     variables = [*(fields.get("env") or {}), *([files] if isinstance(files, (str, os.PathLike)) else files)]
@@ -92,7 +110,7 @@ def _warn_of_strangers(fields: Mapping[str, Any]) -> None:
 
 def _address(path: str | os.PathLike[str]) -> str:
     text = os.fspath(path)
-    return text if text.startswith(("hf:", "job:")) else os.path.abspath(os.path.expanduser(text))
+    return text if text.startswith(("hf:", "job:")) or is_url(text) else os.path.abspath(os.path.expanduser(text))
 
 
 def _report_left_out(answer: Mapping[str, Any]) -> None:

@@ -50,7 +50,8 @@ export async function contentsOf(
   { requirements, data = [] }: ProgramJob,
   steps: readonly string[] = []
 ): Promise<Contents> {
-  const sets = data.map(async ({ name, path, isResult }): Promise<[string, string]> => {
+  const sets = data.map(async ({ name, path, isResult, listing }): Promise<[string, string]> => {
+    if (listing !== undefined) return [name, listing]
     if (path !== undefined && isHubAddress(path)) return [name, path]
     const job = jobInAddress(path ?? '')
     if (job === undefined) return [name, await node.data.digest(name, path, isResult)]

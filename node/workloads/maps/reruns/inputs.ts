@@ -6,6 +6,7 @@ import { isPlace } from '../../../files/data/address.ts'
 import { stampOf } from '../../../files/data/scan.ts'
 import type { ProgramJob } from '../../base/program-job.ts'
 import { type InputFile, inputFiles, type Source } from '../inputs/sources.ts'
+import { isUrl } from '../../../files/buckets/address.ts'
 
 /** Adds the digest of each file. One that has not been touched since `earlier` is not read again. */
 export async function addDigests(sources: readonly Source[], earlier: readonly Source[] = []): Promise<void> {
@@ -44,7 +45,7 @@ export function isOtherWork(before: Inputs, now: Inputs): boolean {
 /** Whether a command has other arguments or names other data sets, as `--month february` does after `--month january`. */
 export function hasOtherArguments(before: ProgramJob, now: ProgramJob): boolean {
   const typed = ({ command, data = [] }: ProgramJob): string =>
-    JSON.stringify([command, data.map(({ name, path = '' }) => [name, isPlace(path) ? path : ''])])
+    JSON.stringify([command, data.map(({ name, path = '' }) => [name, isPlace(path) || isUrl(path) ? path : ''])])
   return typed(before) !== typed(now)
 }
 

@@ -215,6 +215,10 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     case 'job:gpus-idle':
       if (view.held !== undefined) return
       return warn(idleText(event as unknown as Idle, (peer) => nameOf(view, peer)))
+    case 'result:uploading':
+      return steps.now(
+        `uploading the result: ${bytes(Number(event['sentBytes']))} of ${bytes(Number(event['sizeBytes']))}`
+      )
     case 'job:fetching':
       return steps.now(
         `downloading the result: ${bytes(Number(event['haveBytes']))} of ${bytes(Number(event['sizeBytes']))} from ${plain(String(event['name']))}`

@@ -10,7 +10,7 @@ import { clockWarnings } from '../../../../network/clocks.ts'
 import { ReachKind } from '../../../../network/reach.ts'
 import { printHowToReturn } from '../../connection/background-work.ts'
 import { fieldList } from '../../format/table.ts'
-import { plain } from '../../format/text.ts'
+import { plain, shellWord } from '../../format/text.ts'
 import { bytes, count, credits, dateTime, duration } from '../../format/units.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { isApart, outcomeText } from './outcome.ts'
@@ -23,9 +23,13 @@ import type { Submission } from '../submission/submission.ts'
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
 export function missingOutputs(result: JobResult | undefined): string[] {
   if (result === undefined) return ['the node has no result for this job']
-  return result.providers
+  const { job, upload } = result
+  const missing = result.providers
     .filter(({ missing, reason }) => missing || reason !== '')
     .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
+  if (upload?.problem === undefined) return missing
+  const again = `swarm job result ${job} --output ${shellWord(plain(upload.url))}`
+  return [...missing, `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${again}`]
 }
 
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
@@ -34,6 +38,8 @@ export function printMissingOutputs({ colors, line }: Sink, missing: readonly st
 
 /** Names what had no room of the working directory, and how to get it. That does not make a result incomplete. */
 export function printLeftBehind({ colors, line }: Sink, result: JobResult | undefined): void {
+  for (const key of result?.upload?.skipped ?? [])
+    line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
   const rows = result?.providers.filter(({ leftBehind }) => leftBehind !== undefined) ?? []
   for (const { name, leftBehind = '' } of rows)
     line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(leftBehind)}`)
@@ -57,7 +63,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
 }
 
 /** The folders and the log of a result, one line each. */
-export function resultLines({ job, providers, log }: JobResult): string {
+export function resultLines({ job, providers, log, upload }: JobResult): string {
   const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt, downloadedTo }) => {
     if (missing) return `${plain(name)}: nothing (${plain(reason)})`
     const size = sizeBytes === 0 ? 'empty' : bytes(sizeBytes)
@@ -68,6 +74,8 @@ export function resultLines({ job, providers, log }: JobResult): string {
       return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
     return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`
   })
+  if (upload?.files !== undefined)
+    rows.unshift(`${plain(upload.url)}  ${count(upload.files, 'file')}, ${bytes(upload.sizeBytes ?? 0)}`)
   return [...rows, shortPath(log)].join('\n')
 }
 

@@ -12,6 +12,7 @@ import { UsageError } from '../../command/errors.ts'
 import { type LabelOf, flagLabel, readPart } from './needs.ts'
 import { readAs } from './values.ts'
 import { condaRunName, readsScriptMetadata } from './typed-command.ts'
+import { checkDataUrl, isUrl } from '../../../../files/buckets/address.ts'
 
 /** A part of the submission to the node. Paths are absolute. */
 export interface Extras extends PartOf<'job'> {
@@ -88,13 +89,13 @@ function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
   throw new UsageError(`${flag} cannot be combined with ${label('requirements')} none`, 'remove one of them')
 }
 
-/** A path of this machine, or the address of a model on a hub as it is written. */
+/** A path of this machine, or an address as it is written. */
 function placeOf(flag: string, text: string): string {
   if (isPlace(text)) return existing(flag, text, 'file or directory')
-  // The node knows its jobs.
-  if (!isHubAddress(text)) return text
   try {
-    parseHubAddress(text)
+    // The node knows its jobs.
+    if (isHubAddress(text)) parseHubAddress(text)
+    else if (isUrl(text)) checkDataUrl(text)
   } catch (error) {
     throw new UsageError(`${flag}: ${(error as Error).message}`)
   }
@@ -105,6 +106,7 @@ function placeOf(flag: string, text: string): string {
 function readData(pairs: readonly string[], flag: string): Array<{ name: string; path?: string }> {
   const sets = new Map<string, string | undefined>()
   for (const pair of pairs) {
+    if (isUrl(pair)) throw new UsageError(`${flag}: a URL needs a name`, `use ${flag} NAME=URL`)
     const [name, path] = pair.includes('=')
       ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of a dataset from \`swarm data list\``)
       : [pair, undefined]

@@ -13,9 +13,11 @@ import { plain } from '../../format/text.ts'
 import { bytes, count } from '../../format/units.ts'
 import { printDetail, type Sink, warn } from '../../terminal/output.ts'
 import type { Submission } from './submission.ts'
+import { isUrl } from '../../../../files/buckets/address.ts'
+import { giveBucketLogin } from './bucket-login.ts'
 
 /** What a job takes from elsewhere. */
-type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'after'>
+type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'after' | 'uploadTo'>
 
 /** Events that say why a list of files takes longer: the words before their text, and the field that has it. */
 const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
@@ -31,13 +33,14 @@ const NEWS: Readonly<Record<string, [word: string, field: string]>> = {
  */
 export async function withHubNotices<T>(
   client: ApiClient,
-  { data = [], image, apt, after = [] }: Fetched,
+  { data = [], image, apt, after = [], uploadTo }: Fetched,
   say: (text: string) => void,
   work: () => Promise<T>,
   env: NodeJS.ProcessEnv = process.env
 ): Promise<T> {
+  await giveBucketLogin(client, [...data.map(({ path }) => path), uploadTo?.url], env)
   const hasModels = data.some(({ path = '' }) => isHubAddress(path))
-  const waits = after.length > 0 || data.some(({ path = '' }) => jobInAddress(path) !== undefined)
+  const waits = after.length > 0 || data.some(({ path = '' }) => jobInAddress(path) !== undefined || isUrl(path))
   if (!hasModels && !waits && image === undefined && apt === undefined) return await work()
   if (hasModels) await giveToken(client, data, env)
   const problem = image === undefined ? undefined : await giveLogin(client, image, env)

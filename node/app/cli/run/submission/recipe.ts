@@ -34,7 +34,7 @@ export function recipeOf(flags: RunFlags, typed: string[], submission: Submissio
     workingDir: 'dir' in source && source.dir !== '' ? source.dir : undefined,
     image,
     requirements,
-    output: flags.output === undefined ? undefined : output,
+    output: flags.output === undefined ? undefined : (submission.uploadTo?.url ?? output),
     data: data.map(({ name, path }) => (path === undefined ? name : `${name}=${path}`)),
     env: (flags.env ?? []).filter((pair) => !pair.includes('=')),
     // Addresses of webhooks often hold a secret.

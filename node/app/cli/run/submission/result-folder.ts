@@ -3,6 +3,7 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { makeFolder } from '../../../../core/disk/folder.ts'
 import { UsageError } from '../../command/errors.ts'
+import { isUrl, parseBucketUrl, shownUrl } from '../../../../files/buckets/address.ts'
 
 /** Holds the results of all jobs for which no folder is named. It lies in the current folder. */
 const RESULTS_FOLDER = 'swarm-results'
@@ -18,11 +19,27 @@ export function outputFolder(
   flag = '--output',
   from = '.'
 ): string {
+  if (given !== undefined && isUrl(given))
+    throw new UsageError(
+      `${flag}: maps, pipelines and studies cannot write to ${shownUrl(given)}`,
+      'name a directory, and upload it afterward with `aws s3 sync` or rclone'
+    )
   const stamp = now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')
   const folder = resolve(from, given ?? join(RESULTS_FOLDER, `${name}-${stamp}`))
   const stats = statSync(folder, { throwIfNoEntry: false })
   if (stats === undefined || stats.isDirectory()) return folder
   throw new UsageError(`${flag}: ${folder} is a file`, 'specify a directory; it is created if it does not exist')
+}
+
+/** Where the results of a single job go. Those for a bucket pass through the default folder. @throws UsageError, BucketError */
+export function jobOutput(
+  given: string | undefined,
+  name: string,
+  flag: string
+): { output: string; uploadTo?: { url: string } } {
+  if (given === undefined || !isUrl(given)) return { output: outputFolder(given, name, new Date(), flag) }
+  parseBucketUrl(given)
+  return { output: outputFolder(undefined, name, new Date(), flag), uploadTo: { url: given } }
 }
 
 /**

@@ -16,7 +16,7 @@ import { readEnvironment } from './environment.ts'
 import { type Extras, readExtras } from './extras.ts'
 import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
-import { outputFolder } from './result-folder.ts'
+import { jobOutput } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, jobName, workingFolder } from './source.ts'
 import { typedCommand } from './typed-command.ts'
@@ -97,7 +97,7 @@ export function readSubmission(
     command,
     source: { dir, without: [...secretFiles, ...(flags.envFile ?? []).map((file) => resolve(file))] },
     env: programEnv,
-    output: outputFolder(flags.output, name, new Date(), label('output')),
+    ...jobOutput(flags.output, name, label('output')),
     dryRun: flags.dryRun === true,
     confirm: asks,
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

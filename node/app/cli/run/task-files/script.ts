@@ -79,7 +79,7 @@ export function mountLines(task: Conversion, place: string, target: string, writ
   const refuse = (why: string): string[] => task.refuse(place, why) ?? []
   if (source === undefined)
     return refuse(
-      `buckets cannot be mounted; pass a local copy with --data ${name}=PATH, and write results to $SWARM_OUTPUT`
+      `buckets cannot be mounted; get a copy with --data ${name}=s3://BUCKET/PREFIX or a local path, and write results to $SWARM_OUTPUT`
     )
   const stats = statSync(source, { throwIfNoEntry: false })
   if (stats === undefined && given === undefined) return refuse(`${source} does not exist; pass --data ${name}=PATH`)

@@ -1,0 +1,20 @@
+import { errorsNamed } from '../../../protocol/errors.ts'
+
+export const BucketErrorCode = {
+  /** The URL, the settings or the credentials are wrong, or the objects cannot be a dataset. */
+  refused: 'ERR_BUCKET_REFUSED',
+  /** The server cannot be reached, or fails. */
+  server: 'ERR_BUCKET_SERVER'
+} as const
+export type BucketErrorCode = (typeof BucketErrorCode)[keyof typeof BucketErrorCode]
+
+/** A bucket or URL that cannot be read or written. The message has no key and no signed URL. */
+export class BucketError extends errorsNamed<BucketErrorCode>('BucketError') {}
+
+export function refused(message: string): BucketError {
+  return new BucketError(BucketErrorCode.refused, message)
+}
+
+export function serverFault(host: string, why: string): BucketError {
+  return new BucketError(BucketErrorCode.server, `${host}: ${why}; check that server, or try again later`)
+}

@@ -1,0 +1,143 @@
+/** Lists what a URL has now as a manifest. Its ETags fix the version of each object for the whole job. */
+import { createHash, hash } from 'node:crypto'
+import { posix } from 'node:path'
+import { unescape } from 'node:querystring'
+import {
+  chunkBytesFor,
+  fixedChunker,
+  type Manifest,
+  type ManifestChunk,
+  type ManifestParts,
+  MAX_MANIFEST_BYTES,
+  sealManifest
+} from '../blob/manifest.ts'
+import type { WebClient } from '../web/web-client.ts'
+import { MIN_CHUNK_BYTES } from '../web/web-source.ts'
+import { asPrefix } from './address.ts'
+import { refused, serverFault } from './errors.ts'
+import { etagOf } from './object-source.ts'
+import { childrenOf, type S3Client, textOf } from './s3-client.ts'
+
+/** What an object takes in a manifest beside its path and its ETag. */
+const ROW_BYTES = 16
+/** Beyond this, chunks of the usual size would not fit into a manifest. */
+const MAX_HASHED_CHUNKS = 90_000
+
+interface StoredObject {
+  path: string
+  sizeBytes: number
+  etag: string
+}
+
+/**
+ * The object with this key, or else all objects below it. The manifest's name is the prefix of their keys.
+ * @throws BucketError, BlobError
+ */
+export async function listBucket(client: S3Client, key: string, signal: AbortSignal): Promise<Manifest> {
+  const single = key === asPrefix(key) ? undefined : await findObject(client, key, signal)
+  const prefix = single === undefined ? asPrefix(key) : key.slice(0, -single.path.length)
+  const objects = single === undefined ? withoutMarkers(await listPrefix(client, prefix, signal)) : [single]
+  if (objects.every(({ sizeBytes }) => sizeBytes === 0))
+    throw refused('there are no objects, or only empty ones: check the prefix, which takes no wildcards')
+  if (objects.some(({ etag, sizeBytes }) => sizeBytes > 0 && etag === ''))
+    throw refused('the server names no ETags, so changes would go unnoticed: download the files, and pass their path')
+  const files = objects.toSorted((a, b) => (a.path < b.path ? -1 : 1))
+  return seal(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
+}
+
+async function findObject(client: S3Client, key: string, signal: AbortSignal): Promise<StoredObject | undefined> {
+  const { status, headers } = await client.send({ method: 'HEAD', key, signal })
+  const sizeBytes = Number(headers['content-length'])
+  return status === 200 && sizeBytes > 0
+    ? { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag) }
+    : undefined
+}
+
+async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal): Promise<StoredObject[]> {
+  const objects: StoredObject[] = []
+  const tokens = new Set([''])
+  const query: Record<string, string> = { 'list-type': '2', 'encoding-type': 'url', prefix }
+  const invalid = (): Error => serverFault(client.urlOf().host, 'its answer is not a valid S3 listing')
+  for (let listBytes = 0; listBytes < MAX_MANIFEST_BYTES; ) {
+    const { xml } = await client.ask({ query, signal })
+    if (xml?.name !== 'ListBucketResult') throw invalid()
+    const isEncoded = textOf(xml, 'EncodingType') === 'url'
+    for (const row of childrenOf(xml, 'Contents')) {
+      const [written, size, etag] = [textOf(row, 'Key'), textOf(row, 'Size'), etagOf(textOf(row, 'ETag'))]
+      const key = isEncoded ? unescape(written.replaceAll('+', ' ')) : written
+      if (!key.startsWith(prefix) || !/^\d+$/.test(size)) throw invalid()
+      const path = key.slice(prefix.length)
+      objects.push({ path, sizeBytes: Number(size), etag })
+      listBytes += Buffer.byteLength(path) + etag.length + ROW_BYTES
+    }
+    if (textOf(xml, 'IsTruncated') !== 'true') return objects
+    const token = textOf(xml, 'NextContinuationToken')
+    if (tokens.has(token)) throw invalid()
+    tokens.add(token)
+    query['continuation-token'] = token
+  }
+  throw refused(
+    `over ${objects.length} objects are too many for one dataset: split it, or pack small files into shards`
+  )
+}
+
+/** Consoles and file system adapters mark directories with empty objects. */
+function withoutMarkers(objects: readonly StoredObject[]): StoredObject[] {
+  const folders = new Set(
+    objects.flatMap(({ path }) => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index)))
+  )
+  return objects.filter(({ path, sizeBytes }) => sizeBytes > 0 || !(path === asPrefix(path) || folders.has(path)))
+}
+
+/**
+ * One file on a web server. Without a strong ETag and a size, only its content tells its version, so it is read and hashed.
+ * @param onHashed called with the bytes that were read so far
+ */
+export async function listFile(
+  web: WebClient,
+  url: URL,
+  signal: AbortSignal,
+  onHashed: (bytes: number) => void
+): Promise<Manifest> {
+  const { status, body } = await web.get(url, { signal })
+  try {
+    if (status >= 500) throw new Error(`it answers ${status}`)
+    if (status !== 200) throw refused(`the server answers ${status}: check the URL, and whether it has expired`)
+    const path = posix.basename(unescape(url.pathname))
+    const file = { path, sizeBytes: Number(body.headers['content-length']), etag: etagOf(body.headers.etag) }
+    if (file.sizeBytes > 0 && file.etag !== '') return seal(url, '', [file], chunkBytesOf([file]))
+    const chunks = await hashChunks(body, onHashed)
+    if (chunks.length === 0) throw refused('the file is empty: check the URL')
+    return seal(url, '', [{ path, chunks }], MIN_CHUNK_BYTES)
+  } finally {
+    body.destroy()
+  }
+}
+
+async function hashChunks(body: AsyncIterable<Buffer>, onHashed: (bytes: number) => void): Promise<ManifestChunk[]> {
+  const chunks: ManifestChunk[] = []
+  let [digest, length] = [createHash('sha256'), 0]
+  for await (let rest of body)
+    while (rest.length > 0) {
+      const part = rest.subarray(0, MIN_CHUNK_BYTES - length)
+      rest = rest.subarray(part.length)
+      digest.update(part)
+      length += part.length
+      if (length < MIN_CHUNK_BYTES) continue
+      if (chunks.push({ sha256: digest.digest(), length }) > MAX_HASHED_CHUNKS)
+        throw refused('the file is too large for a server without ETags: download it, and pass its path')
+      onHashed(chunks.length * MIN_CHUNK_BYTES)
+      digest = createHash('sha256')
+      length = 0
+    }
+  return length === 0 ? chunks : [...chunks, { sha256: digest.digest(), length }]
+}
+
+function chunkBytesOf(objects: readonly StoredObject[]): number {
+  return Math.max(MIN_CHUNK_BYTES, chunkBytesFor(objects))
+}
+
+/** An ETag means nothing without its URL, which may hold a secret and so counts by its digest. */
+function seal({ origin, href }: URL, name: string, files: ManifestParts['files'], chunkBytes: number): Manifest {
+  return sealManifest({ name, files, chunker: fixedChunker(chunkBytes), store: `${origin}#${hash('sha256', href)}` })
+}

@@ -1,0 +1,44 @@
+/** The buckets of a job: checked when it is submitted, and written again on request. */
+import { mkdtemp, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { refused } from '../../../files/buckets/errors.ts'
+import { isBucketUrl } from '../../../files/buckets/address.ts'
+import type { Location } from '../../../files/buckets/logins.ts'
+import type { ResultUpload } from '../../../files/transfer/job-files.ts'
+import type { JobResult, JobSubmission } from '../../job.ts'
+import type { NodeParts } from '../parts.ts'
+
+/** Fixes the servers of a job's URLs, and checks that its results can be written. @throws BucketError */
+export async function withBuckets(
+  asked: JobSubmission,
+  { buckets }: Pick<NodeParts, 'buckets'>
+): Promise<JobSubmission> {
+  const data = (asked.data ?? []).map((set) => {
+    const { path: url = '', endpoint } = set
+    return isBucketUrl(url) ? { ...set, endpoint: buckets.locate({ url, endpoint }).endpoint } : set
+  })
+  if (asked.uploadTo === undefined) return { ...asked, data }
+  if (asked.result !== undefined && asked.result !== 'here' && asked.result !== 'both')
+    throw refused('a result that stays on its provider cannot be uploaded to a bucket: use --result both')
+  const uploadTo = buckets.locate(asked.uploadTo)
+  if (asked.dryRun !== true) await buckets.checkWritable(uploadTo)
+  return { ...asked, data, uploadTo }
+}
+
+/** Uploads a fresh copy of a result, since its folder may have been edited, or it may be on its provider. */
+export async function uploadAgain(
+  { blobs, buckets, resultUploads }: Pick<NodeParts, 'blobs' | 'buckets' | 'resultUploads'>,
+  to: Location,
+  unpack: (folder: string) => Promise<JobResult>
+): Promise<ResultUpload> {
+  const location = buckets.locate(to)
+  await buckets.checkWritable(location)
+  // The store deletes what a crash leaves here.
+  const folder = await mkdtemp(join(blobs.dir, '.uploading-'))
+  try {
+    const { job, providers } = await unpack(folder)
+    return await resultUploads.upload(job, location, providers)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}

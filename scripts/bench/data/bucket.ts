@@ -1,0 +1,62 @@
+/**
+ * `s3_over_rclone`: the time to list 1 GB in SeaweedFS and bring it into a lease's folder by presigned URLs, divided by the
+ * time of `rclone copy`. `s3_over_rclone_unchecked` compares with an rclone that computes no MD5, as Swarm does not.
+ */
+import { randomBytes } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { arrive } from '../../../node/files/buckets/_arrive.ts'
+import { SEAWEED_MISSING, startSeaweed } from '../../../node/files/buckets/_seaweed.ts'
+import { Buckets } from '../../../node/files/buckets/buckets.ts'
+import type { Bench } from '../bench.ts'
+
+const ROUNDS = 3
+const SHARDS = 10
+const SHARD_BYTES = 100e6
+const SET = { url: 's3://lab/set' }
+
+export const bench: Bench = {
+  figures: [
+    { name: 's3_over_rclone', unit: 'ratio', goal: 1.2, better: 'less' },
+    { name: 's3_over_rclone_unchecked', unit: 'ratio', better: 'less' }
+  ],
+  missing: () => SEAWEED_MISSING,
+  run: async (report) => {
+    await using cleanup = new AsyncDisposableStack()
+    const dir = await mkdtemp(join(tmpdir(), 'swarm-bench-bucket-'))
+    cleanup.defer(async () => await rm(dir, { recursive: true, force: true }))
+    const { login, rclone, stop } = await startSeaweed()
+    cleanup.defer(stop)
+    for (let shard = 0; shard < SHARDS; shard++) {
+      await writeFile(join(dir, 'shard'), randomBytes(SHARD_BYTES))
+      await rclone(['copyto', join(dir, 'shard'), `s3:lab/set/${shard}`])
+    }
+    const buckets = new Buckets({ dataDir: dir })
+    cleanup.defer(() => buckets.close())
+    buckets.logins.set([SET.url], login)
+    const ways: Array<(into: string) => Promise<unknown>> = [
+      async (into) => await arrive(await buckets.holding(SET, await buckets.list(SET)), into, [login.endpoint]),
+      async (into) => await rclone(['copy', 's3:lab/set', into]),
+      async (into) => await rclone(['copy', '--ignore-checksum', 's3:lab/set', into])
+    ]
+    const rounds: number[][] = []
+    for (let round = 0; round <= ROUNDS; round++) {
+      const ms: number[] = []
+      for (const turn of ways.keys()) {
+        const way = (round + turn) % ways.length
+        const into = await mkdtemp(join(dir, 'into-'))
+        const startMs = performance.now()
+        await ways[way]!(into)
+        ms[way] = Math.round(performance.now() - startMs)
+        await rm(into, { recursive: true })
+      }
+      report(
+        `${round === 0 ? 'warm-up' : `round ${round}`}: Swarm ${ms[0]} ms, rclone ${ms[1]} ms, unchecked ${ms[2]} ms`
+      )
+      if (round > 0) rounds.push(ms)
+    }
+    const over = (way: number): number[] => rounds.map((ms) => ms[0]! / ms[way]!)
+    return { s3_over_rclone: over(1), s3_over_rclone_unchecked: over(2) }
+  }
+}
