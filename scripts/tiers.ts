@@ -36,6 +36,7 @@ export const RELEASE: readonly string[] = [
   'node/app/cli/run/buckets.system.test.ts',
   'testnet/examples/examples.system.test.ts',
   'testnet/local/churn.system.test.ts',
+  'testnet/local/dev.system.test.ts',
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',

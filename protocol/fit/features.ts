@@ -4,6 +4,7 @@ import { type Mismatch, mismatch } from './mismatch.ts'
 
 export const Feature = {
   conda: 'conda',
+  dev: 'dev',
   mpi: 'mpi',
   packing: 'packing',
   setup: 'setup',
@@ -19,6 +20,17 @@ export type Feature = (typeof Feature)[keyof typeof Feature]
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
   const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
   return isScript ? { ...needs, features: [...(needs.features ?? []), Feature.slurm] } : needs
+}
+
+/** The provider's module that the job of `swarm dev` runs. */
+export const DEV_MODULE = '_swarm_dev'
+
+export function isDevSession(command: readonly string[]): boolean {
+  return command.at(-3) === '-m' && command.at(-2) === DEV_MODULE
+}
+
+export function withDev<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
+  return isDevSession(command) ? { ...needs, features: [...(needs.features ?? []), Feature.dev] } : needs
 }
 
 /** Older providers ignore `needs.features`, so an advert, bid or grant has to confirm each one. */

@@ -41,6 +41,7 @@ const MAIN_BENCHES: Entry[] = [
     names: ['small_files_s', 'small_files_over_tar', 'small_files_time_growth', 'small_files_memory_growth'],
     load: async () => (await import('./job/small-files.ts')).bench
   },
+  { names: ['dev_save_ms_p50', 'dev_save_ms_p95'], load: async () => (await import('./job/dev.ts')).bench },
   { names: ['mesh_over_wireguard'], load: async () => (await import('./job/mesh.ts')).bench },
   {
     names: ['second_line_s', 'second_answer_s', 'second_line_over_plain', 'second_answer_over_hand'],

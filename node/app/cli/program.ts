@@ -6,6 +6,7 @@ import { addBackupCommands } from './backup/commands.ts'
 import { below, HELP_COMMAND } from './command/command.ts'
 import { EXIT_CODES } from './command/exit-codes.ts'
 import { COMMON_GROUP } from './command/help.ts'
+import { addDevCommands } from './dev/commands.ts'
 import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addMapCommands } from './map/commands.ts'
@@ -50,6 +51,7 @@ function addJobGroup(program: Command): void {
         `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running`
     )
   addShortcuts(program)
+  addDevCommands(program, NOT_FOR_NOTEBOOKS)
   addNotebookCommand(program)
   addJobCommands(program)
   addFlags(add('providers', 'list the providers in the network'), MACHINE_FIELDS)

@@ -2304,10 +2304,12 @@ export interface Operations {
     body: {
       job: string
       path: string
+      morePaths?: Array<string> | undefined
       rank?: number | undefined
     }
     answer: {
       admitted: boolean
+      paths?: number | undefined
     }
   }
   /** Set the token for a hub's gated and private models, for this node's own jobs */

@@ -153,7 +153,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
   'POST /v1/data/admit': [
     'Check files against the rules of datasets before they are copied into a job',
-    done('admitted')
+    z.object({ admitted: z.boolean(), paths: z.int().optional() })
   ],
   'PUT /v1/data/hub-token': [
     "Set the token for a hub's gated and private models, for this node's own jobs",

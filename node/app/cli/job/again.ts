@@ -1,6 +1,7 @@
 /** `swarm job again JOB`: submits a job with the flags and the program of an earlier one. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { answer } from '../../http/client.ts'
 import type { EarlierSubmission } from '../../../jobs/job.ts'
 import { NOTEBOOK_TOKEN } from '../../../jobs/running/requester/notebook.ts'
@@ -26,6 +27,8 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
       `${job} is a notebook, and \`swarm job again\` repeats only programs`,
       'start a new one with `swarm notebook` and the same flags'
     )
+  if (isDevSession(earlier.command))
+    throw new UsageError(`${job} is a session of \`swarm dev\``, 'start a new one with `swarm dev` and the same flags')
   const { flags: before, hasLostWebhook } = flagsAgain(earlier)
   if (hasLostWebhook && typed.notify === undefined)
     output.err.line(`the webhook URL of ${job} is not stored; pass it again with --notify`)

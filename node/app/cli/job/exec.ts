@@ -5,6 +5,7 @@ import type { Invocation } from '../command/command.ts'
 import { placeFlags } from '../connection/connect.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { plain, shellWord } from '../format/text.ts'
+import { syncIfSession } from '../dev-sync/sync-client.ts'
 import { connectToJob } from './resolve.ts'
 import type { Sink } from '../terminal/output.ts'
 import { rankQuery } from '../attach/rank.ts'
@@ -15,6 +16,7 @@ export async function execInJob(invocation: Invocation<{ rank?: string }>): Prom
   const { flags, args, env, output } = invocation
   const [word = '', ...argv] = args
   const { client, socket: api, job } = await connectToJob(invocation)
+  await syncIfSession(invocation, job)
   const { socket, provider } = await attach(api, job, { program: 'shell', ...rankQuery(flags.rank) })
   const place = plain(provider).replaceAll(/[^\w.-]/g, '')
   const end = await runSession(socket, { argv, env, place: `job@${place}` })

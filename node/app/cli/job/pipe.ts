@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { attach } from '../../http/attach-client.ts'
 import type { Invocation } from '../command/command.ts'
+import { syncIfSession } from '../dev-sync/sync-client.ts'
 import { connectToJob } from './resolve.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { parseHost } from '../attach/ssh-host.ts'
@@ -10,6 +11,7 @@ export async function pipeToJob(invocation: Invocation<{ rank?: string }>): Prom
   const { flags, args } = invocation
   const host = parseHost(args[0] ?? '')
   const { socket: api, job } = await connectToJob(invocation, host.job)
+  await syncIfSession(invocation, job)
   const { socket } = await attach(api, job, { program: 'ssh', ...rankQuery(flags.rank ?? host.rank) })
   socket.on('error', () => {})
   process.stdin.pipe(socket).pipe(process.stdout)

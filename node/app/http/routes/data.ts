@@ -28,11 +28,11 @@ export function dataRoutes({ node }: ApiContext) {
       return c.json({ ...set, widerJobs: wider.length === 0 ? undefined : wider }, 201)
     })
     .post('/admit', accept('json', DataAdmitSchema), async (c) => {
-      const { job, path, rank } = c.req.valid('json')
+      const { job, path, morePaths = [], rank } = c.req.valid('json')
       // Throws if nothing can be copied there. An admission cannot be taken back.
       memberAt(await node.findJob(job), rank)
-      await node.datasetRules.admit(job, [path])
-      return c.json({ admitted: true })
+      await node.datasetRules.admit(job, [path, ...morePaths])
+      return c.json({ admitted: true, paths: 1 + morePaths.length })
     })
     .put('/hub-token', accept('json', HubTokenSchema), async (c) => {
       const { token, hub } = c.req.valid('json')

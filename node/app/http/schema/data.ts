@@ -15,6 +15,7 @@ export const DataAddSchema = z.object({
 export const DataAdmitSchema = z.object({
   job: z.string().max(256),
   path: AbsolutePath,
+  morePaths: z.array(AbsolutePath).max(1000).optional(),
   rank: z.int().min(0).optional()
 })
 /** The hub is that of `HF_ENDPOINT`, if the person named one. */

@@ -58,6 +58,7 @@ export function hostSettings(
       indexes: true,
       forgets: true,
       features: [
+        Feature.dev,
         Feature.mpi,
         Feature.packing,
         Feature.slurm,

@@ -26,7 +26,7 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
 import { demandsOf, type PackedParts, packWishes } from './demands.ts'
-import { withSlurm } from '../../../../protocol/fit/features.ts'
+import { withDev, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, refuseBoth, refuseWithGpus } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
@@ -241,7 +241,11 @@ async function checkSource(path: string, kind: 'directory' | 'file'): Promise<vo
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {
   const { archive, data, image, packages } = packed
   const { name, command, waitMs, dryRun, confirm, times = {}, maxRestarts, replaceSlow, prefer, doneBy } = submission
-  const [first, ...otherwise] = demandsOf({ ...submission, needs: withSlurm(submission.needs, command) }, packed, self)
+  const [first, ...otherwise] = demandsOf(
+    { ...submission, needs: withDev(withSlurm(submission.needs, command), command) },
+    packed,
+    self
+  )
   const system = systemOf(image, packages)
   return {
     ...{ name, ...first, command, archive, data: data.map(asDataset), waitMs, times },

@@ -6,6 +6,7 @@ import { LayerError } from '../../../../lease/environment/errors.ts'
 import type { FoundProject, ProjectOptions } from '../../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../../lease/environment/project/script-metadata.ts'
 import { isPlace } from '../../../../files/data/address.ts'
+import { isDevSession } from '../../../../../protocol/fit/features.ts'
 import { given } from '../../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -45,7 +46,7 @@ export async function withProject<T extends ProjectFields>(
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   // A conda file that the user names has no wheels to fall back to.
   const found = await withWheels(isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job, dir, isOpen)
-  const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen)
+  const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen && !isDevSession(job.command))
   if (conda === undefined) return found
   const { from, spec, python, differences } = conda
   const notes = differences.map((text) => `${from}: ${text}`)

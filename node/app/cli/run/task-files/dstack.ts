@@ -39,7 +39,7 @@ const Resources = z.looseObject(
 const Mapping = z.union([z.string(), z.looseObject({ local_path: Text, path: Text })], 'LOCAL_PATH:PATH')
 const Mappings = z.array(Mapping, 'a list').nullish()
 const Task = z.looseObject({
-  type: z.literal('task', 'a dstack task; swarm serve runs services, and swarm notebook is for interactive work'),
+  type: z.literal('task', 'a dstack task; swarm serve runs services, and swarm dev is for interactive work'),
   ...{ name: Text, nodes: Text, image: Text, python: Text, shell: Text, entrypoint: Text, working_dir: Text },
   ...{ max_duration: Text, stop_duration: Text, stop_criteria: Text, files: Mappings, repos: Mappings },
   commands: Texts.nullish(),

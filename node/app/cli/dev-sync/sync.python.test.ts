@@ -1,0 +1,156 @@
+/** Both ends of the sync, with two directories. `diff` says whether they are equal. */
+import { execFile, spawn } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Duplex } from 'node:stream'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import test, { type ExecutionContext } from 'ava'
+import { Baseline } from './baseline.ts'
+import { LocalTree } from './local-tree.ts'
+import { Mirror } from './mirror.ts'
+import { pull } from './pull.ts'
+import { push, type Sides } from './push.ts'
+
+const PROGRAM = fileURLToPath(new URL('../../../python/_swarm_dev/mirror.py', import.meta.url))
+const ALL = { paths: [], dryRun: false }
+
+async function setUp(t: ExecutionContext, upload: string) {
+  const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-dev-')))
+  t.teardown(() => rmSync(dir, { recursive: true, force: true, maxRetries: 3 }))
+  const env = { PATH: process.env['PATH'], SWARM_DEV_STATE: join(dir, 'state') }
+  const shellIn = (name: string) => async (script: string) =>
+    (await promisify(execFile)('sh', ['-ec', script], { cwd: join(dir, name), env })).stdout
+      .trim()
+      .replaceAll('\n', ' ')
+  const [top, here, there] = [shellIn('.'), shellIn('here'), shellIn('work')]
+  await top(`mkdir here; (cd here; ${upload}); cp -a here sent; rm -rf sent/.git; cp -a sent work`)
+  const notices: string[] = []
+  const changes = new EventEmitter()
+  const connect = async (attempt: number): Promise<Sides> => {
+    const child = spawn('python3', ['-IB', PROGRAM, ...['work', 'sent', 'none'].map((name) => join(dir, name))], {
+      env
+    })
+    const pipes = Duplex.from({ readable: child.stdout, writable: child.stdin }).on('error', () => {})
+    const mirror = new Mirror({ pipes, ended: once(child, 'close').then(() => '') })
+    const tree = new LocalTree(join(dir, 'here'), [join(dir, 'here', 'variables')], () => changes.emit('change'))
+    t.teardown(() => (mirror.close(), tree.close()))
+    const baseline = new Baseline(join(dir, 'baseline.json'))
+    await baseline.connect(mirror, attempt)
+    return { mirror, tree, baseline, admit: async () => {}, notify: (text) => void notices.push(text) }
+  }
+  const sides = await connect(1)
+  t.deepEqual([...(await push(sides)), ...(await push(sides))], [], 'the upload is not sent again')
+  let edits = 0
+  /** Relies on the watchers alone. Their events are in order, so a last file shows that all have come. */
+  const edit = async (script: string): Promise<void> => {
+    const last = `.edit-${++edits}`
+    await here(`(${script}); touch ${last}`)
+    for (;;) {
+      const changed = once(changes, 'change')
+      await push(sides)
+      if (sides.tree.needsScan) continue
+      if (sides.tree.entries.has(last)) return
+      await changed
+    }
+  }
+  const differences = async (): Promise<string> => await top('diff -r --no-dereference -x .git here work 2>&1 || true')
+  return { top, here, there, sides, connect, edit, notices, differences }
+}
+
+test('every kind of edit arrives', async (t) => {
+  const { edit, there, differences, notices } = await setUp(t, 'echo 1 > a; mkdir -p d/e; echo 2 > d/e/f')
+  const git = 'git -c user.name=a -c user.email=a@example.com'
+  for (const script of [
+    'echo 3 > a.tmp; mv a.tmp a',
+    'touch -r a ../time; echo 4 > a; touch -r ../time a',
+    'mv d moved; mkdir -p d/e; echo 5 > d/e/g',
+    'echo 6 > d/e/g; echo 7 > moved/e/f',
+    'rm -r d; ln -s moved d',
+    'rm d; mkdir -p d/e; echo 8 > d/e/f',
+    'rm -r a moved; mkdir a; echo 9 > a/b; : > moved',
+    `head -c 700000 /dev/urandom > "$(printf 'Mu\\361oz\\n x')"`,
+    `git init -qb one; git add *; ${git} commit -qm 1; git checkout -qb two; git mv d c; ${git} commit -qm 2`,
+    'git checkout -q one',
+    'echo "echo runs" > d/e/f',
+    'chmod +x d/e/f'
+  ]) {
+    await edit(script)
+    t.is(await differences(), '', script)
+  }
+  t.is(await there('test ! -e .git; d/e/f'), 'runs')
+  t.deepEqual(notices, [])
+})
+
+test('ignored files, credentials and temporary files stay here', async (t) => {
+  const upload = 'echo "*.local" > .gitignore; echo template > keys.local; git init -q; git add -f keys.local'
+  const { edit, there, notices } = await setUp(t, upload)
+  for (const name of ['.env', 'variables', 'x.local', 'keys.local', '.a.swp', 'a~', '#a#']) {
+    await edit(`echo secret > '${name}'`)
+    t.is(await there('grep -rl secret . || true'), '', name)
+  }
+  t.deepEqual(notices, ['now ignored, and so removed from the session: keys.local'])
+  await edit('echo "!x.local" > .swarmignore')
+  t.is(await there('cat x.local'), 'secret')
+})
+
+test('Python sees an edit of the same size in the same second, and no deleted package', async (t) => {
+  const { edit, there, differences } = await setUp(t, 'mkdir p; echo "print(1)" > p/m.py')
+  const run = 'touch -t 202001010000 p/m.py; python3 -c "import p.m"; test -d p/__pycache__'
+  t.is(await there(run), '1')
+  await edit('echo "print(2)" > p/m.py')
+  t.is(await there(run), '2')
+  await edit('rm -r p')
+  t.is(await differences(), '')
+})
+
+test('changes on both sides lose neither version', async (t) => {
+  const { edit, here, there, notices } = await setUp(t, 'mkdir d; touch edited deleted theirs d/old')
+  await there('for f in edited deleted theirs new d/new; do echo $f > $f; done')
+  await edit('echo mine > edited; echo mine > new; rm -r deleted d')
+  t.is(await there('cat edited new *.remote-1 theirs d/*'), 'mine mine deleted edited new theirs d/new')
+  t.is(notices.filter((text) => text.includes('changed on both sides')).length, 3)
+  t.is(await here('ls; cat theirs'), 'edited new theirs')
+})
+
+test('a new provider with an outdated backup catches up, and keeps remote changes', async (t) => {
+  const { edit, top, here, there, connect, notices } = await setUp(t, 'touch a b gone')
+  await edit('echo 1 > a; echo 1 > b')
+  await top('echo remote > work/b; cp -a work backup')
+  await edit('echo 2 > a; echo 3 > c; rm gone')
+  await top('rm -r work; mv backup work')
+  await here('echo offline > d')
+  await push(await connect(2))
+  t.is(await there('ls; cat *'), 'a b c d 2 remote 3 offline')
+  t.deepEqual(notices, [])
+})
+
+test('a sync that fails rejects, and the next one catches up', async (t) => {
+  const { edit, here, there, sides, differences } = await setUp(t, 'touch a')
+  await t.throwsAsync(edit('ln -s ../outside link; echo 1 > a'), { message: /'link' cannot be packed/ })
+  await here('rm link')
+  const admit = async (): Promise<void> => await Promise.reject(new Error('restricted'))
+  await t.throwsAsync(push({ ...sides, admit }), { message: 'restricted' })
+  t.is(await there('cat a'), '')
+  // The file changes after it was hashed.
+  await push({ ...sides, admit: async () => void (await here('echo 22 > a')) })
+  t.is(await differences(), '')
+})
+
+test('a pull brings remote changes, and spares local edits and excluded places', async (t) => {
+  const upload = 'echo "*.pt" > .gitignore; touch a both gone; mkdir d; ln -s d link'
+  const { here, there, sides } = await setUp(t, upload)
+  await there('rm gone link; mkdir .git new link; ln -s ../outside out')
+  await there('for f in a both new/b new/c m.pt .git/config .env .swarmignore link/x; do echo remote > $f; done')
+  await pull(sides, { ...ALL, dryRun: true })
+  t.is(await here('cat a; echo mine > both'), '')
+  const { files, deleted, ignored, failed } = await pull(sides, ALL)
+  t.deepEqual([files, deleted], [['a', 'new/b', 'new/c'], ['gone']])
+  t.deepEqual(ignored.toSorted(), ['.env', '.git/config', 'm.pt'])
+  t.deepEqual(failed.map(({ path }) => path).toSorted(), ['.swarmignore', 'both', 'link/x', 'out'])
+  t.is(await here('cat a both gone new/b; ls d'), 'remote mine remote')
+  t.deepEqual(await push(sides), ['both'], 'pulled files are not sent back')
+  t.is((await pull(sides, { ...ALL, paths: ['typo'] })).failed.length, 1)
+})

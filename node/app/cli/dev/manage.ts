@@ -1,0 +1,128 @@
+/** `swarm dev status`, `pull` and `stop`. */
+import { relative, resolve } from 'node:path'
+import { shownName } from '../../../files/archive/byte-names.ts'
+import type { JobView } from '../../../jobs/job.ts'
+import { Inside } from '../../../lease/sandbox/spec.ts'
+import { apiClient } from '../../http/client.ts'
+import { sshHost } from '../attach/ssh-host.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
+import { ensureNode } from '../connection/background.ts'
+import { findNode, placeFlags } from '../connection/connect.ts'
+import { createSteps } from '../format/steps.ts'
+import { plain } from '../format/text.ts'
+import { count } from '../format/units.ts'
+import { stopJobs } from '../job/manage.ts'
+import { printJson, type Sink, warn } from '../terminal/output.ts'
+import { names } from '../dev-sync/push.ts'
+import { listSessions, outdatedEnvironment, type Place, type Session, viewOf } from '../dev-sync/session.ts'
+import { type DevFlags, directoryOf, findSession } from './start.ts'
+import { flush, printNotices, requestPull, syncError, type SyncStatus, waitForSync } from '../dev-sync/sync-client.ts'
+
+async function connectToSession(invocation: Invocation<DevFlags>): Promise<{ place: Place; session: Session }> {
+  const { flags, env } = invocation
+  const place = await findNode(flags, env)
+  const session =
+    listSessions(place).length > 0 && (await findSession(place, await ensureNode(place, invocation), flags))
+  if (session) return { place, session }
+  throw new UsageError(
+    flags.name === undefined ? `${directoryOf(flags)} has no session` : `no session is named ${flags.name}`,
+    '`swarm dev` starts one, and `swarm ps` lists all jobs'
+  )
+}
+
+export async function showSession(invocation: Invocation<DevFlags>): Promise<number> {
+  const { place, session } = await connectToSession(invocation)
+  const status = await flush(place, session.job, false)
+  await printSession(place, session, status, invocation, invocation.output.out)
+  return status.state === 'synced' ? ExitCode.ok : syncError(status).exitCode
+}
+
+export async function stopSession(invocation: Invocation<DevFlags>): Promise<number> {
+  const { place, session } = await connectToSession(invocation)
+  await printNotices(place, session.job, invocation.output.err)
+  return await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [session.job] })
+}
+
+export async function pullChanges(invocation: Invocation<DevFlags>): Promise<number> {
+  const { flags, args, output } = invocation
+  const { out, err } = output
+  const { place, session } = await connectToSession(invocation)
+  const { job, dir, name } = session
+  const paths = args.map((path) => relative(dir, resolve(directoryOf(flags), path)))
+  const outside = args.find((_, at) => `${paths[at]}/`.startsWith('../'))
+  if (outside !== undefined) throw new UsageError(`${outside} is outside ${dir}`, `use swarm job cp ${name}:PATH .`)
+  const status = await waitForSync(place, job, err)
+  if (status.state === 'ended') throw new UsageError(endText(await viewOf(apiClient(place.socket), job)))
+  if (status.state === 'disconnected') throw syncError(status)
+  if (status.state === 'failed') warn(err, syncError(status).message)
+  await printNotices(place, job, err)
+  const steps = createSteps(err, Date.now())
+  steps.now('pulling remote changes')
+  const pulled = await requestPull(place, job, { paths, dryRun: flags.dryRun === true }).finally(steps.close)
+  const { files, deleted, ignored, failed } = pulled
+  if (output.json) printJson(output, { job, ...pulled })
+  else {
+    for (const path of files) out.line(plain(shownName(path)))
+    err.line(`${flags.dryRun === true ? 'would pull' : 'pulled'} ${count(files.length, 'file')}`)
+    if (deleted.length > 0) err.line(plain(`deleted in the session, but kept here: ${names(deleted)}`))
+    if (ignored.length > 0) err.line(plain(`ignored: ${names(ignored)}; to download one: swarm job cp ${name}:PATH .`))
+    for (const { path, reason } of failed) warn(err, plain(`${shownName(path)} was not pulled: ${reason}`))
+  }
+  return failed.length > 0 ? ExitCode.badResult : ExitCode.ok
+}
+
+export function endText(view: JobView | undefined): string {
+  if (view === undefined) return 'the session has ended'
+  const { outcome, output, startedAt } = view
+  const why = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : outcome.cause)
+  const files = startedAt === undefined ? '' : `; its remote changes are downloaded to ${plain(output)}`
+  return `the session has ended${why === undefined ? '' : ` (${why})`}${files}`
+}
+
+export async function printWarnings(place: Place, session: Session, err: Sink): Promise<string[]> {
+  const notices = await printNotices(place, session.job, err)
+  const outdated = outdatedEnvironment(session)
+  if (outdated === undefined) return notices
+  warn(err, outdated)
+  return [...notices, outdated]
+}
+
+export async function printSession(
+  place: Place,
+  session: Session,
+  { state, detail, programs }: SyncStatus,
+  { flags, output }: Invocation<unknown>,
+  sink: Sink
+): Promise<void> {
+  const { job, name, dir } = session
+  const view = await viewOf(apiClient(place.socket), job)
+  const provider = view?.members[0]?.name
+  const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)
+  const [ssh, vscode] = [`ssh ${host}`, `code --remote ssh-remote+${host} ${Inside.work}`]
+  const warnings = await printWarnings(place, session, output.err)
+  if (output.json)
+    return printJson(output, {
+      job,
+      name,
+      dir,
+      provider,
+      state,
+      detail,
+      programs,
+      warnings,
+      host,
+      ssh,
+      vscode,
+      output: view?.output
+    })
+  if (state === 'ended') return sink.line(endText(view))
+  const row = (label: string, text: string): void => sink.line(`  ${sink.colors.dim(label.padEnd(8))} ${plain(text)}`)
+  sink.line(`session ${sink.colors.bold(name)}${provider === undefined ? '' : ` on ${plain(provider)}`} (${job})`)
+  row('sync', `${dir} → ${Inside.work}: ${state === 'synced' ? 'up to date' : `${state}: ${detail}`}`)
+  if (programs.length > 0) row('running', names(programs))
+  row('ssh', `${ssh}   (once before: swarm ssh-config${placeFlags(flags)} >> ~/.ssh/config)`)
+  row('VS Code', vscode)
+  row('changes', '`swarm dev pull` downloads remote changes; `swarm dev stop` ends the session')
+}

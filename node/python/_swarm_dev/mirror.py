@@ -1,0 +1,100 @@
+"""Answers the requests of `node/app/cli/dev-sync/mirror.ts` in their order: `mirror.py WORK SENT LAYER`.
+
+Requests and answers are lines of JSON. Blocks of content follow a `put`, each behind its length in four bytes, and an
+empty one ends them.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import signal
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from _swarm_dev import activity, state, tree
+from _swarm_files import changes
+
+WORK, SENT, LAYER = sys.argv[1:]
+READ_BYTES = 4 << 20
+
+
+def check_in() -> None:
+    """Old edits may still arrive over a connection that the requester has replaced."""
+    with open(state.path(state.WRITER)) as file:
+        if file.read() != str(os.getpid()):
+            sys.exit("another process syncs this session")
+    state.touch(state.HEARTBEAT)
+
+
+def receive(count: int) -> bytes:
+    data = sys.stdin.buffer.read(count)
+    if len(data) < count:
+        sys.exit("the connection was lost")
+    check_in()
+    return data
+
+
+def blocks() -> Iterator[bytes]:
+    while size := int.from_bytes(receive(4), "big"):
+        yield receive(size)
+
+
+def put(path: str, version: str, replaces: list[str]) -> dict[str, Any]:
+    content, edit = blocks(), tree.Edit(path, version, replaces)
+    answer: dict[str, Any] = {"kept": edit.kept}
+    try:
+        answer["isDone"] = edit.apply(content)
+        state.touch(state.USED)
+    except OSError as error:
+        answer.update(isDone=False, problem=error.strerror or str(error))
+    for _ in content:
+        pass
+    return answer
+
+
+def status(use: bool) -> dict[str, Any]:
+    if use:
+        state.touch(state.USED)
+    shells = [int(name[len(state.SHELL) :]) for name in os.listdir(state.FOLDER) if name.startswith(state.SHELL)]
+    programs = [line[:200] for line in activity.programs().values()]
+    return {"isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
+
+
+def read(path: str, offset: int) -> str:
+    with open(path, "rb") as file:
+        file.seek(offset)
+        return base64.b64encode(file.read(READ_BYTES)).decode()
+
+
+OPERATIONS: dict[str, Any] = {
+    "put": put,
+    "status": status,
+    "read": read,
+    "tell": activity.broadcast,
+    "uploaded": lambda: list(tree.listing(SENT)),
+    "versions": lambda paths: [tree.version_of(path) for path in paths],
+    "changed": lambda: [(path, info.st_size) for path, info in changes.changed(WORK, SENT, LAYER)],
+    "missing": lambda paths: [path for path in paths if not os.path.lexists(path)],
+}
+
+
+def main() -> None:
+    # This removes a file that is half written.
+    signal.signal(signal.SIGHUP, lambda *_: sys.exit(1))
+    os.chdir(WORK)
+    with open(state.path(state.WRITER), "w") as file:
+        file.write(str(os.getpid()))
+    for line in sys.stdin.buffer:
+        check_in()
+        name, *arguments = json.loads(line)
+        print(json.dumps(OPERATIONS[name](*arguments)), flush=True)
+
+
+try:
+    main()
+except OSError as failure:
+    sys.exit(str(failure))

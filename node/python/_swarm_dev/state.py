@@ -1,0 +1,24 @@
+"""The files through which the programs of a session talk to each other."""
+
+import os
+
+# Not in /tmp or the home directory, which people clean up.
+FOLDER = os.environ.get("SWARM_DEV_STATE", "/dev/shm/.swarm-dev")
+READY, USED, HEARTBEAT, SYNCED, WRITER, SHELL = "ready", "used", "heartbeat", "synced", "writer", "shell-"
+
+
+def path(name: str) -> str:
+    os.makedirs(FOLDER, exist_ok=True)
+    return os.path.join(FOLDER, name)
+
+
+def touch(name: str) -> None:
+    with open(path(name), "a") as file:
+        os.utime(file.fileno())
+
+
+def touched_at(name: str) -> float:
+    try:
+        return os.stat(path(name)).st_mtime
+    except FileNotFoundError:
+        return 0
