@@ -37,6 +37,7 @@ export const RELEASE: readonly string[] = [
   'testnet/examples/examples.system.test.ts',
   'testnet/local/churn.system.test.ts',
   'testnet/local/dev.system.test.ts',
+  'testnet/local/debug.system.test.ts',
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',

@@ -6,6 +6,8 @@ export const NOTE = 'swarm: '
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
 export const VOLUME_NOTE = `${NOTE}volume `
 export const HUB_NOTE = `${NOTE}model hub: `
+/** A process waits at a breakpoint. `_swarm_debug` writes such lines too. */
+export const DEBUGGER_NOTE = `${NOTE}debugger: `
 
 /** Begins the detail of an outcome whose exit code is that of the setup script. */
 export const SETUP_FAILURE = 'the setup script failed: '

@@ -35,6 +35,7 @@ import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseSignals, LeaseWorkOptions } from './parts/parts.ts'
+import { breakpointRoute } from './breakpoint-route.ts'
 import { syncRoute } from '../../files/job-api/sync.ts'
 
 /** With the steps before the program, which build on the other parts. */
@@ -100,6 +101,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
+  door.own.add(breakpointRoute(context.job, async (line) => program.log && (await program.say(line))))
   door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   door.own.add(
     new PackageIndex({

@@ -91,11 +91,12 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
 /** Resolves with the exit code that `swarm run` would have. */
 export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
   const { output } = invocation
-  const { client, job } = await connectToJob(invocation)
+  const { client, socket, job } = await connectToJob(invocation)
   const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
   using interrupt = listenForInterrupt()
   return await watchJob({
     client,
+    socket,
     output,
     job,
     left: interrupt.signal,

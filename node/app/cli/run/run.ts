@@ -165,7 +165,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     interrupt[Symbol.dispose]()
     return await printDryRun({ client, output, steps, job, needs })
   }
-  const watched = { client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs }
+  const prompt = { socket: place.socket, terminal: given.terminal }
+  const watched = { ...prompt, client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs }
   return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true, stderr: given.stderr })
 }
 

@@ -170,6 +170,8 @@ def make_runner():
     if "SWARM_GIVEN_PORT" in env:
         env["PORT"] = env.pop("SWARM_GIVEN_PORT")
     env["PYTHONPATH"] = python_path()
+    # Each piece would wait at a breakpoint, and its log is not shown.
+    env.setdefault("SWARM_DEBUG_WAIT", "0")
     output = env.setdefault("SWARM_OUTPUT", os.path.join(ROOT, "output"))
     os.makedirs(output, exist_ok=True)
     return Runner(WORK, Workspace(WORK, SENT, output), env, f"http://127.0.0.1:{PORT}/next")

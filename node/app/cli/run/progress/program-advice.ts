@@ -97,6 +97,14 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     '`.git` is never uploaded: pass what the program reads from it with `--env`, such as `--env COMMIT=$(git rev-parse HEAD)`'
   ],
   [
+    /\bBdbQuit\b.*no debugger attached/,
+    'the program stopped at a breakpoint: run it in a terminal, attach with `swarm job debug JOB` while it waits, or skip `breakpoint()` with `--env PYTHONBREAKPOINT=0`'
+  ],
+  [
+    /\bbdb\.BdbQuit$/,
+    'the debugger quit the program. If you got no prompt, as on providers of version 0.3.0, add `--hold 30m` and run the program again in `swarm job exec JOB`'
+  ],
+  [
     /^EOFError: EOF when reading a line/,
     'the program prompted for input, but jobs are not interactive: pass the value as an argument or with `--env`. For an interactive shell, use `swarm job exec JOB`'
   ],

@@ -1,11 +1,12 @@
 /** Prints of a job's log what the program wrote, byte for byte, so that it can be piped. */
 import { StreamSplitter } from '../../../../files/transfer/log-marks.ts'
-import { HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
+import { DEBUGGER_NOTE, HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from './labels.ts'
 
 /** So much of an unfinished line is held back, since a note may have begun in it. No note is longer. */
 const HELD_BYTES = 8 * 1024
+const LATER_NOTES = [SAVING_NOTE, HUB_NOTE, VOLUME_NOTE, DEBUGGER_NOTE]
 
 /** @param notes gets what the provider wrote @param hasRanks whether lines begin with their rank */
 export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write'>, hasRanks: boolean): LogPrinter {
@@ -17,10 +18,7 @@ export function programOutput(out: Pick<Sink, 'write'>, notes: Pick<Sink, 'write
   const ownPart = (part: string): string => {
     const text = hasRanks && isLineStart ? part.replace(RANK_PREFIX, '') : part
     isLineStart = part.endsWith('\n')
-    const at =
-      !hasBegun && text.startsWith(NOTE)
-        ? 0
-        : Math.max(text.indexOf(SAVING_NOTE), text.indexOf(HUB_NOTE), text.indexOf(VOLUME_NOTE))
+    const at = !hasBegun && text.startsWith(NOTE) ? 0 : Math.max(...LATER_NOTES.map((note) => text.indexOf(note)))
     hasBegun ||= at !== 0
     if (at < 0) return text
     notes.write(Buffer.from(text.slice(at), 'latin1'))

@@ -7,6 +7,7 @@ import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
 import { type Output, printJson, type Sink } from '../../terminal/output.ts'
+import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
 
 import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
@@ -28,7 +29,7 @@ import {
   resultPlace
 } from './summary.ts'
 
-export interface WatchOptions {
+export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
   output: Output
   steps: Steps
@@ -58,7 +59,9 @@ const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:planned', 'job:waiting'])
 
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {
-  const { client, output, steps, job, left, sinceAt } = options
+  const { client, output, job, left, sinceAt } = options
+  const breakpoints = new Breakpoints(options)
+  const { steps } = breakpoints
   const confirm = createConfirmer(client, output.err, job)
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0
@@ -79,17 +82,17 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       job,
       sinceAt,
       signal: left,
-      log: options.showsLog === false ? undefined : printer,
+      log: options.showsLog === false ? undefined : breakpoints.watching(printer),
       marks: stderr !== undefined,
       onView: (view) => {
         latest = view
       },
       onEvent: async (event, view, over) => {
-        progress(event, view)
+        breakpoints.above(() => progress(event, view))
         if (ASKED_ABOUT.has(event.event) && options.asks) await confirm(event, view, over)
         options.onEvent?.(event, view)
       }
-    })
+    }).finally(() => breakpoints.close())
     return await printEnd(options, view)
   } catch (error) {
     if (!left.aborted) throw error
