@@ -39,6 +39,8 @@ test('reports of the program are sent with the lease, and the last one is sent w
   t.like(reports[0], { ...sent, step: 1 })
   door.flush()
   t.like(reports.at(-1), { ...sent, step: 3 })
+  const scalars = await fetch(new URL('/scalars', (await post(4)).url), { method: 'POST', body: '[]' })
+  t.is(scalars.status, 409, 'a program that reports has no logged scalars')
   const mesh = `http://${net}.1.1:20081/replica/version`
   t.is((await fetch(mesh, { method: 'POST' })).status, 401, 'only nodes of this attempt may use the mesh door')
   t.is((await door.agent.ask(`${net}.1.1`, { method: 'POST', path: '/replica/version' })).statusCode, 404)
