@@ -107,7 +107,6 @@ export class VolumeStore {
         leases.delete(lease)
         record.usedAt = now()
       }
-      for (const volume of used) if (volume.leases.size === 0 && (await volume.isEmpty())) await volume.evict()
       await this.#trim()
       for (const volume of used) await volume.save()
     }).catch(onError)
@@ -188,7 +187,8 @@ export class VolumeStore {
       const { requester, sizeBytes } = volume.record
       const isTooMany =
         owners.length >= MAX_VOLUMES || owners.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
-      if (isTooMany || sizeBytes > leftBytes || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
+      const isUnused = sizeBytes === 0 && volume.leases.size === 0 && (await volume.isEmpty())
+      if (isUnused || isTooMany || sizeBytes > leftBytes || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
       else {
         leftBytes -= sizeBytes
         owners.push(requester)

@@ -10,7 +10,7 @@ import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
 const MIB = 2 ** 20
 /** The end of a job waits no longer for the size of its volumes. */
-const MEASURE_MS = 3000
+const MEASURE_MS = 10_000
 
 export interface LeaseVolumesOptions
   extends Pick<LeaseContext, 'job' | 'requester' | 'lease' | 'name' | 'signal' | 'info'>,
@@ -84,7 +84,7 @@ export class LeaseVolumes {
     if (this.#mounted.every(({ volume }) => volume.record.sizeBytes === 0)) return
     await settleWithin(MEASURE_MS, volumes.trim())
     for (const { record, isEvicted } of this.#mounted.map(({ volume }) => volume)) {
-      if (!isEvicted) continue
+      if (!isEvicted && record.sizeBytes <= volumes.maxBytes) continue
       const reason =
         record.sizeBytes > volumes.maxBytes
           ? `its ${Math.ceil(record.sizeBytes / MIB)} MiB exceed this provider's quota of ${volumes.maxBytes / MIB} MiB; its owner can raise --volume-mib`
