@@ -100,3 +100,13 @@ test('[Linux] a crash keeps what was not evicted, and a power cut only what was 
   t.deepEqual(await (await open(t, { dir })).names(), ['idle', 'used'])
   t.deepEqual(await (await open(t, { dir, bootId: 'second' })).names(), ['idle'])
 })
+
+test('[Linux] only a change of what bids say is announced', async (t) => {
+  let changes = 0
+  const { store, run } = await open(t, { onChange: () => void changes++ })
+  await store.sweep()
+  await store.erase({ job: 'j0', requester: 'anna' })
+  t.is(changes, 0)
+  await run('j1', 'v')
+  t.is(changes, 1)
+})

@@ -61,6 +61,7 @@ export class VolumeStore {
       else await removeFolder(join(dir, id), join(dir, TRASH), 0)
     }
     for (const volume of this.#kept) if (volume.record.dirtyInBoot !== undefined) await volume.measure()
+    this.#published = JSON.stringify(this.held)
     const sweep = async (): Promise<void> => {
       await this.sweep().catch(onError)
       this.#sweeping = undefined
