@@ -4,7 +4,13 @@ import { leadOf, result } from '../_messages.ts'
 import { JOB, Script } from '../_script.ts'
 
 const batch = (number: number) => ({ number, curves: [{ run: '', tag: 'loss', steps: [number], values: [NaN] }] })
-const message = (number: number, epoch = 7): Scalars => ({ type: 'scalars', job: JOB, attempt: 1, epoch, ...batch(number) })
+const message = (number: number, epoch = 7): Scalars => ({
+  type: 'scalars',
+  job: JOB,
+  attempt: 1,
+  epoch,
+  ...batch(number)
+})
 const logged = ({ events }: Script) => events.filter(({ event }) => event === 'job:scalars').map(({ number }) => number)
 
 test('the scalars of one member are shown, and change nothing that decisions read', (t) => {

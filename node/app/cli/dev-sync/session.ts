@@ -25,7 +25,7 @@ export interface Session {
 }
 
 export function sessionFolder({ dataDir }: Place, job = ''): string {
-  return join(dataDir, 'dev', job)
+  return join(dataDir, 'dev-sync', job)
 }
 
 export function readSession(place: Place, job: string): Session | undefined {

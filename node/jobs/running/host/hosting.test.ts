@@ -8,7 +8,7 @@ const HOST: Host = { privileged: undefined, environment: undefined, resources: u
 /** A machine that gets Ray after the start of its node. */
 async function setUp(openCache: () => Promise<void>) {
   const options = {
-    config: { egress: 'none', images: ['off'] },
+    config: { egress: 'none', images: ['off'], dataDir: '/nonexistent' },
     version: '0.1.0',
     bulk: { openCache },
     makeWork: (host: Host) => ({ host }),
