@@ -1,14 +1,8 @@
 import test from 'ava'
-import { MAX_INDEX_CHARS } from './indexes.ts'
 import { packageSketch, savedBuildMs } from './package-sketch.ts'
 
 function sketchOf(letters: string): string {
-  return (
-    packageSketch(
-      letters.split('').map((letter) => letter.repeat(43)),
-      {}
-    ) ?? ''
-  )
+  return packageSketch(letters.split('').map((letter) => letter.repeat(43))) ?? ''
 }
 
 test('a build saves the part of an earlier one that it needs too', (t) => {
@@ -23,8 +17,4 @@ test('a build saves the part of an earlier one that it needs too', (t) => {
   t.is(saved('abcdefghijkl', 'xy'), 0)
   t.is(saved('', 'a'), 0)
   t.is(saved('a'), 0)
-})
-
-test('a sketch gives way to the indexes in an offer', (t) => {
-  t.is(packageSketch(['aaaa'], { index: 'x'.repeat(MAX_INDEX_CHARS) }), undefined)
 })

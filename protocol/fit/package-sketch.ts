@@ -2,7 +2,6 @@
  * `Requirements.packageSketch` is a sample of the lines of a requirements file, as short keyed hashes. It shows how similar
  * two files of one requester are, and not what they name.
  */
-import { type IndexNeeds, indexesOf, MAX_INDEX_CHARS } from './indexes.ts'
 
 const TAG_CHARS = 4
 const MAX_TAGS = 8
@@ -17,11 +16,10 @@ export interface ReusableEnvironment {
   savedMs: number
 }
 
-/** The smallest hashes, so that similar files have similar samples. In an offer it has the room that indexes leave. */
-export function packageSketch(hashes: readonly string[], indexes: IndexNeeds): string | undefined {
-  const room = Math.floor((MAX_INDEX_CHARS - indexesOf(indexes).join('').length) / TAG_CHARS) - 1
+/** The smallest hashes, so that similar files have similar samples. */
+export function packageSketch(hashes: readonly string[]): string | undefined {
   const tags = [...new Set(hashes.map((hash) => hash.slice(0, TAG_CHARS)))].sort()
-  return tags.slice(0, Math.max(0, Math.min(room, MAX_TAGS))).join('') || undefined
+  return tags.slice(0, MAX_TAGS).join('') || undefined
 }
 
 /** About how much time the most useful of these environments saves. */

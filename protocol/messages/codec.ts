@@ -164,6 +164,14 @@ export function encodeBody(body: Message, seal: Seal): Uint8Array {
   return WIRE_TYPES[body.type].encode(plain).finish()
 }
 
+/** With the longest network name. */
+const ENVELOPE_BYTES = 178
+
+/** The most that a body without nested messages takes once it is signed. */
+export function sealedBytesOf(body: Message): number {
+  return encodeBody(body, () => new Uint8Array()).length + ENVELOPE_BYTES
+}
+
 /**
  * Decodes a body of a known type. Throws `MalformedError` if the bytes are invalid, a required field is missing, or a
  * value does not have its shape (`shape.ts`).

@@ -6,7 +6,7 @@ import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../mes
 import { roomAt } from '../reputation/ledger.ts'
 import { expectedWorthMs } from '../reputation/worth.ts'
 import type { GangMember, Job } from './job.ts'
-import { offerOf } from './job-offer.ts'
+import { fitted, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
 import type { Turn } from './turn.ts'
 
@@ -50,11 +50,8 @@ export function seekIntroductions(turn: Turn, job: Job, busy: readonly PeerId[])
   // Each begins with another provider, so that they do not all choose the same one.
   for (const [step, peer] of asked.entries()) {
     const from = step % named.length
-    turn.send(peer, {
-      ...offerOf(turn, job),
-      addrs: [],
-      introduceAt: [...named.slice(from), ...named.slice(0, from)]
-    })
+    const introduceAt = [...named.slice(from), ...named.slice(0, from)]
+    turn.send(peer, fitted({ ...offerOf(turn, job), addrs: [], introduceAt }))
   }
 }
 

@@ -1,4 +1,5 @@
 /** What a job's offer says. */
+import { maxBytesOf, sealedBytesOf } from '../messages/codec.ts'
 import type { JobOffer } from '../messages/messages.ts'
 import type { Job } from './job.ts'
 import type { Turn } from './turn.ts'
@@ -10,6 +11,8 @@ import { mayWait } from './waiting.ts'
  */
 const OFFER_ADDRS_CHARS = 384
 const OFFER_NAME_BYTES = 64
+/** Gossip sets `oneIn` later. */
+const ONE_IN_BYTES = 6
 
 /** The offer of the current attempt, as one provider gets it. */
 export function offerOf(turn: Turn, job: Job): JobOffer {
@@ -18,9 +21,21 @@ export function offerOf(turn: Turn, job: Job): JobOffer {
   const { job: id, attempt, trace } = job
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0 } as const
   // Everybody in the network hears offers. Only who gets an Award learns the job's name.
-  if (turn.context.edition === 2) return { ...offer, name: '', ...(mayWait(turn, job) ? { waits: true } : {}) }
+  if (turn.context.edition === 2) return fitted({ ...offer, name: '', ...(mayWait(turn, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
-  return { ...offer, name: name.slice(0, chars) }
+  return fitted({ ...offer, name: name.slice(0, chars) })
+}
+
+/** Peers drop a larger offer without an answer. The sketches go first, since they only improve the ranking. */
+export function fitted(offer: JobOffer): JobOffer {
+  if (sealedBytesOf(offer) + ONE_IN_BYTES <= maxBytesOf('jobOffer')) return offer
+  const { addrs, introduceAt = [] } = offer
+  for (const field of ['archiveSketch', 'packageSketch'] as const) {
+    const { [field]: sketch, ...needs } = offer.needs
+    if (sketch !== undefined) return fitted({ ...offer, needs })
+  }
+  if (introduceAt.length > 1) return fitted({ ...offer, introduceAt: introduceAt.slice(0, -1) })
+  return addrs.length === 0 ? offer : fitted({ ...offer, addrs: addrs.slice(0, -1) })
 }
 
 /** The first texts that together have at most this many characters. */

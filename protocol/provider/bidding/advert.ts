@@ -2,6 +2,9 @@
  * Publishes this node's advert: every 5 s after the start, then at half of the advert's life, and a tombstone at the
  * end.
  */
+import { MAX_ADVERT_BYTES } from '../../advert/store.ts'
+import { sealedBytesOf } from '../../messages/codec.ts'
+import type { ResourceAdvert } from '../../messages/messages.ts'
 import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../machine.ts'
 import { imagesNote } from '../../fit/image.ts'
@@ -62,5 +65,11 @@ function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void 
     freeUnits: freeUnits(turn, settings).length,
     ttlMs
   } as const
-  turn.effects.push({ type: 'advertise', advert })
+  turn.effects.push({ type: 'advertise', advert: fittedAdvert(advert) })
+}
+
+/** DHT servers refuse a larger advert. The best addresses come first. */
+export function fittedAdvert(advert: ResourceAdvert): ResourceAdvert {
+  if (advert.addrs.length <= 1 || sealedBytesOf(advert) <= MAX_ADVERT_BYTES) return advert
+  return fittedAdvert({ ...advert, addrs: advert.addrs.slice(0, -1) })
 }

@@ -103,7 +103,7 @@ async function packRequirements(
     const named = JSON.stringify(['swarm/packages/v1', line.text, indexes])
     return createHmac('sha256', secret).update(named).digest('base64url')
   })
-  const sketch = packageSketch(hashes, indexes)
+  const sketch = packageSketch(hashes)
   return { file, blob, indexes, cuda, ray: pinnedRay(requirements), needsBuilds, sketch }
 }
 

@@ -1,0 +1,38 @@
+import test from 'ava'
+import { Feature } from '../fit/features.ts'
+import { MAX_INDEX_CHARS } from '../fit/indexes.ts'
+import { sealEnvelope } from '../messages/envelope.ts'
+import type { JobOffer, Requirements } from '../messages/messages.ts'
+import { JOB, needsOf } from './_script.ts'
+import { fitted } from './job-offer.ts'
+
+const text = (chars: number): string => 'a'.repeat(chars)
+
+function offerWith(more: Partial<Requirements>): JobOffer {
+  const driver = { minDriver: '525.60.13', minCuda: '12.8', codeFrom: '7.0', codeBelow: '13.0' }
+  const needs = needsOf({
+    gpus: { models: ['rtx4090', 'a100', 'h100'], minMemoryGb: 24, maxMemoryGb: 80, count: 1, ...driver },
+    ...{ requirements: text(64), family: text(16), archiveSketch: text(64), packageSketch: text(32), ...more }
+  })
+  const addrs = [text(128), text(128), text(128)]
+  return { type: 'jobOffer', job: JOB, attempt: 1, name: '', trace: text(32), oneIn: 0, needs, addrs }
+}
+
+function sealedBytes(offer: JobOffer): number {
+  const signed = { from: text(52), issuedAt: 4e12, expiresAt: 4e12, body: { ...offer, oneIn: 2 ** 31 } }
+  return sealEnvelope(signed, { network: text(32), sign: () => new Uint8Array(64) }).length
+}
+
+test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB', (t) => {
+  const image = { list: text(64), sizeBytes: 1e10, diskBytes: 1e10, host: text(40), arch: 'arm64', libc: '2.36' }
+  for (const more of [{}, { image, features: Object.values(Feature), egress: 'internet' as const, dataBytes: 1e12 }])
+    for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {
+      const offer = offerWith({ ...more, index: text(chars) })
+      const sent = fitted(offer)
+      const { archiveSketch: _archive, packageSketch: _packages, ...needs } = offer.needs
+      t.true(sealedBytes(sent) <= 1024)
+      t.is(sent === offer, sealedBytes(offer) <= 1024)
+      t.like(sent.needs, needs)
+      t.not(sent.addrs.length, 0)
+    }
+})
