@@ -115,7 +115,9 @@ async function install(host: PipHost, build: LayerBuild): Promise<Draft> {
 /** Undefined if stored packages were damaged. */
 async function fromStore(host: PipHost, build: LayerBuild, flags: string): Promise<UvEnd<Draft> | undefined> {
   const { packages: store, folder, onProgress } = build
-  const entries = new Map(build.lock.map((entry) => [store.keyOf(entry), entry]))
+  // A variant such as onnxruntime-gpu has to overwrite the plain package, but the lines of a lock have it first.
+  const byName = build.lock.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const entries = new Map(byName.map((entry) => [store.keyOf(entry), entry]))
   // Each would install by itself, and their files would be mixed.
   if (new Set(build.lock.map(({ name }) => name)).size < entries.size)
     return { output: 'error: a package is listed twice' }
@@ -134,7 +136,7 @@ async function fromStore(host: PipHost, build: LayerBuild, flags: string): Promi
     if ('output' in end) return end
     found.push(...(await store.add(end.result, performance.now() - startedAt, join(folder, 'drafts'))))
   }
-  // In the order of the lock, so that the result does not depend on what was here before.
+  // By name, so that the result does not depend on what was here before.
   const byKey = new Map(found.map((each) => [each.key, each]))
   const packages = [...entries.keys()].flatMap((key) => byKey.get(key) ?? [])
   const prefix = join(folder, 'layer')

@@ -151,3 +151,9 @@ it(`shared files count once, and go with their last environment ${NEEDS}`, async
   await layers.open()
   t.deepEqual(copiesOf('other.txt'), [])
 })
+
+it(`a variant of a package overwrites the plain one ${NEEDS}`, async (t) => {
+  const { build } = await host(t, { 'engine-1': { 'engine.py': 'cpu' }, 'engine_gpu-1': { 'engine.py': 'gpu' } })
+  const { site } = await build('engine-gpu', 'engine')
+  t.is(readFileSync(join(site, 'engine.py'), 'utf8'), 'gpu')
+})
