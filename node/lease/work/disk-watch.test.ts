@@ -12,7 +12,7 @@ async function watch(t: ExecutionContext, usedMib: () => number, watches = { cle
     stop.abort()
     await rm(logDir, { recursive: true, force: true })
   })
-  const disk = { freeMib: 40_000, freeFiles: 900_000, checks: 0, failed: '' }
+  const disk = { freeMib: 40_000, freeFiles: 900_000, cachedMib: 0, checks: 0, failed: '' }
   const { look } = await watchDisk({
     dir: logDir,
     name: '0123456789',
@@ -25,6 +25,10 @@ async function watch(t: ExecutionContext, usedMib: () => number, watches = { cle
     spaceOf: async () => {
       disk.checks += 1
       return { freeMib: disk.freeMib, totalMib: 100_000, freeFiles: disk.freeFiles, totalFiles: 1_000_000 }
+    },
+    makeRoom: async () => {
+      disk.freeMib += disk.cachedMib
+      disk.cachedMib = 0
     },
     checkMs: 2,
     watches,
@@ -118,4 +122,11 @@ test('a lease leaves the owner what he wants for himself', async (t) => {
   const { disk, full } = await watch(t, () => 11_000, undefined, 30_000)
   disk.freeMib = 29_000
   t.regex(await full(), /full except for a reserve of 30000 MiB/)
+})
+
+test('volumes are evicted before a lease is ended for a full disk', async (t) => {
+  const { disk, moreChecks } = await watch(t, () => 35_000)
+  Object.assign(disk, { freeMib: 100, cachedMib: 30_000 })
+  await moreChecks(5)
+  t.like(disk, { failed: '', cachedMib: 0 })
 })

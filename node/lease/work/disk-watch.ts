@@ -51,6 +51,8 @@ export interface DiskWatchOptions {
   privileged: Pick<Privileged, 'diskUsageMib'>
   /** What the lease has added to its volumes. */
   volumesMib?: () => Promise<number>
+  /** Evicts volumes from a full disk. */
+  makeRoom?: () => Promise<void>
   /** Called once, with a message for people. */
   onFull: (error: Error) => void
   signal: AbortSignal
@@ -96,7 +98,11 @@ export async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const check = async (): Promise<Error | undefined> => {
     const log = await largestLog(options.logDir)
     if (log.mib > MAX_LOG_MIB) return new Error(`${log.name} grew beyond ${MAX_LOG_MIB} MiB`)
-    const space = await spaceOf(dir)
+    let space = await spaceOf(dir)
+    if (isFull(space) && options.makeRoom !== undefined && performance.now() >= watches.clearingUntil) {
+      await options.makeRoom()
+      space = await spaceOf(dir)
+    }
     if (!isFull(space) || performance.now() < watches.clearingUntil) {
       fullChecks = 0
       return undefined

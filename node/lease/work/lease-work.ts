@@ -180,7 +180,8 @@ export class LeaseWork {
       this.#endSaving()
     }
     const volumesMib = async (): Promise<number> => await this.parts.volumes.grownMib()
-    this.#disk = watchDisk({ ...this.#options, logDir, volumesMib, onFull, signal: this.#ended.signal })
+    const makeRoom = async (): Promise<void> => await this.parts.volumes.makeRoom()
+    this.#disk = watchDisk({ ...this.#options, logDir, volumesMib, makeRoom, onFull, signal: this.#ended.signal })
     await this.parts.ray.prepare({ workDir, logDir, dataDir: this.parts.data?.folder })
   }
 

@@ -11,6 +11,8 @@ import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
 const MIB = 2 ** 20
 /** The end of a job waits no longer for the size of its volumes. */
 const MEASURE_MS = 10_000
+/** The job goes on writing meanwhile. */
+const EVICT_MS = 2000
 
 export interface LeaseVolumesOptions
   extends Pick<LeaseContext, 'job' | 'requester' | 'lease' | 'name' | 'signal' | 'info'>,
@@ -74,6 +76,12 @@ export class LeaseVolumes {
     await this.#measure()
     const grown = this.#mounted.map(({ volume, startBytes }) => Math.max(0, volume.record.sizeBytes - startBytes))
     return Math.ceil(grown.reduce((sum, bytes) => sum + bytes, 0) / MIB)
+  }
+
+  /** No job is to be ended for a disk that caches fill. */
+  async makeRoom(): Promise<void> {
+    const { volumes } = this.#options
+    if (volumes !== undefined) await settleWithin(EVICT_MS, volumes.trim())
   }
 
   /** Says in the program's log which volumes later jobs will not find. */
