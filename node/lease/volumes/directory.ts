@@ -2,10 +2,10 @@
  * One volume on disk. It exists as long as its record does, so deleting the record evicts it in one step.
  *
  *     volume.json   the record
- *     files/        what jobs see. Untrusted: only `du` and `rm` look inside
+ *     files/        what jobs see. Untrusted
  *     jobs/JOB      an empty file for each job that has mounted it
  */
-import { chmod, mkdir, opendir, readFile, rm, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, opendir, readFile, realpath, rm, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { isPresent } from '../../core/disk/missing.ts'
@@ -55,6 +55,18 @@ export class VolumeDirectory {
     await mkdir(this.files, { recursive: true })
     await chmod(this.files, 0o755)
     await writeFile(join(this.#dir, 'jobs', job), '')
+  }
+
+  /**
+   * accelerate keeps its default configuration in `~/.cache`, and `accelerate config default` never replaces it. A job
+   * would train with the precision and the number of GPUs of an earlier one.
+   */
+  async dropJobSettings(): Promise<void> {
+    // A running job may need them, and could swap a directory for a link.
+    if (this.leases.size > 0) return
+    const dir = join(await realpath(this.files), 'huggingface/accelerate')
+    if ((await realpath(dir).catch(() => '')) !== dir) return
+    for (const kind of ['yaml', 'json']) await unlink(join(dir, `default_config.${kind}`)).catch(() => {})
   }
 
   hasJob(job: string): boolean {

@@ -12,6 +12,11 @@ export const VOLUME_NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,31}(@[0-9a-f]{8})?$/
 const RESERVED =
   /^\/((bin|changes|data|dev|env|env-changes|etc|image|image-changes|layer|lib|lib64|proc|runtime|sbin|sent|ssh|swarm|sys|usr|ray\/(output|t|token))(\/|$)|(ray|run|tmp|var|work)?$)/
 
+/** Whether a volume has this name, with or without a digest. */
+export function isVariantOf(volume: string, name: string): boolean {
+  return `${volume}@`.startsWith(`${name}@`)
+}
+
 export function parseVolumes(written: string | readonly string[] = []): JobVolume[] {
   return [...new Set([written].flat())]
     .filter((text) => text !== NO_DEFAULT_VOLUME)

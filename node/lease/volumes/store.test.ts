@@ -1,4 +1,4 @@
-import { globSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomBytes } from 'node:crypto'
@@ -109,4 +109,21 @@ test('[Linux] only a change of what bids say is announced', async (t) => {
   t.is(changes, 0)
   await run('j1', 'v')
   t.is(changes, 1)
+})
+
+test("[Linux] accelerate's configuration does not pass to later jobs, and no link is followed to it", async (t) => {
+  const { dir, store, start, run } = await open(t)
+  const settings = join(await start('j1', 'home-cache'), 'huggingface/accelerate')
+  mkdirSync(settings, { recursive: true })
+  writeFileSync(join(settings, 'default_config.yaml'), '')
+  await run('j2', 'home-cache')
+  t.is(readdirSync(settings).length, 1, 'its job still runs')
+  await store.release('j1')
+  await run('j3', 'home-cache')
+  t.deepEqual(readdirSync(settings), [])
+  renameSync(settings, join(dir, 'outside'))
+  symlinkSync(join(dir, 'outside'), settings)
+  writeFileSync(join(settings, 'default_config.yaml'), '')
+  await run('j4', 'home-cache')
+  t.is(readdirSync(settings).length, 1)
 })

@@ -13,6 +13,7 @@ import type { StoredVolume } from '../../files/stored-volume.ts'
 import { run } from '../../machine/privileged/host/command.ts'
 import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import { TRASH, VolumeDirectory } from './directory.ts'
+import { DEFAULT_VOLUME, isVariantOf } from './spec.ts'
 
 const MAX_VOLUMES = 1024
 const MAX_UNUSED_MS = 30 * 86_400_000
@@ -91,6 +92,7 @@ export class VolumeStore {
       this.#volumes.add(volume)
       Object.assign(volume.record, { usedAt: now(), dirtyInBoot: this.#bootId })
       await volume.addJob(job)
+      if (isVariantOf(name, DEFAULT_VOLUME.name)) await volume.dropJobSettings()
       await volume.save(known !== undefined)
       volume.leases.add(lease)
       return volume
@@ -120,7 +122,7 @@ export class VolumeStore {
   /** Also removes the volume's variants for restricted datasets. Returns what it removed. */
   async remove(requester: PeerId, name: string): Promise<StoredVolume[]> {
     return await this.#change(async () => {
-      const named = this.#of(requester).filter(({ record }) => `${record.name}@`.startsWith(`${name}@`))
+      const named = this.#of(requester).filter(({ record }) => isVariantOf(record.name, name))
       for (const volume of named) await volume.evict()
       return named.map(viewOf)
     })
