@@ -3,11 +3,13 @@ import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { gangOf } from '../../../protocol/requester/job.ts'
+import { JobState } from '../../../protocol/requester/job-states.ts'
 import { namedVolumes, volumesAt } from '../../../protocol/requester/volumes.ts'
 import type { JobSpec } from '../../../protocol/machine.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { Section } from '../../core/store/database.ts'
 import type { StoredVolume } from '../../files/stored-volume.ts'
+import { isVariantOf } from '../../lease/volumes/spec.ts'
 
 const ANSWER_MS = 10_000
 const PREFIX = 'volume/'
@@ -74,16 +76,30 @@ export class OwnVolumes {
     const all = await this.#providers(name)
     const chosen = all.filter(({ peer, provider }) => at === undefined || at === peer || at === provider)
     const removed = await this.#askAll(chosen, name)
+    for (const one of chosen) if (!removed.unreachable.includes(one)) await this.#dropRecords(one.peer, name)
     if (removed.volumes.length + removed.unreachable.length > 0) return removed
     const message = `there is no volume ${name}${at === undefined ? '' : ` on ${at}`}: see \`swarm volume list\``
     throw new NodeError(NodeErrorCode.volumeUnknown, message)
+  }
+
+  /** Otherwise a removal could only succeed while all providers that ever had the volume are online at once. */
+  async #dropRecords(peer: PeerId, name: string): Promise<void> {
+    const { section, stateOf } = this.#options
+    const prefix = `${PREFIX}${peer}/`
+    for (const key of await section.keys({ gt: prefix, lt: `${prefix}~` }).all()) {
+      const volume = key.slice(prefix.length)
+      const mayReturn = Object.values(stateOf().requester.jobs).some(
+        ({ state, spec }) => state !== JobState.ended && spec.volumes?.some((one) => one.name === volume) === true
+      )
+      if (isVariantOf(volume, name) && !mayReturn) await section.del(key)
+    }
   }
 
   async #providers(name?: string): Promise<Provider[]> {
     const providers = new Map<PeerId, Provider>()
     for (const [key, value] of await this.#options.section.iterator({ gt: PREFIX, lt: `${PREFIX}~` }).all()) {
       const [, peer = '', volume = ''] = key.split('/')
-      if (name === undefined || `${volume}@`.startsWith(`${name}@`))
+      if (name === undefined || isVariantOf(volume, name))
         providers.set(peer, { peer, provider: Buffer.from(value).toString() })
     }
     return [...providers.values()]
