@@ -1,5 +1,5 @@
 /** Volumes through real nodes. */
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { answer } from '../../node/app/http/client.ts'
 import { TIMEOUT_MS } from './_running.ts'
@@ -28,9 +28,10 @@ async function copiesOf(name: string) {
 
 it(`${NEEDS} later jobs go where the volume is and own its files, which are no results`, async (t) => {
   const flags = ['--volume', 'tokens:out/kept']
-  const first = await run(flags, 'umask 077; echo one > out/kept/lines; touch out/result')
+  const first = await run(flags, 'umask 077; echo one > out/kept/lines; ln -s kept/lines out/result')
   t.regex(first.stderr, /volume tokens: empty on/)
   t.deepEqual([globSync(`${first.output}/**/result`).length, globSync(`${first.output}/**/kept`)], [1, []])
+  t.is(readFileSync(globSync(`${first.output}/**/result`)[0]!, 'utf8'), 'one\n')
   const second = await run(flags, 'echo two >> out/kept/lines; echo $(cat out/kept/lines) $SWARM_VOLUMES.')
   t.regex(second.stderr, /volume tokens: [\d.]+ kB on/)
   t.regex(second.stdout, /one two \./)

@@ -15,7 +15,7 @@ import sys
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, image  # noqa: E402
+from _swarm_files import changes, image, volumes  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, Notes, own_name, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
@@ -30,10 +30,17 @@ notes = Notes()
 sent_folders = {ROOT: ""}
 # Links that lead out of the folder that they are in, as (path, name, target).
 outward = []
+VOLUMES = volumes.mount_points()
+
+
+def volume_of(path):
+    return next((place for place in VOLUMES if f"{path}/".startswith(place + "/")), None)
 
 
 def real_path(path):
-    return image.real_path(path, (ROOT, WORK)) if WORKDIR else os.path.realpath(path)
+    real = image.real_path(path, (ROOT, WORK)) if WORKDIR else os.path.realpath(path)
+    # Only the image's /work has the volumes mounted.
+    return image.ROOT + real if volume_of(image.ROOT + real) else real
 
 
 def allow(path, info, rights):
@@ -56,8 +63,18 @@ def is_plain(name, target):
     return not os.path.isabs(target) and ".." not in steps[ups:] and ups <= name.count("/")
 
 
+def leads_into_volume(link):
+    try:
+        return volume_of(real_path(link)) not in (None, volume_of(link))
+    except OSError:
+        return False
+
+
 def pack_link(out, path, name, top):
     target, info = os.readlink(path), os.lstat(path)
+    # A volume is no result, so a link into it would dangle.
+    if VOLUMES and leads_into_volume(path):
+        return outward.append((path, name, target))
     if is_plain(os.path.relpath(path, top), target):
         return out.add_link(name, target, info)
     real = real_path(path)
@@ -81,6 +98,8 @@ def pack_target(out, path, name, target):
         return out.add_link(name, inside, os.lstat(path))
     if not os.path.exists(real):
         return notes.leave_out(name, f"a link to {shown(target)}, which does not exist")
+    if real in VOLUMES:
+        return notes.leave_out(name, f"a link to {shown(target)}, which is a volume")
     # A link to the provider's programs, or to the whole sandbox, would fill the result.
     if os.path.isdir(real) and (f"{ROOT}/".startswith(real.rstrip("/") + "/") or not is_written(real)):
         return notes.leave_out(name, f"a link to {shown(target)}, a folder that the program did not write")

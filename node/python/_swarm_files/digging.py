@@ -4,6 +4,8 @@ import contextlib
 import ctypes
 import os
 
+from _swarm_files import volumes
+
 # For smaller files this is not worth the time.
 _LEAST_BYTES = 64 << 20
 # What stays free for others, as in `node/core/disk/disk-space.ts`.
@@ -41,6 +43,9 @@ class Digger:
             os.close(fd)
 
     def _open(self, path, key):
+        # Later jobs would read zeros from a volume's file that a result links to.
+        if any(path.startswith(place + "/") for place in volumes.mount_points()):
+            return None
         try:
             fd = os.open(path, os.O_WRONLY | os.O_NOFOLLOW)
             with open(self._list, "a") as lines:
