@@ -351,7 +351,7 @@ const provider = {
     default: ['on'],
     topic: 'environment',
     description:
-      'Buckets and web servers from which this machine downloads datasets directly: on (public HTTPS hosts), off, or a list of hosts; other datasets come through their requester'
+      'Buckets and web servers with which this machine exchanges datasets and results directly: on (public HTTPS hosts), off, or a list of hosts; other data passes through its requester'
   }),
   aptMirror: setting<string>({
     kind: kinds.text(/^https?:\/\/[^\s/?#@]+(\/[^\s?#]*)?$/, 'an address like https://deb.debian.org/debian', 'URL'),

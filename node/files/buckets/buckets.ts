@@ -11,7 +11,8 @@ import { BucketError, refused, serverFault } from './errors.ts'
 import { BucketLogins, type Location } from './logins.ts'
 import type { S3Client } from './s3-client.ts'
 import { StoredSet } from './stored-set.ts'
-import type { Folders, UploadedFiles, UploadOptions } from './upload.ts'
+import type { Folders } from './upload-files.ts'
+import type { UploadedFiles, UploadOptions } from './upload.ts'
 
 /** Less than a provider waits for this node, so that it learns the reason. */
 const SILENT_MS = 15_000
@@ -96,7 +97,11 @@ export class Buckets {
     const { uploadFolders } = await import('./upload.ts')
     const top = asPrefix(parseBucketUrl(location.url).key)
     const placed = folders.map(({ folder, prefix }) => ({ folder, prefix: top + prefix }))
-    return await uploadFolders(await this.#client(location, WRITE_SILENT_MS), placed, options)
+    return await uploadFolders(await this.writer(location), placed, options)
+  }
+
+  async writer(location: Location): Promise<S3Client> {
+    return await this.#client(location, WRITE_SILENT_MS)
   }
 
   close(): void {

@@ -19,16 +19,23 @@ export function directSource(
   hosts: readonly string[],
   spoolDir: string
 ): BlobSource | undefined {
-  const store = URL.parse(manifest.store ?? '')
-  if (store === null || !allowsRegistry(hosts, store.host)) return undefined
-  const { host, origin, protocol } = store
-  if (protocol !== 'https:' && !hosts.includes(origin)) return undefined
-  const web = new WebClient(host, { chosen: namesRegistry(hosts, host) ? host : undefined, spoolDir })
+  const web = directClient(manifest.store ?? '', hosts, spoolDir)
+  if (web === undefined) return undefined
+  const { host, origin } = new URL(manifest.store ?? '')
   return new DirectSource(web, manifest, async (files, signal) => {
     const urls = (await requester.links?.(manifest.digest, files, signal)) ?? []
     if (urls.length === files.length && urls.every((url) => URL.parse(url)?.origin === origin)) return urls
     throw new BlobError(BlobErrorCode.malformed, `the requester sent no URLs of ${host}`)
   })
+}
+
+/** Undefined if this node may not ask the server of that URL. The caller closes the client. */
+export function directClient(url: string, hosts: readonly string[], spoolDir: string): WebClient | undefined {
+  const store = URL.parse(url)
+  if (store === null || !allowsRegistry(hosts, store.host)) return undefined
+  const { host, origin, protocol } = store
+  if (protocol !== 'https:' && !hosts.includes(origin)) return undefined
+  return new WebClient(host, { chosen: namesRegistry(hosts, host) ? host : undefined, spoolDir })
 }
 
 /** Owns its connections, so that nothing that one server was allowed carries over to another. */

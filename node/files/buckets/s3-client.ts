@@ -12,6 +12,7 @@ import { LINK_MS } from './object-source.ts'
 const TRIES = 3
 const RETRY_MS = 250
 const MAX_ANSWER_BYTES = 16 * 2 ** 20
+const PUT_LINK_MS = 15 * 60_000
 const ANSWER_MS = 60_000
 /** A store may take minutes to join the parts of a large object. */
 const JOIN_MS = 20 * 60_000
@@ -70,6 +71,13 @@ export class S3Client {
   presign(key: string): string {
     const url = this.urlOf(key, { 'X-Amz-Expires': String(LINK_MS / 1000) })
     return `${url.origin}${this.#sign(url, { signQuery: true })?.path ?? url.pathname}`
+  }
+
+  /** A URL with which anybody can write this one object or part for a while, with exactly these headers. */
+  presignPut(key: string, query: Record<string, string>, headers: Record<string, string>): string {
+    const url = this.urlOf(key, { ...query, 'X-Amz-Expires': String(PUT_LINK_MS / 1000) })
+    const signed = this.#sign(url, { method: 'PUT', headers, signQuery: true })
+    return signed === undefined ? this.urlOf(key, query).href : `${url.origin}${signed.path}`
   }
 
   /** Like `send`, but a refusal is an error too. @throws BucketError */

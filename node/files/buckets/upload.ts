@@ -1,15 +1,9 @@
 /** Uploads directories to a bucket, large files in parts. */
-import { type FileHandle, open, readdir, realpath, stat } from 'node:fs/promises'
-import { join, relative } from 'node:path'
 import { Semaphore } from '../../core/semaphore.ts'
 import { refused, serverFault } from './errors.ts'
+import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
 import { type S3Client, textOf } from './s3-client.ts'
 
-const PART_BYTES = 8 * 2 ** 20
-/** The limit of S3. */
-const MAX_PARTS = 10_000
-/** Requests at a time, each with a part in memory. */
-const CONCURRENCY = 8
 const TURN_MS = 86_400_000
 /** With doubling pauses, these outlast an outage of half a minute. */
 const TRIES = 8
@@ -27,13 +21,16 @@ export interface UploadOptions {
   onProgress?: (sentBytes: number, sizeBytes: number) => void
 }
 
-/** Directories, each with the prefix that its keys get. */
-export type Folders = ReadonlyArray<{ folder: string; prefix: string }>
+/** Sends a part of a file, and resolves with its ETag. */
+type Put = (at: number, length: number, query: Record<string, string>) => Promise<string>
 
-interface LocalFile {
-  file: string
+/** A file on this machine or on a provider. */
+export interface SourceFile {
   key: string
   sizeBytes: number
+  put: Put
+  /** Rejects unless the object has arrived. There is no ETag after a multipart upload, where the store checks those of the parts. */
+  check?: (etag: string | undefined) => Promise<void>
 }
 
 /** Begins an upload and aborts it, which needs the right to write and leaves no object. @throws BucketError */
@@ -49,70 +46,53 @@ export async function uploadFolders(
   options: UploadOptions
 ): Promise<UploadedFiles> {
   const { files, skipped } = await findFiles(folders)
+  const sources = files.map(
+    (file): SourceFile => ({
+      ...file,
+      async put(at, length, query) {
+        const request = { key: file.key, query, content: await readPart(file, at, length), signal: options.signal }
+        return (await client.ask({ ...request, method: 'PUT', tries: TRIES })).headers.etag ?? ''
+      }
+    })
+  )
+  return await uploadFiles(client, { files: sources, skipped }, options)
+}
+
+/** @throws BucketError, or the error of a file */
+export async function uploadFiles(
+  client: S3Client,
+  { files, skipped }: { files: readonly SourceFile[]; skipped: string[] },
+  { signal, onProgress }: UploadOptions
+): Promise<UploadedFiles> {
+  // Providers choose the names, which must stay below the prefix. Some stores read a backslash as a slash.
+  const bad = files.find(({ key }) => key.split('/').includes('') || /(^|[/\\])\.\.?($|[/\\])/.test(key))
+  if (bad !== undefined) throw refused(`'${bad.key}' cannot be the key of an object`)
   const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
-  const { signal, onProgress } = options
   const turns = new Semaphore(CONCURRENCY)
   let sentBytes = 0
   await forEach(files, async (file) => {
-    await using handle = await open(file.file)
-    const put: Put = async (at, length, query = {}) => {
+    const put: Put = async (at, length, query) => {
       if (!(await turns.acquire(1, TURN_MS, signal))) throw new Error('the upload was interrupted')
-      try {
-        const content = await readPart(handle, file, at, length)
-        const { headers } = await client.ask({ method: 'PUT', key: file.key, query, content, signal, tries: TRIES })
-        sentBytes += length
-        onProgress?.(sentBytes, sizeBytes)
-        return headers.etag ?? ''
-      } finally {
-        turns.release()
-      }
+      const etag = await file.put(at, length, query).finally(() => turns.release())
+      sentBytes += length
+      onProgress?.(sentBytes, sizeBytes)
+      return etag
     }
-    await (file.sizeBytes > PART_BYTES ? uploadParts(client, file, put, signal) : put(0, file.sizeBytes))
+    let etag: string | undefined
+    if (file.sizeBytes > partBytesOf(file.sizeBytes)) await uploadParts(client, file, put, signal)
+    else etag = await put(0, file.sizeBytes, {})
+    await file.check?.(etag)
   })
   return { files: files.length, sizeBytes, skipped }
 }
 
-/** Sends a part of a file, and resolves with its ETag. */
-type Put = (at: number, length: number, query?: Record<string, string>) => Promise<string>
-
-async function findFiles(folders: Folders): Promise<{ files: LocalFile[]; skipped: string[] }> {
-  const files: LocalFile[] = []
-  const skipped: string[] = []
-  for (const { folder, prefix } of folders) {
-    const root = await realpath(folder)
-    for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
-      if (entry.isDirectory()) continue
-      const path = join(entry.parentPath, entry.name)
-      const key = prefix + relative(root, path)
-      // A provider has made these links, and they must not publish other files of this machine.
-      const file = entry.isSymbolicLink() ? await realpath(path).catch(() => '') : path
-      const stats = file.startsWith(`${root}/`) ? await stat(file) : undefined
-      if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size })
-      else skipped.push(key)
-    }
-  }
-  return { files, skipped }
-}
-
-async function readPart(
-  handle: FileHandle,
-  { file, sizeBytes }: LocalFile,
-  at: number,
-  length: number
-): Promise<Buffer> {
-  const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(length), 0, length, at)
-  if (bytesRead !== length || (await handle.stat()).size !== sizeBytes)
-    throw refused(`${file} changed during the upload`)
-  return buffer
-}
-
 async function uploadParts(
   client: S3Client,
-  { key, sizeBytes }: LocalFile,
+  { key, sizeBytes }: SourceFile,
   put: Put,
   signal: AbortSignal
 ): Promise<void> {
-  const partBytes = Math.max(PART_BYTES, Math.ceil(sizeBytes / MAX_PARTS))
+  const partBytes = partBytesOf(sizeBytes)
   const parts = Array.from({ length: Math.ceil(sizeBytes / partBytes) }, () => '')
   const request = { key, signal, tries: TRIES }
   const uploadId = await beginParts(client, request)

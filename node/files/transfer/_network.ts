@@ -146,6 +146,7 @@ export async function startNetwork(t: ExecutionContext, servings: Array<Serving 
   for (const serving of servings) {
     const p2p = await peer(t)
     const server = new TransferServer({
+      directUploads: { serve: async () => {} },
       uploader: { serve: async () => {} },
       access: serving.access ?? allowAll,
       local: {

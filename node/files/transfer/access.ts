@@ -31,6 +31,7 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   lock: 'mayFetchLock',
   log: 'mayReadLog',
   keep: 'mayFollow',
+  bucket: 'mayFollow',
   spans: 'mayFollow',
   data: 'mayFollow',
   paths: 'mayFollow',

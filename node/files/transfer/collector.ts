@@ -39,7 +39,10 @@ export const archiveOwner = (job: JobId): string => job
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
   /** Uploads a result to its bucket, if it has one. */
-  resultUploads?: { finish: (job: JobId) => Promise<void> }
+  resultUploads?: {
+    tryDirect: (effect: FetchResult, signal: AbortSignal) => Promise<void>
+    finish: (job: JobId) => Promise<void>
+  }
   /** The providers of an attempt, as long as they are known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
   /** Whether the lead of an attempt has changed since its start. */
@@ -141,15 +144,16 @@ export class Collector {
     const { job, log } = effect
     if (this.#placedLogs.get(job) !== log.sha256)
       await this.#fetchLog(effect, record, signal).catch((error: unknown) => this.#reportFailure(effect, error))
+    await this.#options.resultUploads?.tryDirect(effect, signal)
     const fetched = await Promise.all(
-      effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, record, signal))
+      effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
     )
     await files.save({ ...(files.get(effect.job) ?? record), unpacked: fetched.map(({ row }) => row) })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     if (isFinal) this.#placedLogs.delete(job)
-    // The job ends after the upload, so a restart repeats it. A failed job must not replace good objects.
-    if (isFinal && this.#options.hasSucceeded?.(job) === true) await this.#options.resultUploads?.finish(job)
+    // The job ends after the upload, so a restart repeats it.
+    if (isFinal) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }
   }
 

@@ -31,6 +31,7 @@ export interface JobRecipe {
 export interface UnpackedOutput {
   peer: PeerId
   name: string
+  /** '' if it is missing, stays with its provider, or went from there to a bucket. */
   folder: string
   /** Digest of the archive. */
   sha256: string
@@ -104,6 +105,13 @@ export interface JobRecord {
   unpacked: UnpackedOutput[]
   /** How busy the providers of the last attempt were. Absent if none of them said so. */
   usage?: MemberUsage[]
+}
+
+/** The URL of a result that its providers have uploaded directly, so that it is nowhere else. */
+export function onlyInBucket(record: JobRecord | undefined): string | undefined {
+  const { upload, unpacked = [] } = record ?? {}
+  const isDirect = unpacked.some(({ folder, missing, kept }) => folder === '' && !missing && kept === undefined)
+  return isDirect ? upload?.url : undefined
 }
 
 /** The files of a job that may have secrets: the program's variables, and who is told of its end. */

@@ -25,7 +25,7 @@ const DELETED_NOTE = 'swarm-deleted.txt'
 const RENAMED_NOTE = 'swarm-renamed.txt'
 
 /** Holes are zeros in the archive, so it can unpack to so many times what its files take. */
-const MAX_WITH_HOLES = 8
+export const MAX_WITH_HOLES = 8
 
 /** So many missing files are named by the reason, and the others by the notes alone. */
 const MAX_NAMED = 10
@@ -203,11 +203,18 @@ export async function fillFresh<T extends object>(
   })
 }
 
-async function unpackInto(archive: string, partial: string, maxBytes: number): Promise<Omit<FreshOutput, 'folder'>> {
+/** Unpacks a result into a folder that does not exist yet. */
+export async function unpackInto(
+  archive: string,
+  partial: string,
+  maxBytes: number,
+  signal?: AbortSignal
+): Promise<Omit<FreshOutput, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_WITH_HOLES * maxBytes, maxDataBytes: maxBytes }
   const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, partial, {
     ...limits,
+    ...(signal && { signal }),
     unsafe: 'leaveOut',
     keepsModes: true
   })

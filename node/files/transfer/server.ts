@@ -14,6 +14,7 @@ import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
 import { forgetIn, leaseIn, type Local } from './local.ts'
 import type { Uploader } from './upload/uploader.ts'
+import type { DirectUploads } from './direct-upload/provider.ts'
 import { lockAnswer } from './lock.ts'
 import { Slots, type Slot } from '../../core/slots.ts'
 import {
@@ -35,7 +36,7 @@ const MAX_STREAMS = 256
 const MAX_CONNECTIONS_PER_PEER = 128
 const MAX_CONNECTIONS = 1024
 /** These stay open while a job runs. They count separately, so that a requester with many jobs here can still send requests. */
-const FEEDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage']
+const FEEDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket']
 /** How long a peer may take to send its request. */
 const REQUEST_MS = 10_000
 
@@ -64,6 +65,7 @@ export interface ServerOptions {
   /** What was saved of the files that programs wrote elsewhere. */
   saved: Pick<StorageAccess, 'serve'>
   uploader: Pick<Uploader, 'serve'>
+  directUploads: Pick<DirectUploads, 'serve'>
   /** How long each step of an attempt took on this node. */
   spans: (job: JobId, attempt: number) => Promise<StepSpan[]>
   /** How much of the attempt's data sets this node has. */
@@ -165,6 +167,8 @@ export class TransferServer {
         return await this.#options.saved.serve(stream, request, from, this.#stopping.signal)
       case 'upload':
         return await this.#options.uploader.serve(reader, request, from, this.#stopping.signal)
+      case 'bucket':
+        return await this.#options.directUploads.serve(reader, request, this.#stopping.signal)
       case 'log':
         return await this.#log(stream, request)
       case 'paths':

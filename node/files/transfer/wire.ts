@@ -79,6 +79,11 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('promise'), ...OF_NO_JOB, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
   /** The packed result with this digest is to stay with its provider, see `kept-results.ts`. Versions before 0.3.0 do not know it. */
   z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
+  /**
+   * Uploads the packed result with this digest to the store at `origin`, see `direct-upload/messages.ts`. `totalBytes` is the
+   * packed size of all members' results. Versions up to 0.3.0 do not know it.
+   */
+  z.object({ kind: z.literal('bucket'), ...OF_JOB, sha256: DIGEST, origin: z.string(), totalBytes: COUNT }),
   /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
   z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
   /** A job's archive as a difference, see `upload/difference.ts`. Versions up to 0.3.0 do not know it. */
@@ -94,6 +99,7 @@ export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
 export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
 export type UploadRequest = Extract<TransferRequest, { kind: 'upload' }>
+export type BucketRequest = Extract<TransferRequest, { kind: 'bucket' }>
 export type KeepRequest = Extract<TransferRequest, { kind: 'keep' }>
 
 /** First line of the answer. `sizeBytes` is the size of the whole answer. One that is not valid becomes a failure. */

@@ -1,7 +1,7 @@
 /** What a job's summary says about `--sync`. */
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../job.ts'
-import type { JobRecord } from '../../files/transfer/job-files.ts'
+import { type JobRecord, onlyInBucket } from '../../files/transfer/job-files.ts'
 import { hasGivenUp, MAX_FAILED_RECRUITS } from '../../../protocol/requester/running/recruit.ts'
 
 export function syncView(job: Job, record: JobRecord | undefined): Pick<JobView, 'sync'> {
@@ -35,7 +35,7 @@ function weights({ result }: Job, record: JobRecord | undefined): string[] {
   const row = record?.unpacked.find(({ peer, missing }) => peer === result?.sync?.savedBy && !missing)
   return row === undefined
     ? []
-    : [`the final weights are in ${row.folder || `the result that is stored on ${row.name}`}`]
+    : [`the final weights are in ${row.folder || onlyInBucket(record) || `the result that is stored on ${row.name}`}`]
 }
 
 function noEffect(job: Job): string[] {

@@ -38,7 +38,9 @@ export function Files({ job }: { job: string }): JSX.Element {
           </p>
         )
       )}
-      {data !== undefined && files.length === 0 && <Empty>The program wrote no files.</Empty>}
+      {data !== undefined && files.length === 0 && folders.every(({ reason }) => reason === '') && (
+        <Empty>The program wrote no files.</Empty>
+      )}
       <Table
         label="Files"
         heads={['File', 'Provider', 'Size', '']}

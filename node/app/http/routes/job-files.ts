@@ -22,9 +22,11 @@ export function jobFileRoutes({ node }: ApiContext) {
   const job = accept('param', JobParam)
   return new Hono()
     .get('/:job/files', job, async (c) => {
-      const { providers } = await node.result(c.req.valid('param').job)
+      const { providers, upload } = await node.result(c.req.valid('param').job)
       const folders = providers.map(async ({ peer, name, folder, reason, missing }) => {
-        const listed = missing ? { files: [], isCut: false } : await listFiles(folder)
+        if (folder === '' && !missing && upload !== undefined)
+          return { peer, name, folder, reason: `uploaded directly to ${upload.url}`, files: [], isCut: false }
+        const listed = missing || folder === '' ? { files: [], isCut: false } : await listFiles(folder)
         return { peer, name, folder, reason, ...listed }
       })
       return c.json({ folders: await Promise.all(folders) })

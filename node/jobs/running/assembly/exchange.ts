@@ -12,6 +12,7 @@ import { StorageService } from '../../../files/storage/service.ts'
 import { TransferClient } from '../../../files/transfer/client.ts'
 import { Collector } from '../../../files/transfer/collector.ts'
 import { attemptOwner, ResultHolder } from '../../../files/transfer/result-holder.ts'
+import { DirectUploads } from '../../../files/transfer/direct-upload/provider.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
 import { withVolumes } from '../../../lease/volumes/variables.ts'
@@ -103,7 +104,10 @@ export function openExchange(
     stateOf().requester.jobs[job]?.result?.outcome.cause === EndCause.succeeded
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
-  const resultUploads = stoppedAtEnd(new ResultUploads(shared))
+  const resultUploads = stoppedAtEnd(
+    new ResultUploads({ ...shared, maxBytes, jobOf: (job) => stateOf().requester.jobs[job] })
+  )
+  const directUploads = new DirectUploads(blobs, config.dataHosts)
   const collector = stoppedAtEnd(
     new Collector({
       ...shared,
@@ -137,6 +141,7 @@ export function openExchange(
     kept,
     collector,
     resultUploads,
+    directUploads,
     storages,
     saved
   }

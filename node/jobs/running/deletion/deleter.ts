@@ -105,7 +105,7 @@ export class Deleter {
     named: readonly Digest[]
   ): Promise<{ claim?: JobClaim; remaining: Remaining[] }> {
     const parts = this.#parts
-    const { claims, interpreter, kept } = parts
+    const { claims, interpreter, kept, directUploads } = parts
     if (this.#isStopped) throw notYet('the node is stopping')
     const isKnown = (await this.#recorder.find(asked)) !== undefined
     if (!isKnown && (await claims.requestersOf(asked.job)).length > 0)
@@ -115,6 +115,7 @@ export class Deleter {
     if (!isKnown && data.length === 0) return { remaining: others }
     const reason = whyNotErasable(interpreter.state.provider.table, asked)
     if (reason !== undefined) throw notYet(reason)
+    if (directUploads.has(asked.job)) throw notYet('its result is still being uploaded')
     if (kept.isKeeping(asked.job)) throw notYet('its result is still being unpacked')
     interpreter.input({ type: 'command', command: { type: 'eraseJob', ...asked } })
     const [claim] = await Promise.all([

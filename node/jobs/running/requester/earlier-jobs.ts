@@ -8,7 +8,7 @@ import { jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
-import { type JobRecord, LOG_NAME } from '../../../files/transfer/job-files.ts'
+import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import type { History } from '../../history/history.ts'
@@ -96,6 +96,12 @@ export class EarlierJobs {
   async #resultOf(word: string, signal: AbortSignal | undefined): Promise<Omit<RequestedData, 'name'>> {
     const job = await this.#untilDone(word, signal)
     const { view, record } = await this.#options.find(job)
+    const url = onlyInBucket(record)
+    if (url !== undefined)
+      throw new DataError(
+        DataErrorCode.missing,
+        `the result of ${word} was uploaded directly to its bucket: use --after ${job} --data NAME=${url}`
+      )
     const [first, ...others] = record?.unpacked ?? []
     const absent = record?.unpacked.find(({ missing }) => missing)
     if (record === undefined || first === undefined || absent !== undefined) {

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { EndCause, type JobId, type Outcome } from '../../../../protocol/messages/messages.ts'
 import { makeResultFolder } from '../../../core/disk/folder.ts'
+import { refused } from '../../../files/buckets/errors.ts'
 import { fetchResult } from '../../../files/data/kept-result.ts'
 import type { JobResult, JobView } from '../../job.ts'
-import { type JobRecord, LOG_NAME, type UnpackedOutput } from '../../../files/transfer/job-files.ts'
+import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../files/transfer/job-files.ts'
 import { resultOwner } from '../../../files/transfer/output-fetcher.ts'
 import {
   copyFresh,
@@ -58,6 +59,11 @@ async function unpackElsewhere(
   logBefore: string
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
   const { unpacked = [], hasLogMarks } = record ?? {}
+  const url = onlyInBucket(record)
+  if (url !== undefined)
+    throw refused(
+      `the result of ${job} was uploaded directly to ${url}: copy it from there with \`aws s3 sync\` or rclone`
+    )
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))

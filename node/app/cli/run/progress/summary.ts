@@ -70,6 +70,7 @@ export function resultLines({ job, providers, log, upload }: JobResult): string 
     const download = downloadedTo === undefined ? undefined : `it was downloaded to ${shortPath(downloadedTo)}`
     if (folder === '' && keptUntilAt !== undefined && keptUntilAt <= Date.now())
       return `no longer stored on ${plain(name)} since ${dateTime(keptUntilAt)}; ${download ?? 'run the job again to get its result'}`
+    if (folder === '' && keptUntilAt === undefined) return `uploaded directly by ${plain(name)}, ${size}`
     if (folder === '')
       return `stored on ${plain(name)} until ${dateTime(keptUntilAt ?? 0)}, ${size}; download it with: swarm job result ${job} --output DIR`
     return `${shortPath(folder)}  ${size}${reason === '' ? '' : ', incomplete'}`

@@ -152,7 +152,7 @@ function showReturned(
     result === undefined
       ? 'no result was downloaded'
       : result.providers.some(({ folder, missing }) => folder === '' && !missing)
-        ? `the result is stored on its provider; the log is in ${result.output}`
+        ? `the result is ${result.upload === undefined ? 'stored on its provider' : 'in the bucket'}; the log is in ${result.output}`
         : `results from ${present} of ${all} providers are in ${resultPlace(result)}`,
     endedAt
   )

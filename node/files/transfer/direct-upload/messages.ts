@@ -1,0 +1,84 @@
+/**
+ * The stream of a `bucket` request. The provider sends a `Listing` of its result. The requester then sends an `Order` for
+ * each part, and gets a `Reply` with the same `id`. A message is JSON after its length in 4 bytes; an empty one is a keepalive.
+ */
+import * as z from 'zod'
+import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
+import { Queue } from '../../../core/turns.ts'
+import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
+import { guard } from '../ask.ts'
+import { sendBytes, type StreamReader } from '../wire.ts'
+
+const KEEPALIVE_MS = 4000
+const MAX_MESSAGE_BYTES = 32 * 2 ** 20
+const COUNT = z.int().min(0)
+const PATH = z.string().max(MAX_PATH_BYTES)
+const TEXT = z.string().max(8192)
+
+export const Listing = z.object({
+  files: z.array(z.object({ key: PATH, sizeBytes: COUNT })).max(ARCHIVE_LIMITS.maxEntries),
+  skipped: z.array(PATH).max(ARCHIVE_LIMITS.maxEntries),
+  leftBehind: TEXT.optional()
+})
+export type Listing = z.infer<typeof Listing>
+
+/** Asks for the MD5 of a part. With `put`, the part is sent there instead, and the reply is its ETag. */
+export const Order = z.object({
+  ...{ id: COUNT, file: COUNT, at: COUNT, length: COUNT },
+  put: z.object({ url: z.string(), md5: z.base64().length(24) }).optional()
+})
+export type Order = z.infer<typeof Order>
+
+export const Reply = z.object({ id: COUNT, value: z.string().max(256) })
+
+/** Takes the place of any message, and ends the upload. */
+const Failure = z.object({ failure: TEXT })
+
+/** Half of a round of fetching, so that the result can still be downloaded afterward. */
+export function longestUploadMs(archiveBytes: number): number {
+  return Math.min(300_000 + Math.ceil(archiveBytes / SLOWEST_FETCH_BYTES_PER_MS / 2), 2 ** 30)
+}
+
+/** The headers that are signed with a URL, so that it can write no other content. */
+export function partHeaders(length: number, md5: string): Record<string, string> {
+  return { 'Content-Type': 'application/octet-stream', 'Content-Length': String(length), 'Content-MD5': md5 }
+}
+
+/** Always keep a `receive` waiting, or the other side counts as silent. */
+export class Messages implements Disposable {
+  readonly #reader: StreamReader
+  readonly #watch: ReturnType<typeof guard>
+  readonly #sending = new Queue()
+  readonly #keepalive = setInterval(() => this.send(), KEEPALIVE_MS)
+
+  constructor(reader: StreamReader, signal: AbortSignal) {
+    this.#reader = reader
+    this.#watch = guard(reader.stream, signal)
+  }
+
+  /** If it fails, `receive` rejects. */
+  send(message?: Listing | Order | z.infer<typeof Reply | typeof Failure>): void {
+    const { stream } = this.#reader
+    const bytes = Buffer.from(`0000${message === undefined ? '' : JSON.stringify(message)}`)
+    bytes.writeUInt32BE(bytes.length - 4)
+    this.#sending.run(async () => await sendBytes(stream, bytes)).catch((error: Error) => stream.abort(error))
+  }
+
+  async receive<T>(schema: z.ZodType<T>): Promise<T> {
+    for (;;) {
+      const length = (await this.#reader.exactly(4)).readUInt32BE(0)
+      this.#watch.refresh()
+      if (length === 0) continue
+      if (length > MAX_MESSAGE_BYTES) throw new Error(`a message of ${length} bytes is too large`)
+      const message = JSON.parse((await this.#reader.exactly(length)).toString()) as object
+      if ('failure' in message) throw new Error(Failure.parse(message).failure)
+      return schema.parse(message)
+    }
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#keepalive)
+    this.#watch[Symbol.dispose]()
+    this.#reader.stream.abort(new Error('the upload has ended'))
+  }
+}

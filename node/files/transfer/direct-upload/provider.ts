@@ -1,0 +1,128 @@
+/** The provider's side of a direct upload: it unpacks a result, and sends its parts to the URLs that the requester signs. */
+import { hash } from 'node:crypto'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { JobId } from '../../../../protocol/messages/messages.ts'
+import { diskSpace } from '../../../core/disk/disk-space.ts'
+import { Queue } from '../../../core/turns.ts'
+import { directClient } from '../../buckets/direct-source.ts'
+import { CONCURRENCY, findFiles, type LocalFile, partBytesOf, readPart } from '../../buckets/upload-files.ts'
+import { release, STALLED, type WebClient, type WebRequest } from '../../web/web-client.ts'
+import type { BlobStore } from '../blobs.ts'
+import { TransferError, TransferErrorCode } from '../errors.ts'
+import { unpackInto } from '../output-folder.ts'
+import { attemptOwner } from '../result-holder.ts'
+import { type BucketRequest, sendLine, type StreamReader } from '../wire.ts'
+import { type Listing, longestUploadMs, Messages, Order, partHeaders } from './messages.ts'
+
+const TRIES = 5
+const RETRY_MS = 250
+
+type Blobs = Pick<BlobStore, 'dir' | 'path' | 'sizeOf'>
+
+export class DirectUploads {
+  readonly #blobs: Blobs
+  readonly #hosts: readonly string[]
+  readonly #jobs = new Set<JobId>()
+  /** One at a time, since all need the same free space. */
+  readonly #unpacking = new Queue()
+
+  /** @param hosts the setting `dataHosts` */
+  constructor(blobs: Blobs, hosts: readonly string[]) {
+    this.#blobs = blobs
+    this.#hosts = hosts
+  }
+
+  /** Whether an unpacked copy of the job's result may exist. */
+  has(job: JobId): boolean {
+    return this.#jobs.has(job)
+  }
+
+  /** Resolves when the stream has ended and the copy is deleted. @throws TransferError */
+  async serve(reader: StreamReader, request: BucketRequest, stopping: AbortSignal): Promise<void> {
+    const { job, attempt, sha256, origin } = request
+    const archiveBytes = this.#blobs.sizeOf(sha256, attemptOwner(job, attempt))
+    if (archiveBytes === undefined) throw new TransferError(TransferErrorCode.gone, 'the result is not here')
+    if (this.has(job)) throw new TransferError(TransferErrorCode.busy, 'the result is already being uploaded')
+    const web = directClient(origin, this.#hosts, this.#blobs.dir)
+    if (web === undefined) throw new TransferError(TransferErrorCode.refused, 'SWARM_DATA_HOSTS excludes this server')
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(() => web.close())
+    this.#jobs.add(job)
+    cleanup.defer(() => void this.#jobs.delete(job))
+    // The store deletes what a crash leaves here.
+    const into = await mkdtemp(join(this.#blobs.dir, '.uploading-'))
+    cleanup.defer(async () => await rm(into, { recursive: true, force: true }))
+    await sendLine(reader.stream, { ok: true, sizeBytes: 0 })
+
+    const ended = new AbortController()
+    const signal = AbortSignal.any([stopping, ended.signal])
+    cleanup.use(setTimeout(() => ended.abort(), longestUploadMs(Math.max(archiveBytes, request.totalBytes))))
+    const messages = cleanup.use(new Messages(reader, signal))
+    const running = new Set<Promise<unknown>>()
+    const answer = (work: Promise<Parameters<Messages['send']>[0]>): void => {
+      running.add(work)
+      void work
+        .catch(({ message }: Error) => ({ failure: message.slice(0, 500) }))
+        .then((message) => {
+          running.delete(work)
+          messages.send(message)
+        })
+    }
+    const unpacked = this.#unpacking.run(async () => await this.#unpack(sha256, join(into, 'result'), signal))
+    answer(unpacked.then(({ listing }) => listing))
+    while (running.size <= CONCURRENCY) {
+      const order = await messages.receive(Order).catch(() => undefined)
+      if (order === undefined) break
+      const value = unpacked.then(async ({ files }) => await carryOut(order, files, { web, origin, signal }))
+      answer(value.then((text) => ({ id: order.id, value: text })))
+    }
+    ended.abort()
+    await Promise.allSettled(running)
+  }
+
+  async #unpack(
+    sha256: string,
+    folder: string,
+    signal: AbortSignal
+  ): Promise<{ files: LocalFile[]; listing: Listing }> {
+    // Running jobs need this disk too.
+    const roomBytes = Math.floor(((await diskSpace(this.#blobs.dir)).freeMib / 2) * 2 ** 20)
+    const { reason, leftBehind } = await unpackInto(this.#blobs.path(sha256), folder, roomBytes, signal)
+    if (reason !== '') throw new Error('the result is incomplete')
+    const { files, skipped } = await findFiles([{ folder, prefix: '' }])
+    return { files, listing: { files: files.map(({ key, sizeBytes }) => ({ key, sizeBytes })), skipped, leftBehind } }
+  }
+}
+
+async function carryOut(
+  { file: index, at, length, put }: Order,
+  files: readonly LocalFile[],
+  { web, origin, signal }: { web: WebClient; origin: string; signal: AbortSignal }
+): Promise<string> {
+  const file = files[index]
+  if (file === undefined || length > partBytesOf(file.sizeBytes)) throw new Error('the result has no such part')
+  const content = await readPart(file, at, length)
+  if (put === undefined) return hash('md5', content, 'base64')
+  if (URL.parse(put.url)?.origin !== origin) throw new Error(`the URL is not one of ${web.name}`)
+  const headers = partHeaders(length, put.md5)
+  return await send(web, put.url, { method: 'PUT', headers, content, signal, isAnswer: () => true })
+}
+
+/** Resolves with the ETag. */
+async function send(web: WebClient, url: string, request: WebRequest): Promise<string> {
+  for (let tried = 1; ; tried++) {
+    let isRefused = false
+    try {
+      const { status, body } = await web.get(url, request)
+      release(body)
+      if (status < 300) return body.headers.etag ?? ''
+      isRefused = status < 500
+      throw new Error(`${web.name} answers ${status}`)
+    } catch (error) {
+      if (isRefused || tried === TRIES || (error as NodeJS.ErrnoException).code === STALLED) throw error
+    }
+    await delay(RETRY_MS * 2 ** (tried - 1), undefined, { signal: request.signal })
+  }
+}
