@@ -27,18 +27,24 @@ export async function findFiles(folders: Folders): Promise<{ files: LocalFile[];
   const skipped: string[] = []
   for (const { folder, prefix } of folders) {
     const root = await realpath(folder)
-    for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
+    for (const entry of await readdir(root, { recursive: true, withFileTypes: true }).catch(explain)) {
       if (entry.isDirectory()) continue
       const path = join(entry.parentPath, entry.name)
       const key = prefix + relative(root, path)
       // A job has made these links, and they must not publish other files of this machine.
       const file = entry.isSymbolicLink() ? await realpath(path).catch(() => '') : path
-      const stats = file.startsWith(`${root}/`) ? await stat(file) : undefined
+      const stats = file.startsWith(`${root}/`) ? await stat(file).catch(explain) : undefined
       if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size })
       else skipped.push(key)
     }
   }
   return { files, skipped }
+}
+
+/** Node replaces the invalid bytes of a name, and then does not find the file. */
+function explain(error: NodeJS.ErrnoException): never {
+  if (error.code !== 'ENOENT' || error.path?.includes('\uFFFD') !== true) throw error
+  throw refused(`the name of ${error.path} is not UTF-8, which keys must be: rename it, and upload with rclone`)
 }
 
 export async function readPart({ file, sizeBytes }: LocalFile, at: number, length: number): Promise<Buffer> {

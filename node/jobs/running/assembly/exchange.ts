@@ -30,7 +30,7 @@ import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
-import { ResultUploads } from '../requester/result-uploads.ts'
+import { ResultUploads } from '../result-uploads.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with

@@ -41,7 +41,7 @@ import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
-import { pendingUpload } from './result-uploads.ts'
+import { pendingUpload } from '../result-uploads.ts'
 
 const MIB = 1024 * 1024
 

@@ -2,19 +2,19 @@
  * Uploads the results of jobs to buckets: directly from their providers, or else from the download. That copy stays, so a
  * failed upload loses nothing.
  */
-import { EndCause, type JobId, type Output, type PeerId } from '../../../../protocol/messages/messages.ts'
-import { isOriginal } from '../../../../protocol/messages/roster.ts'
-import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
-import { checkedOutcome } from '../../../../protocol/requester/running/sync.ts'
-import { CALL_FOLDER } from '../../../lease/image/calls.ts'
-import { Turns } from '../../../core/turns.ts'
-import type { EmitTo } from '../../../network/interpreter/world.ts'
-import type { Buckets } from '../../../files/buckets/buckets.ts'
-import type { Location } from '../../../files/buckets/logins.ts'
-import type { JobFiles, ResultUpload, UnpackedOutput } from '../../../files/transfer/job-files.ts'
-import { outputFolderName } from '../../../files/transfer/output-folder.ts'
-import type { Dialler } from '../../../files/transfer/ask.ts'
-import { asPrefix, parseBucketUrl } from '../../../files/buckets/address.ts'
+import { EndCause, type JobId, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
+import { isOriginal } from '../../../protocol/messages/roster.ts'
+import { gangOf, type Job } from '../../../protocol/requester/job.ts'
+import { checkedOutcome } from '../../../protocol/requester/running/sync.ts'
+import { CALL_FOLDER } from '../../lease/image/calls.ts'
+import { Turns } from '../../core/turns.ts'
+import type { EmitTo } from '../../network/interpreter/world.ts'
+import type { Buckets } from '../../files/buckets/buckets.ts'
+import type { Location } from '../../files/buckets/logins.ts'
+import type { JobFiles, ResultUpload, UnpackedOutput } from '../../files/transfer/job-files.ts'
+import { outputFolderName } from '../../files/transfer/output-folder.ts'
+import type { Dialler } from '../../files/transfer/ask.ts'
+import { asPrefix, parseBucketUrl } from '../../files/buckets/address.ts'
 
 const PROGRESS_MS = 2000
 
@@ -59,7 +59,7 @@ export class ResultUploads {
     const top = asPrefix(parseBucketUrl(location.url).key)
     const placed = outputs.map((output) => ({ ...output, prefix: top + prefixOf(output, outputs) }))
     const result = { job, attempt, outputs: placed, maxBytes: maxBytes() }
-    const { uploadFromProviders } = await import('../../../files/transfer/direct-upload/requester.ts')
+    const { uploadFromProviders } = await import('../../files/transfer/direct-upload/requester.ts')
     const done = await buckets
       .writer(location)
       .then(async (client) => await uploadFromProviders(p2p, client, result, { signal, onProgress: this.#teller(job) }))
