@@ -1,6 +1,6 @@
 /** `swarm dev` through real nodes. `node/app/cli/dev-sync/sync.python.test.ts` has the kinds of edits. */
 import { spawn } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { inTerminal } from '../../node/app/cli/terminal/_terminal.ts'
@@ -79,4 +79,25 @@ it(`${NEEDS} a session ends when it is idle, but not while a program runs`, asyn
   const { members } = await stage.view(stage.requester, job)
   t.is(readFileSync(join(output, members[0]?.name ?? '', 'model'), 'utf8'), 'done\n')
   t.regex((await dev('status')).stdout, /has ended \(it was idle\)/)
+})
+
+it(`${NEEDS} a session shows the output of its setup script, and does not prevent its reuse`, async (t) => {
+  t.timeout(3 * TIMEOUT_MS)
+  const { flags, dev } = project()
+  const { stdout, stderr } = await dev(...flags, '--setup', 'sleep 8; echo $((6*7)) | tee made', '--', 'cat', 'made')
+  t.is(stdout, '42\n', stderr)
+  t.regex(stderr, /^42$[^]*kept for reuse/m)
+  t.is((await dev('stop')).code, 0)
+})
+
+it(`${NEEDS} local edits leave the files of a volume alone`, async (t) => {
+  t.timeout(3 * TIMEOUT_MS)
+  const { dir, flags, dev, save } = project()
+  t.like(await dev(...flags, '--volume', 'tokens:./tokens', '--', 'sh', '-c', 'echo all > tokens/a'), { code: 0 })
+  mkdirSync(join(dir, 'tokens'))
+  save('tokens/a', 'sample')
+  t.regex((await dev('--', 'true')).stderr, /tokens\/a \(it lies in a volume/)
+  save('.swarmignore', 'tokens')
+  t.like(await dev('--', 'sh', '-c', 'ls tokens; cat tokens/a'), { code: 0, stdout: 'a\nall\n' })
+  t.is((await dev('stop')).code, 0)
 })

@@ -48,6 +48,7 @@ def main() -> None:
     state.touch(state.HEARTBEAT)
     state.touch(state.READY)
     try:
+        print("swarm: the session is ready", flush=True)
         wait_until_idle(float(sys.argv[1]))
     finally:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)

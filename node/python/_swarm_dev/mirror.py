@@ -7,6 +7,7 @@ empty one ends them.
 from __future__ import annotations
 
 import base64
+import functools
 import json
 import os
 import signal
@@ -16,7 +17,7 @@ from typing import Any
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from _swarm_dev import activity, state, tree
-from _swarm_files import changes
+from _swarm_files import changes, volumes
 
 WORK, SENT, LAYER = sys.argv[1:]
 READ_BYTES = 4 << 20
@@ -43,11 +44,26 @@ def blocks() -> Iterator[bytes]:
         yield receive(size)
 
 
+@functools.lru_cache(maxsize=1)
+def volume_prefixes() -> tuple[str, ...]:
+    return tuple(f"{place}/" for place in volumes.mount_points())
+
+
+def is_in_volume(path: str) -> bool:
+    """Other jobs share its files, so local edits must neither replace nor delete them."""
+    return os.path.join(WORK, path, "").startswith(volume_prefixes())
+
+
 def put(path: str, version: str, replaces: list[str]) -> dict[str, Any]:
     content, edit = blocks(), tree.Edit(path, version, replaces)
     answer: dict[str, Any] = {"kept": edit.kept}
     try:
-        answer["isDone"] = edit.apply(content)
+        if not is_in_volume(path):
+            answer["isDone"] = edit.apply(content)
+        elif version in ("", "d"):
+            answer["isDone"] = True
+        else:
+            raise OSError("it lies in a volume; list that directory in .swarmignore")
         state.touch(state.USED)
     except OSError as error:
         answer.update(isDone=False, problem=error.strerror or str(error))

@@ -17,3 +17,11 @@ test('a provider refuses a job that needs a newer driver, or an index that its o
     asked: 'https://pypi.example/simple'
   })
 })
+
+test('a provider that lets nobody into jobs refuses only sessions of swarm dev', (t) => {
+  const own = { ...SETTINGS, versions: { ...SETTINGS.versions, features: ['dev'] } }
+  const needs = { ...NO_REQUIREMENTS, termMs: 1, features: ['dev'] }
+  t.is(needsProblem(own, needs), undefined)
+  t.like(needsProblem({ ...own, attach: false }, needs), { code: 'feature', have: '--no-attach' })
+  t.is(needsProblem({ ...own, attach: false }, { ...needs, features: [] }), undefined)
+})

@@ -4,7 +4,7 @@ import type { ProviderSettings } from '../../machine.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { answersTo } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
-import { featureMismatch } from '../../fit/features.ts'
+import { Feature, featureMismatch } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
@@ -191,9 +191,15 @@ export function needsProblem(settings: ProviderSettings, needs: Requirements): R
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
     featureMismatch(needs, versions) ??
+    attachProblem(settings, needs) ??
     imageMismatch(needs, versions) ??
     imageProblem(settings, needs)
   )
+}
+
+function attachProblem({ attach }: ProviderSettings, { features = [] }: Requirements): RefusalReason | undefined {
+  if (attach !== false || !features.includes(Feature.dev)) return undefined
+  return mismatch(RefusalCode.feature, 'features', Feature.dev, '--no-attach')
 }
 
 /** Whether an archive of this size is accepted and fits on the disk. */

@@ -21,6 +21,7 @@ import {
   sessionFolder,
   viewOf
 } from './session.ts'
+import { readStartLog } from './start-log.ts'
 import { NOTICES_FILE, type SyncStatus } from './sync-client.ts'
 
 /** A save is several steps, such as truncate and write. They are sent together. */
@@ -138,6 +139,12 @@ export class Syncer {
       this.#enter(isOver(view) ? 'ended' : 'starting', plain(view?.preparing ?? 'waiting for a provider'))
       return undefined
     }
+    const settingUp = `setting up; its output: swarm logs ${job}`
+    // The provider does not keep the result of a setup script during which anybody has entered the job.
+    if (this.#attempt === 0 && 'setup' in this.#session.flags && !(await readStartLog(this.#client, job))) {
+      this.#enter('starting', settingUp)
+      return undefined
+    }
     if (this.#mirror === undefined || view.attempt !== this.#attempt) {
       this.#mirror?.close()
       this.#isReady = false
@@ -151,7 +158,7 @@ export class Syncer {
     const { isReady, shells, programs } = await this.#mirror.ask('status', isUse === true)
     this.#status = { ...this.#status, shells, programs }
     if (isReady) await this.#baseline.connect(this.#mirror, view.attempt)
-    else this.#enter('starting', `setting up; its output: swarm logs ${job}`)
+    else this.#enter('starting', settingUp)
     this.#isReady = isReady
     return isReady ? this.#mirror : undefined
   }

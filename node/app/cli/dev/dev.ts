@@ -6,13 +6,14 @@ import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
-import { shellWord } from '../format/text.ts'
+import { plain, shellWord } from '../format/text.ts'
 import { stopJobs, waitForJob } from '../job/manage.ts'
 import { warn } from '../terminal/output.ts'
 import { printSession, printWarnings } from './manage.ts'
 import { isOver, type Place, type Session, viewOf } from '../dev-sync/session.ts'
 import { openShell, runCommand } from './shell.ts'
 import { checkFlags, type DevFlags, findSession, idleMsOf, retire, startLock, startSession } from './start.ts'
+import { readStartLog } from '../dev-sync/start-log.ts'
 import { isRefused, syncError, waitForSync } from '../dev-sync/sync-client.ts'
 
 export async function openSession(invocation: Invocation<DevFlags>): Promise<number> {
@@ -37,6 +38,7 @@ export async function openSession(invocation: Invocation<DevFlags>): Promise<num
   )
   if (typeof session === 'number') return session
   const ofJob = { ...invocation, args: [session.job] }
+  if (isNew) await readStartLog(apiClient(place.socket), session.job, (line) => output.err.line(plain(line)))
   const status = await waitForSync(place, session.job, output.err)
   // A node that was offline has only now learned of the end.
   if (status.state === 'ended')

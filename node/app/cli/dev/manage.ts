@@ -3,7 +3,7 @@ import { relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
-import { apiClient } from '../../http/client.ts'
+import { answer, apiClient } from '../../http/client.ts'
 import { sshHost } from '../attach/ssh-host.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
@@ -14,6 +14,7 @@ import { createSteps } from '../format/steps.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
 import { stopJobs } from '../job/manage.ts'
+import { missingOutputs, printMissingOutputs } from '../run/progress/summary.ts'
 import { printJson, type Sink, warn } from '../terminal/output.ts'
 import { names } from '../dev-sync/push.ts'
 import { listSessions, outdatedEnvironment, type Place, type Session, viewOf } from '../dev-sync/session.ts'
@@ -41,8 +42,15 @@ export async function showSession(invocation: Invocation<DevFlags>): Promise<num
 
 export async function stopSession(invocation: Invocation<DevFlags>): Promise<number> {
   const { place, session } = await connectToSession(invocation)
-  await printNotices(place, session.job, invocation.output.err)
-  return await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [session.job] })
+  const { job } = session
+  const client = apiClient(place.socket)
+  await printNotices(place, job, invocation.output.err)
+  const before = await viewOf(client, job)
+  await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [job] })
+  if (before?.startedAt === undefined) return ExitCode.ok
+  const missing = missingOutputs(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
+  if (before.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
+  return missing.length > 0 ? ExitCode.badResult : ExitCode.ok
 }
 
 export async function pullChanges(invocation: Invocation<DevFlags>): Promise<number> {
@@ -75,9 +83,9 @@ export async function pullChanges(invocation: Invocation<DevFlags>): Promise<num
 
 export function endText(view: JobView | undefined): string {
   if (view === undefined) return 'the session has ended'
-  const { outcome, output, startedAt } = view
+  const { job, outcome, startedAt } = view
   const why = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : outcome.cause)
-  const files = startedAt === undefined ? '' : `; its remote changes are downloaded to ${plain(output)}`
+  const files = startedAt === undefined ? '' : `; for its remote changes, run: swarm job result ${job}`
   return `the session has ended${why === undefined ? '' : ` (${why})`}${files}`
 }
 

@@ -9,7 +9,7 @@ import { type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
-import { plain, shellWord } from '../format/text.ts'
+import { shellWord } from '../format/text.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
 import { readEnvironment } from '../run/submission/environment.ts'
@@ -121,7 +121,7 @@ export async function retire(
   const view = await viewOf(client, job)
   await printNotices(place, job, output.err)
   if (view?.startedAt !== undefined)
-    output.err.line(`the last session, ${job}, has ended; its remote changes are downloaded to ${plain(view.output)}`)
+    output.err.line(`the last session has ended; for its remote changes, run: swarm job result ${job}`)
   rmSync(sessionFolder(place, job), { recursive: true, force: true })
 }
 

@@ -29,6 +29,7 @@ import type { Connection } from './connection.ts'
 import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
+import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
 import { ResultUploads } from '../result-uploads.ts'
 
@@ -100,8 +101,12 @@ export function openExchange(
   const keeper = stoppedAtEnd(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
-  const hasSucceeded = (job: JobId): boolean =>
-    stateOf().requester.jobs[job]?.result?.outcome.cause === EndCause.succeeded
+  const hasSucceeded = (job: JobId): boolean => {
+    const { result, spec } = stateOf().requester.jobs[job] ?? {}
+    const cause = result?.outcome.cause
+    // A stop is the ordinary end of a session.
+    return cause === EndCause.succeeded || (cause === EndCause.stopped && isDevSession(spec?.command ?? []))
+  }
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
   const resultUploads = stoppedAtEnd(
