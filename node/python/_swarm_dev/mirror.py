@@ -86,10 +86,17 @@ def read(path: str, offset: int) -> str:
         return base64.b64encode(file.read(READ_BYTES)).decode()
 
 
+def touched() -> list[str]:
+    """The uploaded paths that were written to or deleted since."""
+    written = (path for path, _ in changes.changed(WORK, SENT, LAYER) if os.path.lexists(os.path.join(SENT, path)))
+    return [*written, *changes.deleted(WORK, SENT)]
+
+
 OPERATIONS: dict[str, Any] = {
     "put": put,
     "status": status,
     "read": read,
+    "touched": touched,
     "tell": activity.broadcast,
     "uploaded": lambda: list(tree.listing(SENT)),
     "versions": lambda paths: [tree.version_of(path) for path in paths],

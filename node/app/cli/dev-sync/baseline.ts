@@ -45,6 +45,10 @@ export class Baseline {
     return [...(this.#uploaded?.keys() ?? []), ...this.#edited.keys()]
   }
 
+  edited(): string[] {
+    return [...this.#edited.keys()]
+  }
+
   possible(path: string): string[] {
     return this.#edited.get(path)?.possible ?? [this.#uploaded?.get(path) ?? ABSENT]
   }

@@ -15,6 +15,7 @@ const ANSWERS = {
   read: z.string(),
   tell: z.null(),
   uploaded: z.array(z.tuple([z.string(), z.string()])),
+  touched: z.array(z.string()),
   versions: z.array(z.string()),
   changed: z.array(z.tuple([z.string(), z.int().min(0)])),
   missing: z.array(z.string())

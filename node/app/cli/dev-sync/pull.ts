@@ -73,6 +73,14 @@ export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promis
   return pulled
 }
 
+/** The local paths that were changed or deleted in the session. Call it after a push. */
+export async function diverged({ tree, baseline, mirror }: Sides): Promise<string[]> {
+  const touched = new Set([...(await mirror.ask('touched')), ...baseline.edited()])
+  const paths = [...touched].filter((path) => tree.entries.has(path)).toSorted()
+  const versions = await mirror.ask('versions', paths)
+  return paths.filter((path, at) => versions[at] !== tree.version(path))
+}
+
 async function isExcluded(tree: LocalTree, path: string): Promise<boolean> {
   // Some file systems ignore case.
   if (/(^|\/)\.git(\/|$)/i.test(path) || (await tree.ignores(path))) return true

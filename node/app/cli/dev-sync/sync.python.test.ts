@@ -11,7 +11,7 @@ import test, { type ExecutionContext } from 'ava'
 import { Baseline } from './baseline.ts'
 import { LocalTree } from './local-tree.ts'
 import { Mirror } from './mirror.ts'
-import { pull } from './pull.ts'
+import { diverged, pull } from './pull.ts'
 import { push, type Sides } from './push.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../../python/_swarm_dev/mirror.py', import.meta.url))
@@ -113,6 +113,14 @@ test('changes on both sides lose neither version', async (t) => {
   t.is(await there('cat edited new *.remote-1 theirs d/*'), 'mine mine deleted edited new theirs d/new')
   t.is(notices.filter((text) => text.includes('changed on both sides')).length, 3)
   t.is(await here('ls; cat theirs'), 'edited new theirs')
+})
+
+test('project files that were changed or deleted in the session are named', async (t) => {
+  const { edit, there, sides } = await setUp(t, 'mkdir d; touch a b edited gone same d/e')
+  await edit('echo 1 > edited; touch new; rm gone')
+  t.deepEqual(await diverged(sides), [])
+  await there('echo 2 > a; rm b new; mv d moved; touch same own')
+  t.deepEqual(await diverged(sides), ['a', 'b', 'd', 'new'])
 })
 
 test('a new provider with an outdated backup catches up, and keeps remote changes', async (t) => {

@@ -10,7 +10,7 @@ import { plain } from '../format/text.ts'
 import { Baseline } from './baseline.ts'
 import { LocalTree } from './local-tree.ts'
 import { Mirror } from './mirror.ts'
-import { pull, type Pulled, type PullRequest } from './pull.ts'
+import { diverged, pull, type Pulled, type PullRequest } from './pull.ts'
 import { push, type Sides } from './push.ts'
 import {
   isOver,
@@ -116,6 +116,7 @@ export class Syncer {
       const sent = await push(this.#sides(mirror))
       if (isScan) this.#planScan(sent.length === 0 ? performance.now() - beganMs : 0)
       this.#report(sent)
+      if (isUse !== undefined) this.#status.diverged = await diverged(this.#sides(mirror))
       if (this.#status.state === 'failed') this.#tell('sync works again')
       this.#enter('synced')
     } catch (error) {

@@ -51,7 +51,7 @@ export async function openSession(invocation: Invocation<DevFlags>): Promise<num
   else if (status.state !== 'synced') throw syncError(status)
   if (leaves || isInteractive || isNew)
     await printSession(place, session, status, invocation, leaves ? output.out : output.err)
-  else await printWarnings(place, session, output.err)
+  else await printWarnings(place, session, status, output.err)
   if (leaves) return ExitCode.ok
   return isInteractive
     ? await openShell(place, session, status, invocation)

@@ -89,27 +89,37 @@ export function endText(view: JobView | undefined): string {
   return `the session has ended${why === undefined ? '' : ` (${why})`}${files}`
 }
 
-export async function printWarnings(place: Place, session: Session, err: Sink): Promise<string[]> {
+export async function printWarnings(
+  place: Place,
+  session: Session,
+  { diverged = [] }: SyncStatus,
+  err: Sink
+): Promise<string[]> {
   const notices = await printNotices(place, session.job, err)
   const outdated = outdatedEnvironment(session)
-  if (outdated === undefined) return notices
-  warn(err, outdated)
-  return [...notices, outdated]
+  const lasting = outdated === undefined ? [] : [outdated]
+  if (diverged.length > 0)
+    lasting.push(
+      `changed or deleted in the session: ${plain(names(diverged))}; \`swarm dev pull\` downloads changes, and \`swarm job cp PATH ${session.name}:PATH\` restores your version`
+    )
+  for (const text of lasting) warn(err, text)
+  return [...notices, ...lasting]
 }
 
 export async function printSession(
   place: Place,
   session: Session,
-  { state, detail, programs }: SyncStatus,
+  status: SyncStatus,
   { flags, output }: Invocation<unknown>,
   sink: Sink
 ): Promise<void> {
   const { job, name, dir } = session
+  const { state, detail, programs } = status
   const view = await viewOf(apiClient(place.socket), job)
   const provider = view?.members[0]?.name
   const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)
   const [ssh, vscode] = [`ssh ${host}`, `code --remote ssh-remote+${host} ${Inside.work}`]
-  const warnings = await printWarnings(place, session, output.err)
+  const warnings = await printWarnings(place, session, status, output.err)
   if (output.json)
     return printJson(output, {
       job,
@@ -128,7 +138,7 @@ export async function printSession(
   if (state === 'ended') return sink.line(endText(view))
   const row = (label: string, text: string): void => sink.line(`  ${sink.colors.dim(label.padEnd(8))} ${plain(text)}`)
   sink.line(`session ${sink.colors.bold(name)}${provider === undefined ? '' : ` on ${plain(provider)}`} (${job})`)
-  row('sync', `${dir} → ${Inside.work}: ${state === 'synced' ? 'up to date' : `${state}: ${detail}`}`)
+  row('sync', `${dir} → ${Inside.work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`)
   if (programs.length > 0) row('running', names(programs))
   row('ssh', `${ssh}   (once before: swarm ssh-config${placeFlags(flags)} >> ~/.ssh/config)`)
   row('VS Code', vscode)
