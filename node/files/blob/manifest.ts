@@ -25,7 +25,7 @@ export const MAX_CHUNK_BYTES: number = 16 * MIB
 const ENCODED_CHUNK_BYTES = 44
 const ENCODED_FILE_BYTES = 24
 /** As many chunks as a manifest that lists them can have. */
-const MAX_CHUNKS = MAX_MANIFEST_BYTES / 40
+export const MAX_CHUNKS: number = MAX_MANIFEST_BYTES / 40
 /** The folders are created in a lease before any byte arrives. */
 const MAX_FOLDERS = 100_000
 

@@ -84,6 +84,55 @@ test("the bucket's region is found, and a job keeps its server across logins and
   await t.throwsAsync(buckets.list(location), { message: /swarm data login/ })
 })
 
+test('60,000 objects are a dataset, and an endless listing is refused', async (t) => {
+  let [pages, chars] = [60, 20]
+  const { buckets } = await setUp(t, ({ url = '' }, response) => {
+    const page = Number(/token=(\d+)/.exec(url)?.[1] ?? 1)
+    const keys = Array.from({ length: 1000 }, (_, at) => [`${page}/${at}.jpg`.padStart(chars, '0'), 100_000] as const)
+    const next = `<IsTruncated>${page < pages}</IsTruncated><NextContinuationToken>${page + 1}</NextContinuationToken>`
+    response.end(listing(Object.fromEntries(keys), next))
+  })
+  t.is((await buckets.list(BUCKET)).files.length, 60_000)
+  pages = Infinity
+  chars = 1000
+  await t.throwsAsync(buckets.list(BUCKET), { message: /5000 objects or more are too many.*shards/ })
+})
+
+test('keys that cannot read are refused at once, and running jobs keep theirs', async (t) => {
+  const { buckets, origin, hold } = await setUp(t, ({ method, headers: { authorization = '' } }, response) => {
+    const isAllowed = authorization.includes(KEYS.accessKeyId) || (method === 'GET' && authorization !== '')
+    response.writeHead(isAllowed ? 200 : 403).end(listing({ a: 1 }))
+  })
+  const running = await hold(BUCKET.url)
+  for (const keys of [undefined, { ...KEYS, accessKeyId: 'lists-only' }]) {
+    buckets.logins.set([BUCKET.url], { endpoint: origin, region: 'us-east-1', keys })
+    await t.throwsAsync(buckets.list(BUCKET), { message: /403.*credentials/ })
+    t.true(String(await running.links?.([0])).includes(KEYS.accessKeyId))
+  }
+})
+
+test('a web page in place of a file is refused', async (t) => {
+  let content: Buffer | string = '\n<!DOCTYPE html><title>Sign in</title>'
+  const { buckets, origin } = await setUp(t, (_, response) =>
+    response.setHeader('content-type', 'text/html').end(content)
+  )
+  const sizeOf = async (name: string): Promise<number> => (await buckets.list({ url: `${origin}/${name}` })).sizeBytes
+  await t.throwsAsync(sizeOf('set.csv'), { message: /web page.*raw file/ })
+  t.is(await sizeOf('page.html'), content.length)
+  for (content of ['a,b', LARGE]) t.is(await sizeOf('set.csv'), content.length)
+  content = ''
+  await t.throwsAsync(sizeOf('set.csv'), { message: /is empty/ })
+})
+
+test('a redirect to another file with the same ETag gives that file', async (t) => {
+  let location = ''
+  const { hold, dir, origin } = await setUp(t, ({ url }, response) =>
+    url === location ? response.setHeader('etag', '"5f-3"').end(url) : response.writeHead(302, { location }).end()
+  )
+  for (location of ['/v1', '/v2'])
+    t.is(await readFile(join((await arrive(await hold(), dir, [origin])).folder, 'a'), 'utf8'), location)
+})
+
 test('a file without a strong ETag is pinned by its content, also where ranges are ignored', async (t) => {
   let content = LARGE
   const { hold, dir, origin } = await setUp(t, (_, response) => response.writeHead(200, { etag: 'W/"1"' }).end(content))

@@ -7,8 +7,9 @@ import type { Holding } from '../blob/source.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { WebClient } from '../web/web-client.ts'
 import { asPrefix, checkDataUrl, isBucketUrl, parseBucketUrl, shownUrl } from './address.ts'
-import { BucketError, refused, serverFault } from './errors.ts'
+import { BucketError, DeniedError, refused, serverFault } from './errors.ts'
 import { BucketLogins, type Location } from './logins.ts'
+import { PinnedListings } from './pinned-listings.ts'
 import type { S3Client } from './s3-client.ts'
 import { StoredSet } from './stored-set.ts'
 import type { Folders } from './upload-files.ts'
@@ -37,6 +38,7 @@ export interface BucketsOptions {
 /** Close it after use. All methods reject with `BucketError`. */
 export class Buckets {
   readonly logins: BucketLogins
+  readonly pinned: PinnedListings
   readonly #options: BucketsOptions
   readonly #silentMs: number
   readonly #servers = new RecentMap<string, WebClient>(MAX_SERVERS)
@@ -46,6 +48,7 @@ export class Buckets {
     this.#options = options
     this.#silentMs = options.silentMs ?? SILENT_MS
     this.logins = new BucketLogins(join(options.dataDir, 'bucket-logins.json'))
+    this.pinned = new PinnedListings(join(options.dataDir, 'bucket-listings'))
   }
 
   /** Fixes the server that a URL means now, since a later command can name another. */
@@ -61,11 +64,13 @@ export class Buckets {
     const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(LIST_MS), ...(caller ? [caller] : [])])
     let doing = 'listing it'
     using _ = setInterval(() => this.#options.onWait?.(`for ${shownUrl(url)}: ${doing}`), PROGRESS_MS)
-    const onHashed = (bytes: number): void => void (doing = `it has no ETag; hashed ${Math.round(bytes / 1e6)} MB`)
+    const onHashed = (bytes: number): void => void (doing = `no usable ETag; hashed ${Math.round(bytes / 1e6)} MB`)
+    const login = isBucketUrl(url) ? this.logins.get(location) : undefined
     try {
       if (isBucketUrl(url)) return await listBucket(await this.#client(location), parseBucketUrl(url).key, signal)
       return await listFile(this.#web(new URL(url).host), new URL(url), signal, onHashed)
     } catch (error) {
+      if (login !== undefined && error instanceof DeniedError) this.logins.withdraw(login)
       throw naming(url, error)
     }
   }

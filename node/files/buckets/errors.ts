@@ -11,6 +11,13 @@ export type BucketErrorCode = (typeof BucketErrorCode)[keyof typeof BucketErrorC
 /** A bucket or URL that cannot be read or written. The message has no key and no signed URL. */
 export class BucketError extends errorsNamed<BucketErrorCode>('BucketError') {}
 
+/** The server does not accept the credentials. */
+export class DeniedError extends BucketError {
+  constructor(message: string) {
+    super(BucketErrorCode.refused, message)
+  }
+}
+
 export function refused(message: string): BucketError {
   return new BucketError(BucketErrorCode.refused, message)
 }

@@ -1,17 +1,19 @@
 /** Lists what a URL has now as a manifest. Its ETags fix the version of each object for the whole job. */
 import { createHash, hash } from 'node:crypto'
+import { once } from 'node:events'
 import { posix } from 'node:path'
 import { unescape } from 'node:querystring'
 import {
-  chunkBytesFor,
   fixedChunker,
   type Manifest,
   type ManifestChunk,
   type ManifestParts,
+  MAX_CHUNK_BYTES,
+  MAX_CHUNKS,
   MAX_MANIFEST_BYTES,
   sealManifest
 } from '../blob/manifest.ts'
-import type { WebClient } from '../web/web-client.ts'
+import type { WebAnswer, WebClient } from '../web/web-client.ts'
 import { MIN_CHUNK_BYTES } from '../web/web-source.ts'
 import { asPrefix } from './address.ts'
 import { refused, serverFault } from './errors.ts'
@@ -19,7 +21,8 @@ import { etagOf } from './object-source.ts'
 import { childrenOf, type S3Client, textOf } from './s3-client.ts'
 
 /** What an object takes in a manifest beside its path and its ETag. */
-const ROW_BYTES = 16
+const ROW_BYTES = 11
+const SPLIT = 'give its subdirectories as separate datasets'
 /** Beyond this, chunks of the usual size would not fit into a manifest. */
 const MAX_HASHED_CHUNKS = 90_000
 
@@ -37,12 +40,16 @@ export async function listBucket(client: S3Client, key: string, signal: AbortSig
   const single = key === asPrefix(key) ? undefined : await findObject(client, key, signal)
   const prefix = single === undefined ? asPrefix(key) : key.slice(0, -single.path.length)
   const objects = single === undefined ? withoutMarkers(await listPrefix(client, prefix, signal)) : [single]
-  if (objects.every(({ sizeBytes }) => sizeBytes === 0))
+  const sample = objects.find(({ sizeBytes }) => sizeBytes > 0)
+  if (sample === undefined)
     throw refused('there are no objects, or only empty ones: check the prefix, which takes no wildcards')
   if (objects.some(({ etag, sizeBytes }) => sizeBytes > 0 && etag === ''))
     throw refused('the server names no ETags, so changes would go unnoticed: download the files, and pass their path')
   const files = objects.toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  return seal(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
+  const manifest = seal(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
+  // Keys that may list but not read would fail only once a provider is paid for.
+  if (single === undefined) await client.ask({ method: 'HEAD', key: prefix + sample.path, signal })
+  return manifest
 }
 
 async function findObject(client: S3Client, key: string, signal: AbortSignal): Promise<StoredObject | undefined> {
@@ -58,7 +65,7 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
   const tokens = new Set([''])
   const query: Record<string, string> = { 'list-type': '2', 'encoding-type': 'url', prefix }
   const invalid = (): Error => serverFault(client.urlOf().host, 'its answer is not a valid S3 listing')
-  for (let listBytes = 0; listBytes < MAX_MANIFEST_BYTES; ) {
+  for (let listBytes = 0; ; ) {
     const { xml } = await client.ask({ query, signal })
     if (xml?.name !== 'ListBucketResult') throw invalid()
     const isEncoded = textOf(xml, 'EncodingType') === 'url'
@@ -70,15 +77,16 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
       objects.push({ path, sizeBytes: Number(size), etag })
       listBytes += Buffer.byteLength(path) + etag.length + ROW_BYTES
     }
+    if (listBytes > MAX_MANIFEST_BYTES || objects.length > MAX_CHUNKS)
+      throw refused(
+        `${objects.length} objects or more are too many for one dataset: ${SPLIT}, or pack files into shards`
+      )
     if (textOf(xml, 'IsTruncated') !== 'true') return objects
     const token = textOf(xml, 'NextContinuationToken')
     if (tokens.has(token)) throw invalid()
     tokens.add(token)
     query['continuation-token'] = token
   }
-  throw refused(
-    `over ${objects.length} objects are too many for one dataset: split it, or pack small files into shards`
-  )
 }
 
 /** Consoles and file system adapters mark directories with empty objects. */
@@ -99,19 +107,32 @@ export async function listFile(
   signal: AbortSignal,
   onHashed: (bytes: number) => void
 ): Promise<Manifest> {
-  const { status, body } = await web.get(url, { signal })
+  const { status, body, url: target } = await web.get(url, { signal })
   try {
     if (status >= 500) throw new Error(`it answers ${status}`)
     if (status !== 200) throw refused(`the server answers ${status}: check the URL, and whether it has expired`)
     const path = posix.basename(unescape(url.pathname))
+    if (!/\.[sx]?html?$/i.test(path) && (await isWebPage(body)))
+      throw refused('the server sends a web page, such as a preview, an index or a login: use the URL of the raw file')
     const file = { path, sizeBytes: Number(body.headers['content-length']), etag: etagOf(body.headers.etag) }
-    if (file.sizeBytes > 0 && file.etag !== '') return seal(url, '', [file], chunkBytesOf([file]))
+    // A redirect may later lead to another file with the same ETag, unless that is a digest.
+    const namesVersion = target.href === url.href || /[\da-f]{32}/i.test(body.headers.etag ?? '')
+    if (file.sizeBytes > 0 && file.etag !== '' && namesVersion) return seal(url, '', [file], chunkBytesOf([file]))
     const chunks = await hashChunks(body, onHashed)
     if (chunks.length === 0) throw refused('the file is empty: check the URL')
     return seal(url, '', [{ path, chunks }], MIN_CHUNK_BYTES)
   } finally {
     body.destroy()
   }
+}
+
+/** The type alone does not tell: web frameworks give it to everything by default. Consumes nothing. */
+async function isWebPage(body: WebAnswer['body']): Promise<boolean> {
+  if (body.headers['content-type']?.startsWith('text/html') !== true) return false
+  if (!body.complete) await once(body, 'readable')
+  const start = body.read() as Buffer | null
+  if (start !== null) body.unshift(start)
+  return /^\s*<(!doctype html|html)/i.test(String(start))
 }
 
 async function hashChunks(body: AsyncIterable<Buffer>, onHashed: (bytes: number) => void): Promise<ManifestChunk[]> {
@@ -134,7 +155,9 @@ async function hashChunks(body: AsyncIterable<Buffer>, onHashed: (bytes: number)
 }
 
 function chunkBytesOf(objects: readonly StoredObject[]): number {
-  return Math.max(MIN_CHUNK_BYTES, chunkBytesFor(objects))
+  for (let bytes = MIN_CHUNK_BYTES; bytes <= MAX_CHUNK_BYTES; bytes *= 2)
+    if (objects.reduce((sum, { sizeBytes }) => sum + Math.ceil(sizeBytes / bytes), 0) <= MAX_CHUNKS) return bytes
+  throw refused(`it is too large for one dataset: ${SPLIT}`)
 }
 
 /** An ETag means nothing without its URL, which may hold a secret and so counts by its digest. */

@@ -35,6 +35,8 @@ export interface Location {
 export class BucketLogins {
   readonly #file: string
   #logins: Array<BucketLogin & Location>
+  /** For each login, what the call of `set` that stored it has replaced. */
+  readonly #replaced = new WeakMap<BucketLogin, Map<BucketLogin, BucketLogin & Location>>()
 
   constructor(file: string) {
     this.#file = file
@@ -51,8 +53,25 @@ export class BucketLogins {
 
   set(urls: readonly string[], login: BucketLogin): void {
     const others = this.#logins.filter(({ url, endpoint }) => !urls.includes(url) || endpoint !== login.endpoint)
-    this.#logins = [...others, ...urls.map((url) => ({ ...login, url }))].slice(-MAX_LOGINS)
-    replaceFileSync(this.#file, JSON.stringify({ logins: this.#logins }))
+    const added = urls.map((url) => ({ ...login, url }))
+    const replaced = new Map<BucketLogin, BucketLogin & Location>()
+    for (const each of added) {
+      this.#replaced.set(each, replaced)
+      const before = this.#logins.find(({ url, endpoint }) => url === each.url && endpoint === each.endpoint)
+      if (before !== undefined) replaced.set(each, { ...before })
+    }
+    this.#save([...others, ...added].slice(-MAX_LOGINS))
+  }
+
+  /** Undoes the `set` that stored this login. A command with wrong keys must not take the right ones from running jobs. */
+  withdraw(login: BucketLogin): void {
+    const replaced = this.#replaced.get(login)
+    this.#save(this.#logins.map((each) => replaced?.get(each) ?? each))
+  }
+
+  #save(logins: Array<BucketLogin & Location>): void {
+    this.#logins = logins
+    replaceFileSync(this.#file, JSON.stringify({ logins }))
   }
 
   clear(): void {

@@ -1,4 +1,5 @@
 /** Reads objects by URLs that expire, and accepts only the versions that their manifest lists. */
+import { hash } from 'node:crypto'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { sha256Now } from '../blob/file-io.ts'
@@ -14,9 +15,10 @@ export const LINK_MS = 3_600_000
 /** The URLs of these files of a manifest. */
 export type Links = (files: readonly number[], signal: AbortSignal) => Promise<string[]>
 
-/** Without quotes. Empty for a weak ETag, which can stay the same when bytes change. */
+/** 66 bits of its digest, so that a manifest has room for more objects. Empty for a weak ETag, which can stay the same when bytes change. */
 export function etagOf(text = ''): string {
-  return text.startsWith('W/') ? '' : text.replaceAll('"', '')
+  const etag = text.replaceAll('"', '')
+  return etag === '' || text.startsWith('W/') ? '' : hash('sha256', etag, 'base64').slice(0, 11)
 }
 
 export class ObjectSource extends WebSource {
@@ -83,7 +85,7 @@ function checkAnswer({ status, body: { headers }, url }: WebAnswer, file: Manife
   if (status === 400 || status === 401 || status === 403)
     return new BlobError(
       BlobErrorCode.refused,
-      `${url.host} answers ${status} for ${file.path}: the credentials or the URL have expired, or do not allow reading it`
+      `${url.host} answers ${status} for ${file.path}: the credentials or the URL have expired, or do not allow reading it, or it is archived; \`swarm data login\` renews the keys of a bucket`
     )
   if (status >= 300) return undefined
   const size = status === 206 ? /\d+$/.exec(headers['content-range'] ?? '')?.[0] : headers['content-length']

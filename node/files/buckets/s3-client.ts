@@ -5,7 +5,7 @@ import { parseXml, XmlElement } from '@rgrove/parse-xml'
 import aws4 from 'aws4'
 import { ByteReader } from '../blob/byte-reader.ts'
 import { release, STALLED, type WebClient, type WebRequest } from '../web/web-client.ts'
-import { type BucketError, refused, serverFault } from './errors.ts'
+import { type BucketError, DeniedError, refused, serverFault } from './errors.ts'
 import type { BucketLogin } from './logins.ts'
 import { LINK_MS } from './object-source.ts'
 
@@ -152,8 +152,8 @@ export class S3Client {
       return refused(`${what}: check the bucket's name, AWS_ENDPOINT_URL and AWS_REGION`)
     const settings = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
     return this.#login().keys === undefined
-      ? refused(`${what}, and no credentials were found: set ${settings}`)
-      : refused(`${what}: the credentials are wrong, have expired or lack permission; check ${settings}`)
+      ? new DeniedError(`${what}, and no credentials were found: set ${settings}`)
+      : new DeniedError(`${what}: the credentials are wrong, have expired or lack permission; check ${settings}`)
   }
 }
 

@@ -79,7 +79,9 @@ export function createDataNode(
     forgetBucketLogins: () => buckets.logins.clear(),
     async pinUrl(url) {
       const location = buckets.locate({ url })
-      return { ...given({ endpoint: location.endpoint }), listing: (await buckets.list(location)).digest }
+      const manifest = await buckets.list(location)
+      await buckets.pinned.add(manifest)
+      return { ...given({ endpoint: location.endpoint }), listing: manifest.digest }
     },
     useToken: (token, hub) => models.useToken(token, hub),
     useLogin: (image, login) => images.useLogin(image, login)

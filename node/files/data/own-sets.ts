@@ -62,7 +62,7 @@ export interface OwnSetsOptions {
   /** Lists the files of models. Absent only in tests. */
   models?: Pick<Models, 'list' | 'hubOf' | 'passedOn'>
   /** Absent only in tests. */
-  buckets?: Pick<Buckets, 'list' | 'holding' | 'locate'>
+  buckets?: Pick<Buckets, 'list' | 'holding' | 'locate' | 'pinned'>
   /** The results that a provider keeps. Absent only in tests. */
   keptSource?: (peer: PeerId) => BlobSource
   /** What was stored of a job's sets; undefined if the job is not known. */
@@ -124,10 +124,10 @@ export class OwnSets {
     { name, path: url = '', endpoint, listing }: RequestedData,
     signal?: AbortSignal
   ): Promise<FoundSet | undefined> {
-    const { library, buckets } = this.#options
+    const { buckets } = this.#options
     if (!isUrl(url) || buckets === undefined) return undefined
     const location = buckets.locate({ url, endpoint })
-    const pinned = listing === undefined ? undefined : await library.list(url, listing)
+    const pinned = listing === undefined ? undefined : await buckets.pinned.get(listing)
     const sealed = pinned ?? (await buckets.list(location, signal))
     const what = `dataset ${name} (${shownUrl(url)})`
     if ((listing ?? sealed.digest) !== sealed.digest)

@@ -36,6 +36,13 @@ async function withPinnedModels(node: PinningNode, job: ProgramJob): Promise<Pro
   return { ...job, data: await Promise.all(data) }
 }
 
+/** Gives a job the listings that other jobs have pinned for its URLs, since a second listing may differ. */
+export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonly ProgramJob[]): Job {
+  const pinned = others.flatMap(({ data = [] }) => data).filter(({ listing }) => listing !== undefined)
+  const data = job.data?.map((set) => ({ ...pinned.find(({ path }) => path === set.path), ...set }))
+  return { ...job, ...given({ data }) }
+}
+
 /** For comparing jobs. Packing changes no result, and the same command did not ask for it in 0.3.0. */
 export function withoutPacking(job: ProgramJob): ProgramJob {
   return { ...job, needs: { ...job.needs, packed: undefined } }

@@ -5,7 +5,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { inOrder, StepPhase } from '../../../protocol/steps/order.ts'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
 import { packageWarnings } from '../../jobs/package-changes.ts'
-import { filesBeside } from '../base/program-job.ts'
+import { filesBeside, withListingsOf } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import { filesOf, filesOfPieces, inputFiles } from '../maps/inputs/sources.ts'
@@ -223,9 +223,15 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     const leftOut = new Set<string>()
     const packed: Packed[] = []
     const rules: string[] = []
+    const jobs: Array<(typeof steps)[number]['job']> = []
     try {
       for (const { dir, without = [], ...step } of steps) {
-        const job = withOrigin(node, this.withPins(name, await pinJob(node, step.job, names)), dir)
+        const job = withOrigin(
+          node,
+          this.withPins(name, await pinJob(node, withListingsOf(step.job, jobs), names)),
+          dir
+        )
+        jobs.push(job)
         const sources = await sourcesOf(step, resultPaths(output, steps))
         if (sources.length > 0) await addDigests(sources, await this.#maps(name).lastSources(step.name))
         const limits = {

@@ -7,7 +7,7 @@ import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { filesBeside, type PinningNode, withPinnedNames } from '../base/program-job.ts'
+import { filesBeside, type PinningNode, withListingsOf, withPinnedNames } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
@@ -149,7 +149,9 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const { node } = this.#options
     // An update resolves names anew, and a rollback needs the earlier commits.
     const job = this.withPins(plan.name, await withPinnedNames(node, plan.job), `hub-pins-${randomUUID()}.json`)
-    return { ...plan, job: withOrigin(node, job, dir) }
+    // Adapters must be trained on the model that is served.
+    const tuning = plan.tuning && { tuning: { ...plan.tuning, job: withListingsOf(plan.tuning.job, [job]) } }
+    return { ...plan, ...tuning, job: withOrigin(node, job, dir) }
   }
 
   async list(): Promise<ServiceList> {

@@ -41,9 +41,11 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
   t.timeout(1_200_000)
   const { login, rclone, stop } = await startSeaweed()
   t.teardown(stop)
+  let listings = 0
   let refusesWrites = false
   const proxy = await listen((from, to) => {
     const { method, headers, url } = from
+    if (url?.includes('list-type') === true) listings += 1
     if (refusesWrites && method === 'PUT') return void to.writeHead(403).end()
     from.pipe(
       request(login.endpoint + url, { method, headers }, (answer) =>
@@ -104,7 +106,8 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
   await execa('python3', ['-B', '-c', call], { cwd: workDir, env: { ...env, ...aws, ...paths }, extendEnv: false })
   t.is(await rclone(['cat', 's3:lab/python/a']), 'third')
 
-  const steps = { name: 'p', steps: { copy: { data: { d: 's3://lab/in' }, command: COPY.slice(1) } } }
+  const copy = { data: { d: 's3://lab/in' }, command: COPY.slice(1) }
+  const steps = { name: 'p', steps: { copy, again: structuredClone(copy) } }
   writeFileSync(join(workDir, 'steps.yaml'), stringify(steps))
   for (const content of ['before', 'after!']) {
     await rclone(['rcat', 's3:lab/in/a'], content)
@@ -112,7 +115,9 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
       (await run(['map', ...data, '1..1', '--', 'sh', '-c', 'cat $SWARM_DATA/d/a', '{}'], aws)).stdout.trim(),
       content
     )
+    listings = 0
     await run(['run', ...SMALL, '--wait', '1m', 'steps.yaml'], aws)
+    t.is(listings, 1, 'all steps get the same listing')
     t.deepEqual(
       globSync(`${workDir}/swarm-results/p/copy/**/a`).map((file) => readFileSync(file, 'utf8')),
       [content]

@@ -1,0 +1,41 @@
+/** The listings of workloads. Their later jobs need them after the bucket has grown, and after a restart. */
+import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Digest } from '../../../protocol/messages/messages.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { Queue } from '../../core/turns.ts'
+import { type Manifest, openManifest } from '../blob/manifest.ts'
+
+/** Those that were used last stay. */
+const MAX_LISTINGS = 100
+
+export class PinnedListings {
+  readonly #dir: string
+  readonly #writes = new Queue()
+
+  constructor(dir: string) {
+    this.#dir = dir
+  }
+
+  async add({ digest, bytes }: Manifest): Promise<void> {
+    await this.#writes.run(async () => {
+      await mkdir(this.#dir, { recursive: true, mode: 0o700 })
+      await replaceFile(join(this.#dir, digest), bytes)
+      const paths = (await readdir(this.#dir)).map((name) => join(this.#dir, name))
+      const files = await Promise.all(paths.map(async (path) => ({ path, usedAt: (await stat(path)).mtimeMs })))
+      for (const { path } of files.sort((a, b) => b.usedAt - a.usedAt).slice(MAX_LISTINGS)) await rm(path)
+    })
+  }
+
+  /** Undefined if it is gone or damaged. */
+  async get(digest: Digest): Promise<Manifest | undefined> {
+    const path = join(this.#dir, digest)
+    try {
+      const manifest = openManifest(await readFile(path), digest)
+      await utimes(path, new Date(), new Date())
+      return manifest
+    } catch {
+      return undefined
+    }
+  }
+}
