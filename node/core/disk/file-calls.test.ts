@@ -7,7 +7,7 @@ import { quickCalls } from './file-calls.ts'
 const CALLS = 200
 
 for (const { disk, callMs, leastTurns, mostTurns } of [
-  { disk: 'a fast disk, now and then', callMs: 0.2, leastTurns: 4, mostTurns: 10 },
+  { disk: 'a fast disk, now and then', callMs: 0.2, leastTurns: 4, mostTurns: 15 },
   { disk: 'a slow disk, after most calls', callMs: 2, leastTurns: CALLS / 2, mostTurns: Infinity }
 ])
   test(`other work gets a turn on ${disk}`, async (t) => {

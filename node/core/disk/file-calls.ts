@@ -37,18 +37,25 @@ export const pooledCall: FileCall = async (name, ...args) =>
     Reflect.apply(fs[name], fs, [...args, done])
   })
 
+/** For a loop of blocking calls. Await the result in each round, so that the node keeps answering. */
+export function pacer(nowMs = (): number => performance.now()): () => Promise<void> | undefined {
+  let turnMs = nowMs()
+  const pause = async (): Promise<void> => {
+    await nextTurn()
+    turnMs = nowMs()
+  }
+  return () => (nowMs() - turnMs > SLICE_MS ? pause() : undefined)
+}
+
 /** For one series of short calls on one disk. */
 export function quickCalls(nowMs = (): number => performance.now()): FileCall {
   let creditMs = MAX_CREDIT_MS
-  let turnMs = nowMs()
+  const pause = pacer(nowMs)
   return async (name, ...args) => {
     creditMs = Math.min(MAX_CREDIT_MS, creditMs + CALL_MS)
     if (creditMs <= 0) return await pooledCall(name, ...args)
-    let startMs = nowMs()
-    if (startMs - turnMs > SLICE_MS) {
-      await nextTurn()
-      startMs = turnMs = nowMs()
-    }
+    await pause()
+    const startMs = nowMs()
     try {
       return Reflect.apply(fs[`${name}Sync`], fs, args) as never
     } finally {

@@ -33,8 +33,10 @@ export function stampOf({ dev, ino, mode, size, mtimeMs, ctimeMs }: Stats): stri
 /** Returns a test for `PackedGroup.isSettled`, for files that are read after `nowAt`. */
 export function settledAt(nowAt: number): (file: string | Buffer, info: Stats) => boolean {
   const reliable = new Map<number, boolean>()
-  return (file, { dev, ctimeMs }) => {
-    if (!reliable.has(dev)) reliable.set(dev, hasReliableStamps(file))
+  return (file, info) => {
+    const { dev, ctimeMs } = info
+    // `statfs` follows links, and a dangling one says nothing about the disk.
+    if (!reliable.has(dev) && !info.isSymbolicLink()) reliable.set(dev, hasReliableStamps(file))
     return reliable.get(dev) === true && ctimeMs < nowAt - SETTLE_MS
   }
 }
@@ -52,17 +54,18 @@ export class EarlierArchive implements Disposable {
   /** By the paths and stamps of their entries. */
   readonly groups: ReadonlyMap<string, PackedGroup>
   readonly #fd: number
+  readonly #buffer = Buffer.allocUnsafe(PIECE_BYTES)
 
   constructor(file: string, groups: ReadonlyMap<string, PackedGroup>) {
     this.#fd = openSync(file, 'r')
     this.groups = groups
   }
 
-  /** The bytes of a group. Returns whether they were intact. */
+  /** The bytes of a group; each piece overwrites the last. Returns whether they were intact. */
   *read({ at, length, packedCrc }: PackedGroup): Generator<Buffer, boolean> {
     let crc = 0
     for (let done = 0; done < length; done += PIECE_BYTES) {
-      const piece = Buffer.allocUnsafe(Math.min(PIECE_BYTES, length - done))
+      const piece = this.#buffer.subarray(0, Math.min(PIECE_BYTES, length - done))
       if (readSync(this.#fd, piece, 0, piece.length, at + done) < piece.length) return false
       crc = crc32(piece, crc)
       yield piece

@@ -83,7 +83,7 @@ test('the timestamps of a file that has just changed are not trusted, whatever i
   t.false(settledAt(Date.now())(dir, fs.statSync(dir)))
 })
 
-test('a file that is overwritten while it is read is an error, and one that only grows is named', async (t) => {
+test('a file that is overwritten while it is read is packed again, and one that only grows is named', async (t) => {
   const { dir } = folders(t)
   const packWhile = async (flag: string): Promise<string[]> => {
     fs.writeFileSync(join(dir, 'log'), bytesFrom('', 3 << 20))
@@ -94,4 +94,16 @@ test('a file that is overwritten while it is read is an error, and one that only
   }
   await t.throwsAsync(packWhile('r+'), { message: /^'log' changed while it was packed/ })
   t.deepEqual(await packWhile('a'), ['log: it grew while it was packed, so its end is missing'])
+})
+
+test('a file that never stops changing does not stop the job, and is named', async (t) => {
+  const { dir, into } = folders(t)
+  fs.writeFileSync(join(dir, 'runs.db'), bytesFrom('', 3 << 20))
+  let next = setImmediate(function write() {
+    for (const flag of ['r+', 'a']) fs.writeFileSync(join(dir, 'runs.db'), randomUUID(), { flag })
+    next = setImmediate(write)
+  })
+  const { files, leftOut } = await packDirectory(dir, { into }).finally(() => clearImmediate(next))
+  t.is(files, 1)
+  t.deepEqual(leftOut, ['runs.db: it was written to while it was packed, and may mix old and new content'])
 })

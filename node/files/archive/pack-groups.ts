@@ -1,13 +1,13 @@
 /** Compresses entries in small groups whose borders depend only on names and sizes, and reuses those that are unchanged. */
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, readSync, type Stats } from 'node:fs'
 import { crc32 } from 'node:zlib'
+import { pacer } from '../../core/disk/file-calls.ts'
 import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
-import { pacer } from './pacer.ts'
 import { type EarlierArchive, type PackedGroup, settledAt, stampOf } from './pack-cache.ts'
 import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
 import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'
-import { ChangedError, entryHeader, GREW, paddingOf, type WrittenFiles } from './write-tar.ts'
+import { ChangedError, entryHeader, GREW, MIXED, paddingOf, type WrittenFiles } from './write-tar.ts'
 
 /** A file of this size ends its group and is compressed by itself. Smaller ones compress much better together. */
 const OWN_SEGMENT_BYTES = 4096
@@ -34,27 +34,34 @@ export class GroupPacker {
   readonly #written: WrittenFiles
   readonly #earlier: EarlierArchive | undefined
   readonly #isSettled: ReturnType<typeof settledAt>
+  readonly #isLastTry: boolean
   readonly #pause = pacer()
   #at = FRAME_START.length
 
-  constructor(written: WrittenFiles, earlier: EarlierArchive | undefined, nowAt: number) {
+  /** @param isLastTry whether a file that keeps changing, such as an open database, gets a notice instead of an error */
+  constructor(written: WrittenFiles, earlier: EarlierArchive | undefined, nowAt: number, isLastTry = false) {
+    this.#isLastTry = isLastTry
     this.#written = written
     this.#earlier = earlier
     this.#isSettled = settledAt(nowAt)
   }
 
-  /** @throws ArchiveError source */
+  /** Each buffer is valid only until the next one. @throws ArchiveError source */
   async *pack(dir: string, entries: readonly SelectedEntry[]): AsyncGenerator<Buffer> {
     for (const members of this.#groupsOf(dir, entries)) {
       const key = members.map(({ path, info }) => `${path}\0${stampOf(info)}`).join('\0')
+      const known = this.#earlier?.groups.get(key)
       const isSettled = members.every(({ path, info }) => this.#isSettled(pathIn(dir, path), info))
       const group = { at: this.#at, length: 0, packedCrc: 0, contentCrc: 0, isSettled }
       const notes = this.#written.leftOut.length
-      for await (const blocks of this.#blocksOf(dir, members, group, this.#earlier?.groups.get(key))) {
-        group.length += blocks.length
-        group.packedCrc = addCrc(group.packedCrc, blocks)
-        yield blocks
-      }
+      const fresh = known?.isSettled === true ? undefined : this.#compress(dir, members, group, known)
+      if (fresh === undefined) for (const blocks of this.#reuse(members, group, known as PackedGroup)) yield blocks
+      else
+        for await (const blocks of fresh) {
+          group.length += blocks.length
+          group.packedCrc = addCrc(group.packedCrc, blocks)
+          yield blocks
+        }
       this.#at += group.length
       if (this.#written.leftOut.length === notes) this.groups.set(key, group)
       await this.#pause()
@@ -81,24 +88,28 @@ export class GroupPacker {
     if (members.length > 0) yield members
   }
 
-  /** Sets the `contentCrc` of `group`. @param known the group with the same paths and stamps in the earlier archive */
-  #blocksOf(
+  /**
+   * Sets the `contentCrc` of `group`. Undefined if the content is that of `known`.
+   * @param known the group with the same paths and stamps in the earlier archive
+   */
+  #compress(
     dir: string,
     members: Member[],
     group: PackedGroup,
     known: PackedGroup | undefined
-  ): Iterable<Buffer> | AsyncIterable<Buffer> {
-    if (known?.isSettled === true) return this.#reuse(members, known)
+  ): Iterable<Buffer> | AsyncIterable<Buffer> | undefined {
     const [first] = members as [Member]
     if (first.type === 'file' && first.info.size > PIECE_BYTES) return this.#stream(dir, first.path)
     const read = members.flatMap((one) => this.#unlessGone(dir, one.path, () => this.#read(dir, one)) ?? [])
     group.contentCrc = read.reduce((crc, { bytes }) => addCrc(crc, bytes), read.length)
-    if (known?.contentCrc === group.contentCrc) return this.#reuse(members, known)
+    if (known?.contentCrc === group.contentCrc) return undefined
     this.#count(read)
     return read.length === 0 ? [] : [compressGroup(read)]
   }
 
-  *#reuse(members: Member[], known: PackedGroup): Generator<Buffer> {
+  *#reuse(members: Member[], group: PackedGroup, known: PackedGroup): Generator<Buffer> {
+    group.length = known.length
+    group.packedCrc = known.packedCrc
     this.#count(members)
     // The next try has no earlier archive.
     if (!(yield* (this.#earlier as EarlierArchive).read(known))) throw new ChangedError(members[0]?.path ?? '')
@@ -120,8 +131,11 @@ export class GroupPacker {
       using file = new SourceFile(dir, path)
       if (file.info.size > 2 * PIECE_BYTES) break
       const bytes = file.read(0, file.info.size)
-      if (bytes.length === file.info.size && this.#isIntact(file, () => addCrc(0, bytes)))
-        return { path, type, info: file.info, bytes }
+      const isIntact =
+        bytes.length === file.info.size && (!file.hasChanged() || bytes.equals(file.read(0, bytes.length)))
+      if (!isIntact && reads < MAX_READS) continue
+      this.#noteChange(file, isIntact)
+      return { path, type, info: file.info, bytes }
     }
     throw new ChangedError(path)
   }
@@ -140,17 +154,15 @@ export class GroupPacker {
       yield paddingOf(info.size)
     }
     yield* compressLongEntries(entryHeader({ path, type: 'file', sizeBytes: info.size }, info), content(file.pieces()))
-    if (length !== info.size || !this.#isIntact(file, () => crc)) throw new ChangedError(path)
+    if (length !== info.size) throw new ChangedError(path)
+    this.#noteChange(file, !file.hasChanged() || (await file.crc(this.#pause)) === crc)
     this.#count([{ path, type: 'file', info }])
   }
 
-  /** Whether what was read is one version of the file. After a write it is read again: a log has only grown. */
-  #isIntact(file: SourceFile, crcOfRead: () => number): boolean {
-    const now = file.stat()
-    if (stampOf(now) === stampOf(file.info)) return true
-    if (now.size < file.info.size || file.crc() !== crcOfRead()) return false
-    if (now.size > file.info.size) this.#written.leftOut.push(`${shownName(file.path)}: ${GREW}`)
-    return true
+  /** @param isIntact whether what was read is still there, as in a log that has only grown */
+  #noteChange(file: SourceFile, isIntact: boolean): void {
+    if (!isIntact && !this.#isLastTry) throw new ChangedError(file.path)
+    if (!isIntact || file.hasGrown) this.#written.leftOut.push(`${shownName(file.path)}: ${isIntact ? GREW : MIXED}`)
   }
 
   #unlessGone<T>(dir: string, path: string, work: () => T): T | undefined {
@@ -188,19 +200,23 @@ class SourceFile implements Disposable {
   readonly path: string
   /** As it was when it was opened. */
   readonly info: Stats
+  /** As of the last `hasChanged`. */
+  hasGrown = false
   #fd: number
 
   constructor(dir: string, path: string) {
     this.path = path
     this.#fd = openSync(pathIn(dir, path), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
-    this.info = this.stat()
+    this.info = fstatSync(this.#fd)
     if (this.info.isFile()) return
     closeSync(this.#fd)
     throw new ChangedError(path)
   }
 
-  stat(): Stats {
-    return fstatSync(this.#fd)
+  hasChanged(): boolean {
+    const now = fstatSync(this.#fd)
+    this.hasGrown = now.size > this.info.size
+    return stampOf(now) !== stampOf(this.info)
   }
 
   /** Fewer bytes only at the end of the file. */
@@ -212,9 +228,12 @@ class SourceFile implements Disposable {
     return bytes.subarray(0, have)
   }
 
-  crc(): number {
+  async crc(pause: ReturnType<typeof pacer>): Promise<number> {
     let crc = 0
-    for (const piece of this.pieces()) crc = addCrc(crc, piece)
+    for (const piece of this.pieces()) {
+      crc = addCrc(crc, piece)
+      await pause()
+    }
     return crc
   }
 

@@ -1,10 +1,9 @@
 /** Packs a folder as tar + zstd, named by its SHA-256. That depends on modification times; `digestOfContent` does not. */
 import { createHash, randomUUID } from 'node:crypto'
-import { createWriteStream } from 'node:fs'
-import { mkdir, rename, rm } from 'node:fs/promises'
+import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
+import { writeAll } from '../../core/disk/file-bytes.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
@@ -55,14 +54,14 @@ const MAX_TRIES = 3
 export async function packDirectory(dir: string, options: PackOptions): Promise<PackedArchive> {
   for (let tries = 1; ; tries++) {
     try {
-      return await packOnce(dir, options)
+      return await packOnce(dir, options, tries === MAX_TRIES)
     } catch (error) {
       if (!(error instanceof ChangedError) || tries === MAX_TRIES) throw error
     }
   }
 }
 
-async function packOnce(dir: string, options: PackOptions): Promise<PackedArchive> {
+async function packOnce(dir: string, options: PackOptions, isLastTry: boolean): Promise<PackedArchive> {
   const {
     into,
     without,
@@ -78,7 +77,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
   using earlier = cache?.take(dir)
-  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0)
+  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0, isLastTry)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
@@ -113,19 +112,27 @@ async function write(
   signal: AbortSignal | undefined,
   check: (packedBytes: number) => void
 ): Promise<{ sha256: string; sizeBytes: number }> {
-  const hash = createHash('sha256')
-  let sizeBytes = 0
-  async function* measured(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of source) {
-      signal?.throwIfAborted()
-      sizeBytes += chunk.length
-      check(sizeBytes)
-      hash.update(chunk)
-      yield chunk
+  await using target = await open(file, 'wx', 0o600)
+  const [hash, batch] = [createHash('sha256'), Buffer.allocUnsafe(WRITE_BYTES)]
+  let [sizeBytes, filled] = [0, 0]
+  const flush = async (): Promise<void> => {
+    check(sizeBytes + filled)
+    const writing = writeAll(target, batch.subarray(0, filled), sizeBytes)
+    hash.update(batch.subarray(0, filled))
+    await writing
+    sizeBytes += filled
+    filled = 0
+  }
+  for await (const piece of blocks) {
+    signal?.throwIfAborted()
+    for (let at = 0; at < piece.length; ) {
+      const copied = piece.copy(batch, filled, at)
+      at += copied
+      filled += copied
+      if (filled === batch.length) await flush()
     }
   }
-  const target = createWriteStream(file, { flags: 'wx', mode: 0o600, highWaterMark: WRITE_BYTES })
-  await pipeline(blocks, measured, target, { signal })
+  await flush()
   return { sha256: hash.digest('hex'), sizeBytes }
 }
 

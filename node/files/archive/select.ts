@@ -2,6 +2,7 @@
 import { type Dirent, existsSync, lstatSync } from 'node:fs'
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { pacer } from '../../core/disk/file-calls.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
@@ -12,7 +13,6 @@ import { trackedPaths } from './git-tracked.ts'
 import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
-import { pacer } from './pacer.ts'
 
 /** `entries` are relative to the folder, parents first. `leftOut` has a sentence for everything else. */
 export interface Selection {

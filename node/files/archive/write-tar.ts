@@ -13,6 +13,7 @@ const CHUNK_BYTES = 256 * 1024
 const EARLIEST_MS = Date.UTC(1980, 0, 2)
 
 export const GREW = 'it grew while it was packed, so its end is missing'
+export const MIXED = 'it was written to while it was packed, and may mix old and new content'
 
 type EntryData = HeaderData & { path: string }
 
@@ -158,7 +159,7 @@ async function* content(handle: FileHandle, path: string, size: number): AsyncGe
 /** Says what a program wrote to a file while it was packed; '' if nothing. */
 function changeOf(before: Stats, packedBytes: number, after: Stats): string {
   if (after.size > packedBytes) return GREW
-  if (after.mtimeMs !== before.mtimeMs) return 'it was written to while it was packed, and may mix old and new content'
+  if (after.mtimeMs !== before.mtimeMs) return MIXED
   return ''
 }
 

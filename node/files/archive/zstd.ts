@@ -9,6 +9,7 @@ import { createZstdDecompress, type ZstdOptions } from 'node:zlib'
 export const ZSTD_START = /^(28b52ffd|5.2a4d18)/
 
 const RLE_BLOCK = 1
+const NO_BYTES = Buffer.alloc(0)
 
 /** A step of a pipeline. It fails if the stream ends inside a frame. */
 export function decompressZstd(options: ZstdOptions = {}): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
@@ -35,7 +36,7 @@ async function* cutAtFrames(source: AsyncIterable<Buffer>): AsyncGenerator<Buffe
       field.bytes -= end - at
       at = end
       while (frame !== undefined && field.bytes === 0) {
-        const next = frame.next(Buffer.concat(read))
+        const next = frame.next(read.length > 1 ? Buffer.concat(read) : (read[0] ?? NO_BYTES))
         read = []
         if (next.done === true) frame = undefined
         else field = next.value
