@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { type HeldArchive, heldArchiveBytes } from '../../../../protocol/messages/held-archives.ts'
 import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
 import { packDirectory } from '../../archive/pack.ts'
-import { projectFile, served, writeProject } from './_projects.ts'
+import { bytesFrom, projectFile, served, writeProject } from './_projects.ts'
 import { UploadCache } from './cache.ts'
 import { listingOf, sketchOf } from './listing.ts'
 
@@ -70,6 +70,20 @@ test('edits, moves and new timestamps upload little', async (t) => {
     t.true(held > 0.5 && sent < most, `${String(edit)}: held ${held}, sent ${sent}`)
   }
   t.deepEqual(kept(), ['anna'])
+})
+
+test('what is left of a much larger directory is not uploaded again, and an unrelated one is fetched whole', async (t) => {
+  const { dir, upload } = provider(t)
+  for (const part of fs.readdirSync(dir)) fs.rmSync(join(dir, part), { recursive: true })
+  fs.writeFileSync(join(dir, 'code'), bytesFrom('code', 40_000))
+  fs.writeFileSync(join(dir, 'weights'), bytesFrom('weights', 8 << 20))
+  fs.writeFileSync(join(dir, 'z'), 'last')
+  await upload()
+  fs.rmSync(join(dir, 'weights'))
+  const { held, sent } = await upload()
+  t.true(sent < 0.05, `held ${held}, sent ${sent}`)
+  fs.writeFileSync(join(dir, 'code'), bytesFrom('other', 40_000))
+  t.like(await upload(), { sent: 1 })
 })
 
 test('requesters share nothing, and the cache is bounded in size and time', async (t) => {

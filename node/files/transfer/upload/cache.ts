@@ -60,7 +60,9 @@ export class UploadCache {
     const { requester, job, attempt, archive, sketch } = upload
     const { sha256, sizeBytes } = archive
     if (!isSketch(sketch) || sizeBytes > maxBytes) return undefined
-    const base = closestArchive(this.#archives, requester, sketch)
+    // Sketches miss what is left after a large file was removed.
+    const newest = this.#archives.find((one) => one.requester === requester)
+    const base = closestArchive(this.#archives, requester, sketch) ?? newest
     await using handle = base && (await open(this.#fileOf(base)).catch(() => undefined))
     const start = base?.sizeBytes ?? 0
     const known = handle?.createReadStream({ start, end: start + MAX_LISTING_BYTES, autoClose: false })

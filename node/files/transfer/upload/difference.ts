@@ -12,6 +12,8 @@ import { indexOf, MAX_LISTING_BYTES, partsOf, type Range, ROW_BYTES } from './li
 const PIECE_BYTES = 1 << 20
 /** Small enough to arrive on a slow link before the stream counts as stalled. */
 const SENT_PIECE_BYTES = 64 * 1024
+/** Even unrelated archives share a few bytes. */
+const MIN_REUSED_SHARE = 0.05
 
 export interface Channel {
   send(bytes: Uint8Array): Promise<void>
@@ -33,6 +35,8 @@ export interface Received {
 /** Consecutive parts that lie at `at` in the base. Without it, they have to be sent. */
 interface Run {
   at: number | undefined
+  /** Their place in the new file. */
+  to: number
   length: number
 }
 
@@ -58,7 +62,7 @@ async function wantedOf(channel: Channel, rows: Buffer): Promise<Range[]> {
   return ranges
 }
 
-/** Without a base it only fetches the listing: a whole archive is better fetched as a blob, which can be resumed. */
+/** Without a useful base it only fetches the listing: a whole archive is better fetched as a blob, which can be resumed. */
 export async function receiveDifference(
   channel: Channel,
   blob: Blob,
@@ -69,21 +73,32 @@ export async function receiveDifference(
   const listing = await receiveListing(channel, known)
   const { runs, wanted } = compare(listing, known)
   if (lengthOf(runs) !== blob.sizeBytes) throw new Error('the listing does not match the size of the archive')
-  await channel.send((base === undefined ? new Bitfield(wanted.length) : wanted).bytes)
-  if (base === undefined) return { listing, reusedBytes: 0, isComplete: false }
-  await using target = await open(file, 'w', 0o600)
-  const hash = createHash('sha256')
-  let written = 0
-  for (const { at, length } of runs)
-    for (const piece of piecesOf({ at: at ?? 0, length }, at === undefined ? SENT_PIECE_BYTES : PIECE_BYTES)) {
-      const bytes = await (at === undefined ? channel.receive(piece.length) : readRange(base.handle, piece))
-      const writing = writeAll(target, bytes, written)
+  const reusedBytes = lengthOf(runs.filter(({ at }) => at !== undefined))
+  if (base === undefined || reusedBytes < blob.sizeBytes * MIN_REUSED_SHARE) {
+    await channel.send(new Bitfield(wanted.length).bytes)
+    return { listing, reusedBytes: 0, isComplete: false }
+  }
+  await channel.send(wanted.bytes)
+  await using target = await open(file, 'w+', 0o600)
+  // New parts come first: while a large base is copied, the stream would count as stalled.
+  for (const { to, length } of runs.filter(({ at }) => at === undefined))
+    for (const piece of piecesOf({ at: to, length }, SENT_PIECE_BYTES))
+      await writeAll(target, await channel.receive(piece.length), piece.at)
+  return { listing, reusedBytes, isComplete: (await fillFrom(base.handle, target, runs)) === blob.sha256 }
+}
+
+/** Copies the parts that the base has, and returns the SHA-256 of the whole target. */
+async function fillFrom(base: FileHandle, target: FileHandle, runs: readonly Run[]): Promise<string> {
+  const [hash, buffer] = [createHash('sha256'), Buffer.alloc(PIECE_BYTES)]
+  for (const { at, to, length } of runs)
+    for (const piece of piecesOf({ at: 0, length }, PIECE_BYTES)) {
+      const bytes = buffer.subarray(0, piece.length)
+      await (at === undefined ? target : base).read(bytes, 0, bytes.length, (at ?? to) + piece.at)
+      const writing = at === undefined ? undefined : writeAll(target, bytes, to + piece.at)
       hash.update(bytes)
       await writing
-      written += bytes.length
     }
-  const reusedBytes = lengthOf(runs.filter(({ at }) => at !== undefined))
-  return { listing, reusedBytes, isComplete: hash.digest('hex') === blob.sha256 }
+  return hash.digest('hex')
 }
 
 async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> {
@@ -99,15 +114,17 @@ async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> 
 }
 
 function compare(rows: Buffer, baseRows: Buffer): { runs: Run[]; wanted: Bitfield } {
-  const places = new Map(Array.from(partsOf(baseRows), ({ key, at }) => [key, at]))
+  const places = new Map<string, number>()
+  for (const { key, at } of partsOf(baseRows)) places.set(key, at)
   const wanted = new Bitfield(Math.floor(rows.length / ROW_BYTES))
   const runs: Run[] = []
   let row = 0
-  for (const { key, length } of partsOf(rows)) {
-    const [at, last] = [places.get(key), runs.at(-1)]
+  for (const { key, at: to, length } of partsOf(rows)) {
+    const last = runs.at(-1)
+    const at = places.get(key)
     if (at === undefined) wanted.set(row)
     if (last !== undefined && at === (last.at === undefined ? undefined : last.at + last.length)) last.length += length
-    else runs.push({ at, length })
+    else runs.push({ at, to, length })
     row += 1
   }
   return { runs, wanted }

@@ -3,7 +3,7 @@
  * length and two CRC-32. Checksums suffice, because a rebuilt archive is verified by its SHA-256.
  */
 import { createHmac } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { SKETCH_SAMPLES, SAMPLE_DIGITS } from '../../../../protocol/messages/held-archives.ts'
 import { blockBytes, FRAME_START, isSegmented, RESET } from '../../archive/segments.ts'
@@ -15,6 +15,8 @@ const MEAN_PAGE_ROWS = 128
 /** A chunk ends with its segment. A long segment is also cut between two blocks of this size. */
 const LARGE_BLOCK_BYTES = 64
 const MAX_CHUNK_BYTES = 256 * 1024
+/** Holds an unfinished chunk and the longest block that a header can announce. */
+const BUFFER_BYTES = 3 << 20
 const RESET_END = RESET.subarray(RESET.length / 2)
 
 export interface Range {
@@ -25,11 +27,14 @@ export interface Range {
 /** Undefined if the archive was not packed in segments. */
 export async function listingOf(file: string): Promise<Buffer | undefined> {
   const rows: Buffer[] = []
-  let bytes: Buffer = Buffer.alloc(0)
-  let at = FRAME_START.length
-  for await (const piece of createReadStream(file, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
-    if (rows.length === 0 && bytes.length === 0 && !isSegmented(piece)) return undefined
-    bytes = Buffer.concat([bytes, piece])
+  await using handle = await open(file)
+  const buffer = Buffer.allocUnsafe(BUFFER_BYTES)
+  let [at, kept] = [FRAME_START.length, 0]
+  for (;;) {
+    const { bytesRead } = await handle.read(buffer, kept, buffer.length - kept)
+    const bytes = buffer.subarray(0, kept + bytesRead)
+    if (rows.length === 0 && !isSegmented(bytes)) return undefined
+    if (bytesRead === 0) return Buffer.concat([...rows, rowOf(bytes)])
     let from = 0
     for (let length = blockBytes(bytes, at); at + length <= bytes.length; length = blockBytes(bytes, at)) {
       const isAfterReset = at - from >= RESET_END.length && RESET_END.compare(bytes, at - RESET_END.length, at) === 0
@@ -39,11 +44,10 @@ export async function listingOf(file: string): Promise<Buffer | undefined> {
       }
       at += length
     }
-    bytes = bytes.subarray(from)
+    kept = bytes.copy(buffer, 0, from)
     at -= from
     if (rows.length * ROW_BYTES >= MAX_LISTING_BYTES) return undefined
   }
-  return Buffer.concat([...rows, rowOf(bytes)])
 }
 
 /** A page ends at a row with a certain checksum, so a new or removed row changes only its own page. */
@@ -80,11 +84,12 @@ export function* partsOf(rows: Buffer): Generator<Range & { key: string }> {
  * @param secret keeps those who see an offer from testing for files that they know
  */
 export function sketchOf(listing: Buffer, secret: Uint8Array): string {
+  const view = new DataView(listing.buffer, listing.byteOffset, listing.length)
   return Array.from({ length: SKETCH_SAMPLES }, (_, sample) => {
     let [chosen, least] = [0, Infinity]
     for (let row = 0; row < listing.length; row += ROW_BYTES) {
-      const random = mix(mix(listing.readUInt32BE(row + 4) + sample) ^ listing.readUInt32BE(row + 8))
-      const rank = -Math.log((random + 1) / 2 ** 32) / listing.readUInt32BE(row)
+      const random = mix(mix(view.getUint32(row + 4) + sample) ^ view.getUint32(row + 8))
+      const rank = -Math.log((random + 1) / 2 ** 32) / view.getUint32(row)
       if (rank < least) [chosen, least] = [row, rank]
     }
     const row = listing.subarray(chosen, chosen + ROW_BYTES)
