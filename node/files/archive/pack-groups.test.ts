@@ -96,14 +96,13 @@ test('a file that is overwritten while it is read is packed again, and one that 
   t.deepEqual(await packWhile('a'), ['log: it grew while it was packed, so its end is missing'])
 })
 
-test('a file that never stops changing does not stop the job, and is named', async (t) => {
+test('a file that never stops changing is an error that names it', async (t) => {
   const { dir, into } = folders(t)
   fs.writeFileSync(join(dir, 'runs.db'), bytesFrom('', 3 << 20))
   let next = setImmediate(function write() {
     for (const flag of ['r+', 'a']) fs.writeFileSync(join(dir, 'runs.db'), randomUUID(), { flag })
     next = setImmediate(write)
   })
-  const { files, leftOut } = await packDirectory(dir, { into }).finally(() => clearImmediate(next))
-  t.is(files, 1)
-  t.deepEqual(leftOut, ['runs.db: it was written to while it was packed, and may mix old and new content'])
+  const packing = packDirectory(dir, { into }).finally(() => clearImmediate(next))
+  await t.throwsAsync(packing, { message: /^'runs.db' changed while it was packed/ })
 })

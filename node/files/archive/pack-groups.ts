@@ -7,7 +7,7 @@ import { ArchiveError } from './errors.ts'
 import { type EarlierArchive, type PackedGroup, settledAt, stampOf } from './pack-cache.ts'
 import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
 import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'
-import { ChangedError, entryHeader, GREW, MIXED, paddingOf, type WrittenFiles } from './write-tar.ts'
+import { ChangedError, entryHeader, GREW, paddingOf, type WrittenFiles } from './write-tar.ts'
 
 /** A file of this size ends its group and is compressed by itself. Smaller ones compress much better together. */
 const OWN_SEGMENT_BYTES = 4096
@@ -34,13 +34,10 @@ export class GroupPacker {
   readonly #written: WrittenFiles
   readonly #earlier: EarlierArchive | undefined
   readonly #isSettled: ReturnType<typeof settledAt>
-  readonly #isLastTry: boolean
   readonly #pause = pacer()
   #at = FRAME_START.length
 
-  /** @param isLastTry whether a file that keeps changing, such as an open database, gets a notice instead of an error */
-  constructor(written: WrittenFiles, earlier: EarlierArchive | undefined, nowAt: number, isLastTry = false) {
-    this.#isLastTry = isLastTry
+  constructor(written: WrittenFiles, earlier: EarlierArchive | undefined, nowAt: number) {
     this.#written = written
     this.#earlier = earlier
     this.#isSettled = settledAt(nowAt)
@@ -161,8 +158,8 @@ export class GroupPacker {
 
   /** @param isIntact whether what was read is still there, as in a log that has only grown */
   #noteChange(file: SourceFile, isIntact: boolean): void {
-    if (!isIntact && !this.#isLastTry) throw new ChangedError(file.path)
-    if (!isIntact || file.hasGrown) this.#written.leftOut.push(`${shownName(file.path)}: ${isIntact ? GREW : MIXED}`)
+    if (!isIntact) throw new ChangedError(file.path)
+    if (file.hasGrown) this.#written.leftOut.push(`${shownName(file.path)}: ${GREW}`)
   }
 
   #unlessGone<T>(dir: string, path: string, work: () => T): T | undefined {

@@ -54,14 +54,14 @@ const MAX_TRIES = 3
 export async function packDirectory(dir: string, options: PackOptions): Promise<PackedArchive> {
   for (let tries = 1; ; tries++) {
     try {
-      return await packOnce(dir, options, tries === MAX_TRIES)
+      return await packOnce(dir, options)
     } catch (error) {
       if (!(error instanceof ChangedError) || tries === MAX_TRIES) throw error
     }
   }
 }
 
-async function packOnce(dir: string, options: PackOptions, isLastTry: boolean): Promise<PackedArchive> {
+async function packOnce(dir: string, options: PackOptions): Promise<PackedArchive> {
   const {
     into,
     without,
@@ -77,7 +77,7 @@ async function packOnce(dir: string, options: PackOptions, isLastTry: boolean): 
   const partial = join(into, `.partial-${randomUUID()}`)
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
   using earlier = cache?.take(dir)
-  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0, isLastTry)
+  const packer = new GroupPacker(written, earlier, cache?.now() ?? 0)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {

@@ -13,7 +13,7 @@ const CHUNK_BYTES = 256 * 1024
 const EARLIEST_MS = Date.UTC(1980, 0, 2)
 
 export const GREW = 'it grew while it was packed, so its end is missing'
-export const MIXED = 'it was written to while it was packed, and may mix old and new content'
+const MIXED = 'it was written to while it was packed, and may mix old and new content'
 
 type EntryData = HeaderData & { path: string }
 
@@ -35,7 +35,7 @@ export class ChangedError extends ArchiveError {
   constructor(path: string) {
     super(
       ArchiveErrorCode.source,
-      `'${shownName(path)}' changed while it was packed; if a program is writing to it, pack a copy`
+      `'${shownName(path)}' changed while it was packed; if a program is writing to it, pack a copy or list it in .swarmignore`
     )
   }
 }
