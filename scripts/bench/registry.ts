@@ -41,6 +41,11 @@ const MAIN_BENCHES: Entry[] = [
     names: ['small_files_s', 'small_files_over_tar', 'small_files_time_growth', 'small_files_memory_growth'],
     load: async () => (await import('./job/small-files.ts')).bench
   },
+  { names: ['s3_over_rclone', 's3_over_rclone_unchecked'], load: async () => (await import('./data/bucket.ts')).bench },
+  {
+    names: ['environment_add_over_goal', 'environment_add_s', 'environment_add_uv_s'],
+    load: async () => (await import('./data/environment-add.ts')).bench
+  },
   { names: ['dev_save_ms_p50', 'dev_save_ms_p95'], load: async () => (await import('./job/dev.ts')).bench },
   { names: ['mesh_over_wireguard'], load: async () => (await import('./job/mesh.ts')).bench },
   {

@@ -4,12 +4,7 @@ import type { Entry } from '../bench.ts'
 /** The benches in the order in which they run. Each is a file that exports `bench`. */
 export const DATA_BENCHES: Entry[] = [
   { names: ['blob_over_tcp'], load: async () => (await import('./blob.ts')).bench },
-  { names: ['s3_over_rclone', 's3_over_rclone_unchecked'], load: async () => (await import('./bucket.ts')).bench },
   { names: ['data_first_batch', 'data_second_run'], load: async () => (await import('./dataset.ts')).bench },
-  {
-    names: ['environment_add_over_goal', 'environment_add_s', 'environment_add_uv_s'],
-    load: async () => (await import('./environment-add.ts')).bench
-  },
   { names: ['environment_warm_ms'], load: async () => (await import('./environment.ts')).bench },
   {
     names: ['environment_cold_over_pip', 'environment_second_over_cold'],
