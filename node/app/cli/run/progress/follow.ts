@@ -29,6 +29,12 @@ const LOG_TAIL_MS = 1500
 /** How long the last events may come after the job has ended. What is missing then is read from the node's log of events. */
 const EVENT_TAIL_MS = 2000
 
+/**
+ * How long the log of a running job waits for its earlier steps to be shown. They may never come: the node replays only
+ * recent events, and none from before its restart.
+ */
+const REPLAY_MS = 500
+
 const pause = (ms: number, signal: AbortSignal): Promise<void> => delay(ms, undefined, { signal }).catch(() => {})
 
 /** Events that come after the last line of the program's log. */
@@ -83,6 +89,7 @@ export async function followJob(options: FollowOptions): Promise<JobView> {
       const late = new AbortController()
       const live = AbortSignal.any([both, late.signal])
       const handled = handleAll(liveEvents(options, live), live)
+      if (first.startedAt !== undefined) delay(REPLAY_MS, undefined, { signal: live }).then(followLog, () => {})
       await Promise.race([handled, ended.then(() => pause(EVENT_TAIL_MS, both))])
       await ended
       late.abort()
