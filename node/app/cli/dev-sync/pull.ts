@@ -35,18 +35,18 @@ interface Change {
 
 export async function pull(sides: Sides, { paths, dryRun }: PullRequest): Promise<Pulled> {
   const { tree, baseline, mirror } = sides
-  const isWanted = (path: string): boolean =>
-    paths.length === 0 || paths.some((top) => top === '' || `${path}/`.startsWith(`${top}/`))
-  const unknown = await mirror.ask(
-    'missing',
-    paths.filter((path) => path !== '' && !tree.entries.has(path))
-  )
+  const isWanted = (path: string): boolean => paths.length === 0 || paths.some((top) => isWithin(top, path))
+  const remoteOnly = paths.filter((path) => path !== '' && !tree.entries.has(path))
+  const unknown = await mirror.ask('missing', remoteOnly)
   const failed = unknown.map((path) => ({ path, reason: 'it does not exist in the session' }))
   const deleted = await mirror.ask('missing', [...tree.entries.keys()].filter(isWanted))
   const pulled: Pulled = { files: [], deleted, ignored: [], failed }
   const sizes = new Map<string, number>()
-  for (const [path, sizeBytes] of await mirror.ask('changed')) {
-    if (!isWanted(path) || isTemporary(path)) continue
+  const changed = (await mirror.ask('changed')).filter(([path]) => isWanted(path) && !isTemporary(path))
+  for (const top of remoteOnly)
+    if (!unknown.includes(top) && !changed.some(([path]) => isWithin(top, path)))
+      failed.push({ path: top, reason: 'it is empty, a build product, a cache or in a volume; use swarm job cp' })
+  for (const [path, sizeBytes] of changed) {
     const reason = pathProblem(path)
     if (reason !== undefined) failed.push({ path, reason })
     else if (!(await isExcluded(tree, path))) sizes.set(path, sizeBytes)
@@ -79,6 +79,10 @@ export async function diverged({ tree, baseline, mirror }: Sides): Promise<strin
   const paths = [...touched].filter((path) => tree.entries.has(path)).toSorted()
   const versions = await mirror.ask('versions', paths)
   return paths.filter((path, at) => versions[at] !== tree.version(path))
+}
+
+function isWithin(top: string, path: string): boolean {
+  return top === '' || `${path}/`.startsWith(`${top}/`)
 }
 
 async function isExcluded(tree: LocalTree, path: string): Promise<boolean> {

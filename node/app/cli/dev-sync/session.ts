@@ -1,7 +1,7 @@
 /** What this machine keeps of each `swarm dev` session, in `dev/JOB` of the data directory. */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Inside, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
@@ -64,8 +64,21 @@ export function digestOf(value: unknown): string {
     .digest('hex')
 }
 
+/** The digests of these files, and of those that they include with pip's `-r` or `-c`. */
+export function inputDigests(files: readonly string[]): Session['inputs'] {
+  const inputs: Session['inputs'] = {}
+  const all = new Set(files)
+  for (const file of all) {
+    inputs[file] = fileDigest(file)
+    if (inputs[file] === '') continue
+    const includes = readFileSync(file, 'utf8').matchAll(/^[ \t]*(?:-[rc]|--requirement|--constraint)[ \t=]*(\S+)/gm)
+    for (const [, path = ''] of includes) all.add(resolve(dirname(file), path))
+  }
+  return inputs
+}
+
 /** Empty if the file cannot be read. */
-export function fileDigest(file: string): string {
+function fileDigest(file: string): string {
   try {
     return digestOf(readFileSync(file, 'latin1'))
   } catch {

@@ -21,7 +21,7 @@ import { time } from '../run/submission/values.ts'
 import { INTERRUPT_EXIT_CODE } from '../terminal/interrupt.ts'
 import {
   digestOf,
-  fileDigest,
+  inputDigests,
   isOver,
   listSessions,
   type Place,
@@ -41,6 +41,7 @@ const ENVIRONMENT_FILES = [
   'requirements.txt',
   'pyproject.toml',
   'setup.py',
+  'setup.cfg',
   'uv.lock',
   'poetry.lock',
   'environment.yml',
@@ -135,7 +136,7 @@ export async function startSession(place: Place, invocation: Invocation<DevFlags
   const files = [...(requirements === undefined ? ofProject : [requirements]), ...envFiles].map((file) =>
     resolve(dir, file)
   )
-  const inputs = Object.fromEntries(files.map((file) => [file, fileDigest(file)]))
+  const inputs = inputDigests(files)
   let started: Session | undefined
   const follow = async (options: WatchOptions): Promise<number> => {
     const { job, client } = options
