@@ -22,6 +22,7 @@ test('files of a result are listed and read, and links lead nowhere', async (t) 
     isCut: false
   })
   t.like(await listFiles(folder, 1), { files: [{ path: 'a.csv' }], isCut: true })
+  t.deepEqual(await listFiles(''), { files: [], isCut: false })
   t.deepEqual(await listFiles(join(top, 'gone')), { files: [], isCut: false })
   await using file = await openFile(folder, 'plots/loss.png')
   t.is(await file.readFile('utf8'), 'png')

@@ -19,7 +19,8 @@ const MOST_FILES = 2000
 /** `isCut`: there are more. Resolves with nothing if the folder is gone. */
 export async function listFiles(folder: string, most = MOST_FILES): Promise<{ files: ResultFile[]; isCut: boolean }> {
   const files: ResultFile[] = []
-  const folders = ['']
+  // A result that is not here has the folder '', which would mean the working directory.
+  const folders = folder === '' ? [] : ['']
   for (const below of folders) {
     const entries = await readdir(join(folder, below), { withFileTypes: true }).catch(() => [])
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {

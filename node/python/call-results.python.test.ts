@@ -155,3 +155,35 @@ swarm.map(functools.partial(scale, 2, plus=1), [3], cpus=4)
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout, "7 {'gpus': 1, 'cpus': 4}", stderr)
 })
+
+test('files that are only in a bucket do not pass for none, and a long list is complete', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import os, swarm
+from swarm._client import node
+view = {"job": "j", "name": "n", "phase": "ended", "startedAt": 1, "command": [], "members": [], "outcome": {"cause": "succeeded"}}
+folder = {"folder": "", "files": [], "isCut": False}
+answers = {"jobs/j": view, "jobs/j/files": {"folders": [folder]}, "jobs/j/result": {"upload": {"url": "s3://lab/42"}}}
+node.ask = lambda method, path, *_: answers[path]
+node.wait_for = lambda *_, **__: view
+job = swarm.find("j")
+result = job.result()
+print("s3://lab/42" in job._repr_html_())
+for read in (job.files, lambda: list(result), lambda: result[0], lambda: bool(result)):
+    try:
+        read()
+    except swarm.JobError as error:
+        print("s3://lab/42" in str(error))
+
+os.makedirs("out/a")
+for path in ("out/a/b", "out/c"):
+    open(path, "w").close()
+os.symlink("..", "out/up")
+os.symlink("../main.py", "out/link")
+folder.update(folder="out", files=[{"path": "c"}], isCut=True)
+print(*job.files())
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, `${'True\n'.repeat(5)}out/c out/a/b`, stderr)
+})

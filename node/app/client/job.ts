@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
+import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../cli/run/progress/outcome.ts'
 import { missingOutputs } from '../cli/run/progress/summary.ts'
@@ -29,7 +30,11 @@ export function jobOf(client: ApiClient, id: string): Job {
       return state
     },
     async files() {
-      const { providers } = await result()
+      const { providers, upload } = await result()
+      if (upload !== undefined && upload.problem === undefined && providers.every(({ folder }) => folder === ''))
+        throw refused(
+          `the result of ${id} was uploaded directly to ${upload.url}: read it there, or submit with result: 'both' to get a local copy`
+        )
       const found = providers.map(async ({ name: provider, folder, missing }) => {
         const { files } = missing ? { files: [] } : await listFiles(folder, Infinity)
         return files.map(({ path, sizeBytes }) => ({ path: join(folder, path), name: path, sizeBytes, provider }))

@@ -7,6 +7,7 @@ const PAGE_BYTES = 16 * 1024
 
 export async function fileListText(client: ApiClient, job: string): Promise<string> {
   const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
+  if (folders.length > 0 && folders.every(({ folder }) => folder === '')) return notHereText(job, folders)
   const lists = folders.flatMap(({ name, folder, files, isCut, reason }) => [
     `from ${nameText(name)}, in ${folder}${reason === '' ? '' : ` (${nameText(reason)})`}:`,
     ...quoted(
@@ -18,9 +19,15 @@ export async function fileListText(client: ApiClient, job: string): Promise<stri
   return [...lists, 'next: read them there, or name one as file'].join('\n')
 }
 
+function notHereText(job: string, folders: ReadonlyArray<{ reason: string }>): string {
+  const reasons = new Set(folders.map(({ reason }) => reason || 'stored on its provider'))
+  return [`the result of ${job} is not on this machine`, ...quoted('reason', [...reasons])].join('\n')
+}
+
 /** A page of a file. @param offset in bytes */
 export async function fileText(client: ApiClient, job: string, path: string, offset: number): Promise<string> {
   const { folders } = await answer(client.jobs[':job'].files.$get({ param: { job } }))
+  if (folders.length > 0 && folders.every(({ folder }) => folder === '')) return notHereText(job, folders)
   const [place, ...others] = folders.filter(({ files }) => files.some((file) => file.path === path))
   if (place === undefined) {
     const unlisted = folders.flatMap(({ isCut, folder }) => (isCut ? folder : []))

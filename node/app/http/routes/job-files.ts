@@ -26,7 +26,7 @@ export function jobFileRoutes({ node }: ApiContext) {
       const folders = providers.map(async ({ peer, name, folder, reason, missing }) => {
         if (folder === '' && !missing && upload !== undefined)
           return { peer, name, folder, reason: `uploaded directly to ${upload.url}`, files: [], isCut: false }
-        const listed = missing || folder === '' ? { files: [], isCut: false } : await listFiles(folder)
+        const listed = missing ? { files: [], isCut: false } : await listFiles(folder)
         return { peer, name, folder, reason, ...listed }
       })
       return c.json({ folders: await Promise.all(folders) })

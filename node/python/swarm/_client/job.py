@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import codecs
 import concurrent.futures
+import os
 import pathlib
 import threading
 from collections.abc import AsyncIterator, Generator, Iterator
@@ -99,12 +100,20 @@ class Job(Generic[T]):
         return Log(self.id)
 
     def files(self) -> Files:
-        """Returns the downloaded output files, once the job has finished."""
+        """Returns the downloaded output files, once the job has finished. Raises a JobError if they are only in a bucket."""
         from swarm._client.pictures import Files
 
-        answer = node.ask("GET", f"jobs/{node.part(self.wait().id)}/files")
-        folders = [(pathlib.Path(each["folder"]), each["files"]) for each in answer["folders"]]
-        paths = (folder / file["path"] for folder, files in folders for file in files)
+        return Files(iter(self._files()))
+
+    def _files(self) -> Files:
+        from swarm._client.pictures import Files, FilesInBucket
+
+        folders = node.ask("GET", f"jobs/{node.part(self.wait().id)}/files")["folders"]
+        if not any(each["folder"] for each in folders):
+            upload = node.ask("POST", f"jobs/{node.part(self.id)}/result", {}).get("upload")
+            if upload is not None and "problem" not in upload:
+                return FilesInBucket.of(self, upload["url"])
+        paths = (path for each in folders for path in _paths(each))
         return Files(path for path in paths if not (path.name == RESULT and self._is_call))
 
     def stop(self) -> None:
@@ -134,6 +143,15 @@ class Job(Generic[T]):
         from swarm._client.pictures import job_html
 
         return job_html(self)
+
+
+def _paths(listed: dict[str, Any]) -> list[pathlib.Path]:
+    folder = pathlib.Path(listed["folder"])
+    if not listed["isCut"]:
+        return [folder / file["path"] for file in listed["files"]]
+    # The node lists only the first files. A job's links could lead to the user's own.
+    found = (pathlib.Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
+    return sorted((path for path in found if not path.is_symlink()), key=lambda path: (len(path.parts), path))
 
 
 class Log:

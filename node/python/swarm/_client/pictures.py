@@ -5,8 +5,9 @@ from __future__ import annotations
 import base64
 import html
 import pathlib
-from typing import Any
+from typing import Any, NoReturn
 
+from swarm._client.errors import JobError
 from swarm._client.job import Job
 
 _KINDS = {
@@ -37,6 +38,30 @@ class Files(tuple[pathlib.Path, ...]):
         return f"<div>{''.join(shown)}</div><ul>{''.join(names)}{more}</ul>"
 
 
+class FilesInBucket(Files):
+    """The result of a direct upload. Waiting for it succeeds, but reading it raises, so that it cannot pass for empty."""
+
+    _job: Job[Any]
+    _url: str
+
+    @classmethod
+    def of(cls, job: Job[Any], url: str) -> FilesInBucket:
+        files = cls()
+        files._job, files._url = job, url
+        return files
+
+    def _refuse(self, *_: Any) -> NoReturn:
+        raise JobError(self._job, f'{self!r}: read it there, or submit with result="both" to get a local copy')
+
+    __iter__ = __len__ = __getitem__ = __contains__ = __add__ = __radd__ = _refuse
+
+    def __repr__(self) -> str:
+        return f"the result of {self._job.id} was uploaded directly to {self._url}"
+
+    def _repr_html_(self) -> str:
+        return f"<p>{html.escape(repr(self))}</p>"
+
+
 def job_html(job: Job[Any]) -> str:
     view = job.view
     rows: list[tuple[str, str]] = [("job", f"{view['name']} ({job.id})"), ("state", job.state)]
@@ -44,7 +69,7 @@ def job_html(job: Job[Any]) -> str:
         rows.append(("on", ", ".join(each["name"] for each in view["members"])))
     rows += [(name, f"{value:g}" if isinstance(value, float) else str(value)) for name, value in job.progress.items()]
     cells = "".join(f"<tr><th>{html.escape(name)}</th><td>{html.escape(text)}</td></tr>" for name, text in rows)
-    files = job.files()._repr_html_() if view["phase"] == "ended" and "startedAt" in view else ""
+    files = job._files()._repr_html_() if view["phase"] == "ended" and "startedAt" in view else ""
     return f"<table>{cells}</table>{files}"
 
 

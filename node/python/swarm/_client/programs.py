@@ -63,7 +63,7 @@ def _result_of(job: Job[Any]) -> Any:
         return result_of(job)
     if "startedAt" in job.view:
         notices.say(notices.of_packages(node.ask("POST", f"jobs/{node.part(job.id)}/result", {})))
-    return job.check().files()
+    return job.check()._files()
 
 
 def _command(program: str | os.PathLike[str], args: tuple[Any, ...]) -> list[str]:
