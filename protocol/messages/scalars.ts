@@ -60,10 +60,26 @@ export function latestScalars(
   return lossesFirst([...latest, ...before.filter((each) => !changed.has(curveKey(each)))]).slice(0, MAX_LATEST)
 }
 
-/** At most `most` points, evenly spread from the first to the last. None is averaged. */
-export function thinned<Value>(curve: ScalarCurve<Value>, most: number): ScalarCurve<Value> {
-  const length = Math.min(curve.steps.length, Math.floor(most))
-  const stride = (curve.steps.length - 1) / Math.max(1, length - 1)
-  const pick = <T>(all: T[]): T[] => Array.from({ length }, (_, at) => all[Math.round(at * stride)] as T)
-  return { run: curve.run, tag: curve.tag, steps: pick(curve.steps), values: pick(curve.values) }
+/** How far a value is from the last one that was kept. A sample takes the farthest, so spikes and NaN stay visible. */
+export function jump(from: number | null | undefined, to: number | null | undefined): number {
+  if (!Number.isFinite(to)) return Number.isFinite(from) ? Infinity : -1
+  return Math.abs(Number(to) - (Number.isFinite(from) ? Number(from) : 0))
+}
+
+/** At most `most` points: the first, the last, and one of each equal stretch between them. None is averaged. */
+export function thinned<Value extends number | null>(curve: ScalarCurve<Value>, most: number): ScalarCurve<Value> {
+  const { run, tag, steps, values } = curve
+  const stretches = Math.min(steps.length, Math.floor(most)) - 2
+  const startOf = (stretch: number): number => 1 + Math.floor((stretch * (steps.length - 2)) / stretches)
+  const kept = stretches < 0 ? [] : [0]
+  for (let stretch = 0; stretch < stretches; stretch++) {
+    const from = values[kept.at(-1) ?? 0]
+    let best = startOf(stretch)
+    for (let at = best + 1; at < startOf(stretch + 1); at++)
+      if (jump(from, values[at]) > jump(from, values[best])) best = at
+    kept.push(best)
+  }
+  kept.push(steps.length - 1)
+  const pick = <T>(all: T[]): T[] => kept.map((at) => all[at] as T)
+  return { run, tag, steps: pick(steps), values: pick(values) }
 }

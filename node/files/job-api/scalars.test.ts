@@ -32,6 +32,14 @@ test('a long curve is sampled with its own values and both ends, and a short one
   }
 })
 
+test('a sample keeps a spike and a NaN', async (t) => {
+  const { sent, post } = await open(t)
+  const long = curve('loss', 0, 30_000)
+  await post([{ ...long, values: long.values.with(15_001, 1000).with(17_777, NaN) }])
+  for (const curves of [sent[0]?.curves, sent[0]?.summary])
+    for (const step of [15_001, 17_777]) t.true(curves?.[0]?.steps.includes(step))
+})
+
 test('the most curves with the longest names fit into messages, and one more gets a warning', async (t) => {
   const { sent, post } = await open(t)
   const answer = await post(Array.from({ length: 1001 }, (_, at) => curve(String(at).padEnd(500), 2 ** 52, 45)))

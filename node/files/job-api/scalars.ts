@@ -3,6 +3,7 @@ import { z } from 'zod'
 import {
   curveKey,
   isCurve,
+  jump,
   lossesFirst,
   MAX_BATCH_CURVES,
   MAX_CURVE_NAME_BYTES,
@@ -14,7 +15,7 @@ import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 const MAX_BODY_BYTES = 4 << 20
 const MAX_CURVES = 1000
 const TOO_MANY = `only the first ${MAX_CURVES} logged scalars are shown`
-/** The gap between kept points is at most 1/250 of the curve so far, so a million points become about 2,300. */
+/** One point is kept of each stretch of 1/250 of the curve so far, so a million points become about 2,300. */
 const DETAIL = 250
 /** With the longest names, these still fit into a Scalars message and into a Result. */
 const BATCH_POINTS = 4000
@@ -38,6 +39,8 @@ class Sample {
   readonly curve: ScalarCurve
   #logged = 0
   #keptAt = 0
+  /** So many points are final. The next one is the current stretch's best so far. */
+  #kept = 0
   #sent = 0
 
   constructor(run: string, tag: string) {
@@ -46,12 +49,16 @@ class Sample {
 
   add(step: number, value: number): void {
     const { steps, values } = this.curve
-    const at = steps.length - (this.#keptAt === this.#logged ? 0 : 1)
-    steps[at] = step
-    values[at] = value
+    const from = values[this.#kept - 1]
+    const isBest = this.#keptAt === this.#logged || jump(from, value) >= jump(from, values[this.#kept])
+    const at = this.#kept + (isBest ? 0 : 1)
+    steps.splice(at, Infinity, step)
+    values.splice(at, Infinity, value)
     this.#sent = Math.min(this.#sent, at)
     this.#logged++
-    if (this.#logged - this.#keptAt >= this.#logged / DETAIL) this.#keptAt = this.#logged
+    if (this.#logged - this.#keptAt < this.#logged / DETAIL) return
+    this.#keptAt = this.#logged
+    this.#kept++
   }
 
   takeUnsent(): ScalarCurve {

@@ -1,4 +1,5 @@
 /** Prints the numbered steps of a run to stderr, with the time since its submission. A terminal also shows the current one. */
+import { cut } from './table.ts'
 import { elapsed } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
 
@@ -37,7 +38,7 @@ export function createSteps(sink: Sink, sinceAt: number, now: () => number = Dat
   const draw = (): void => {
     const text = `${FRAMES[frame++ % FRAMES.length]} ${current}`
     clear()
-    sink.write(`${time()}  ${colors.cyan(text.slice(0, Math.max(10, sink.width - 12)))}`)
+    sink.write(`${time()}  ${colors.cyan(cut(text, Math.max(10, sink.width - 12)))}`)
     shown = true
   }
   const line = (text: string): void => {

@@ -103,7 +103,7 @@ export function wrapped(text: string, width: number): string {
 }
 
 /** Shortens a line that is too long, which loses its colours. */
-function cut(line: string, width: number): string {
+export function cut(line: string, width: number): string {
   if (textWidth(line) <= width) return line
   let kept = ''
   for (const character of stripVTControlCharacters(line)) {
