@@ -14,7 +14,7 @@ ROOT = os.path.dirname(SWARM)
 sys.path[:] = [path for path in sys.path if path != SWARM and not path.startswith(os.path.join(ROOT, "layer", ""))]
 if "swarm-managed-only" not in sys._xoptions:
     sys.path.append(SWARM)
-    __import__("_swarm_debug")
+    __import__("_swarm_hooks")
     if sys.prefix == os.path.join(ROOT, "runtime"):
         # Ray's agents run in the unchanged environment, but the workers that they set up belong in the job's venv.
         sys.executable = os.path.join(os.readlink(os.path.join(ROOT, "env")), "bin", "python")

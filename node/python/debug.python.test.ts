@@ -8,6 +8,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import test, { type ExecutionContext } from 'ava'
+import { openJobApi } from '../files/job-api/_listener.ts'
+import { breakpointRoute } from '../lease/work/breakpoint-route.ts'
 
 const STEPPING = `def double(x):
     return 2 * x
@@ -33,6 +35,7 @@ if __name__ == "__main__":
 interface Options {
   /** Answers a prompt, given how many this stop has had before. Undefined hangs up. */
   answer?: (count: number) => string | undefined
+  args?: string[]
   stdin?: string
   env?: Record<string, string>
 }
@@ -44,8 +47,8 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
     writeFileSync(join(cwd, 'main.py'), program)
     // This also shows that an image's own module runs.
     writeFileSync(join(cwd, 'sitecustomize.py'), `from _swarm_debug import waiting; waiting.FOLDER = "${cwd}"`)
-    const PYTHONPATH = [import.meta.dirname, join(import.meta.dirname, '_swarm_debug/image'), cwd].join(':')
-    return async ({ answer, stdin = '', env }: Options) => {
+    const PYTHONPATH = [import.meta.dirname, join(import.meta.dirname, '_swarm_hooks/image'), cwd].join(':')
+    return async ({ answer, args = [], stdin = '', env }: Options) => {
       let screen = ''
       const server = createServer((socket) => {
         let count = 0
@@ -64,7 +67,7 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
       })
       if (answer !== undefined) await once(server.listen(join(cwd, 'socket')), 'listening')
       const own = { PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1', SWARM_JOB: 'j-1' }
-      const child = spawn(python, ['main.py'], { cwd, env: { PATH: process.env['PATH'], ...own, ...env } })
+      const child = spawn(python, [...args, 'main.py'], { cwd, env: { PATH: process.env['PATH'], ...own, ...env } })
       t.teardown(() => child.kill('SIGKILL'))
       child.stdin.end(stdin)
       const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
@@ -81,6 +84,13 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
     t.regex(stdout, /--Call--.*--Return--.*\(Pdb\) 14\n/s)
     t.like(await run({ stdin }), { code: 0, stdout })
     t.deepEqual(await run({ answer: () => commands.shift() }), { code: 0, stdout: '', stderr: '', screen: stdout })
+  })
+
+  test(`${python}: a breakpoint with commands gets a prompt`, async (t) => {
+    const commands = ['b double', 'commands', 'p x + 40', 'end', 'c', 'c', 'c', 'c']
+    const { screen, ...end } = await setUp(t, STEPPING)({ answer: () => commands.shift() })
+    t.deepEqual(end, { code: 0, stdout: '', stderr: '' })
+    t.regex(screen, /\) 40\n.*\) 41\n/s)
   })
 
   test(`${python}: threads and worker processes get a prompt each, and Ctrl+C ends a command`, async (t) => {
@@ -106,6 +116,23 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
     t.is(stderr.match(/stopped at \S*main\.py:\d; attach within 1 s: swarm job debug j-1\n/g)?.length, 1)
     t.regex(stderr, /BdbQuit: no debugger attached to \S*main\.py:\d within 1 s/)
     t.like(await run({ env: { PYTHONBREAKPOINT: '0' } }), { code: 0, stdout: '42\n', stderr: '' })
+  })
+
+  test(`${python}: unattended, a post-mortem keeps the program's error, and -m pdb runs it once`, async (t) => {
+    const env = { SWARM_DEBUG_WAIT: '0' }
+    const failing = setUp(t, 'import pdb\ntry: 1 / 0\nexcept Exception:\n  pdb.post_mortem()\n  raise SystemExit(7)')
+    t.like(await failing({ env }), { code: 7 })
+    const { stdout } = await setUp(t, 'print(6 * 7)')({ env, args: ['-m', 'pdb', '-c', 'continue'] })
+    t.deepEqual(stdout.match(/^42$/gm), ['42'])
+  })
+
+  test(`${python}: nothing waits on a provider that does not allow attaching`, async (t) => {
+    const { door, url } = await openJobApi(t)
+    const say = async (line: string): Promise<void> => t.fail(line)
+    door.add(breakpointRoute('j-1', () => false, say))
+    const { code, stderr } = await setUp(t, STEPPING)({ env: { SWARM_API: url } })
+    t.regex(stderr, /BdbQuit: cannot debug .* does not allow attaching/)
+    t.is(code, 1)
   })
 
   test(`${python}: a notebook's input stays with plain pdb`, async (t) => {

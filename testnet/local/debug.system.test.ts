@@ -82,3 +82,17 @@ it(`${NEEDS} a program with redirected stderr outlives its terminal, and takes c
   }
   t.like(await running.ended, { code: 0, stdout: '42\n' })
 })
+
+it(`${NEEDS} pdb in job exec reads its own pipe, and job wait gives the program's prompt`, async (t) => {
+  const running = start(t, run('x = 1\nbreakpoint()\npass\nprint("x is", x)', '--ray', 'none', '--quiet'))
+  await running.waitFor('stderr', /swarm job debug j-\w+\n/)
+  const job = await running.job()
+
+  const exec = start(t, ['job', 'exec', job, '--', 'python', '-c', 'breakpoint()\npass'])
+  await exec.waitFor('stdout', /\(Pdb\) /)
+  exec.child.stdin?.end('p 6 * 7\nc\n')
+  t.regex((await exec.ended).stdout, /\(Pdb\) 42/)
+
+  t.is((await start(t, ['job', 'wait', job], inTerminal(SET_X)).ended).code, 0)
+  t.like(await running.ended, { code: 0, stdout: 'x is 101\n' })
+})

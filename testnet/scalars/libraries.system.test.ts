@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import ava, { type ExecutionContext } from 'ava'
 import { openJobApi } from '../../node/files/job-api/_listener.ts'
@@ -60,12 +60,12 @@ async function compare(t: ExecutionContext, program: string, reader: string): Pr
   const sent: string[] = []
   const collector = new ScalarCollector(({ curves }) => {
     for (const { run, tag, steps, values } of curves)
-      sent.push(...steps.map((step, at) => JSON.stringify([run, tag, step, values[at]])))
+      sent.push(...steps.map((step, at) => JSON.stringify([relative(cwd, run), tag, step, values[at]])))
   })
   t.teardown(() => collector.stop())
   const { door, url } = await openJobApi(t)
   door.add(collector.route)
-  const PYTHONPATH = [...packages, SWARM, `${SWARM}/_swarm_ray/program`].join(':')
+  const PYTHONPATH = [...packages, SWARM, `${SWARM}/_swarm_hooks/image`].join(':')
   const env = { PATH: process.env['PATH'], PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1', HF_HUB_OFFLINE: '1' }
   const run = promisify(execFile)
   writeFileSync(join(cwd, 'main.py'), program)
@@ -87,6 +87,7 @@ import torch`
 
 const WRITERS = `${TORCH}
 import tensorboardX, torch.utils.tensorboard as board
+os.environ["RANK"] = "8"
 for name, library in (("torch", board), ("x", tensorboardX)):
     with library.SummaryWriter(f"logs/{name}/train") as train, library.SummaryWriter(f"logs/{name}/val") as val:
         for step in range(40):
@@ -161,6 +162,10 @@ for pl in (lightning.pytorch, pytorch_lightning):
             return torch.optim.SGD(self.parameters(), 0.01)
     for more in ([], [pl.loggers.TensorBoardLogger("logs")]):
         loggers = pickle.loads(pickle.dumps([pl.loggers.CSVLogger("csv"), *more]))
-        pl.Trainer(max_epochs=2, log_every_n_steps=1, logger=loggers, enable_progress_bar=False).fit(Model(), data, data)`
+        pl.Trainer(max_epochs=2, log_every_n_steps=1, logger=loggers, enable_progress_bar=False).fit(Model(), data, data)
+fabric = lightning.Fabric(loggers=lightning.fabric.loggers.CSVLogger("csv"))
+for value in (0.5, 0.25, 0.125):
+    fabric.log("no step", value)
+fabric.logger.save()`
 
 test(`${NEEDS} Lightning counts once, with one logger and with two`, compare, LIGHTNING, FROM_CSV)

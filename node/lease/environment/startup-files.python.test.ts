@@ -12,7 +12,7 @@ const { executable, minor: pythonMinor, basePrefix } = await findPython()
 
 const SITE = `lib/python${pythonMinor}/site-packages`
 const SOURCES = [
-  '_swarm_debug/__init__.py',
+  '_swarm_hooks/__init__.py',
   '_swarm_site.py',
   '_swarm_startup/__init__.py',
   '_swarm_startup/sitecustomize.py',

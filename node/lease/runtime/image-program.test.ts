@@ -6,7 +6,7 @@ test("a project's src is added to the image's PYTHONPATH, and the user's own val
   const image = { entrypoint: [], variables, folder: '/', user: { name: 'job', home: '/' } }
   const pathWith = (env: Record<string, string>) =>
     imageProgram(image, { argv: ['true'], env, headAddress: '', logFile: 'pipe' }, { hasGpus: false }).env['PYTHONPATH']
-  t.is(pathWith({}), '/opt/lib:/swarm:/swarm/_swarm_debug/image')
-  t.is(pathWith({ PYTHONPATH: '/work/src' }), '/work/src:/opt/lib:/swarm:/swarm/_swarm_debug/image')
-  t.is(pathWith({ PYTHONPATH: 'mine' }), 'mine:/swarm:/swarm/_swarm_debug/image')
+  t.is(pathWith({}), '/opt/lib:/swarm:/swarm/_swarm_hooks/image')
+  t.is(pathWith({ PYTHONPATH: '/work/src' }), '/work/src:/opt/lib:/swarm:/swarm/_swarm_hooks/image')
+  t.is(pathWith({ PYTHONPATH: 'mine' }), 'mine:/swarm:/swarm/_swarm_hooks/image')
 })

@@ -9,8 +9,8 @@ import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
 
 /** Where programs are if an image does not say so. */
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-/** Has the `sitecustomize` that gives breakpoints a prompt. */
-const DEBUGGER = `${Inside.swarm}/_swarm_debug/image`
+/** Has the `sitecustomize` that gives breakpoints a prompt and forwards logged scalars. */
+const HOOKS = `${Inside.swarm}/_swarm_hooks/image`
 
 /** Variables for every program in the image. Those of the job come before its own. */
 function variablesOf(
@@ -22,7 +22,7 @@ function variablesOf(
   const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...ofJob }
   // Requesters add the project's `src` as a variable of the job, which must not replace the image's folders.
   const isSrc = env['PYTHONPATH'] === `${Inside.work}/src`
-  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm, DEBUGGER].filter(Boolean).join(':')
+  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm, HOOKS].filter(Boolean).join(':')
   const joined = (name: string, last: string, first?: string): Record<string, string> => ({
     [name]: [first, all[name as keyof typeof all], last].filter(Boolean).join(':')
   })

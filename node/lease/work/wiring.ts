@@ -101,7 +101,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const door = new LeaseJobApi({ ...context, report: (report) => reports.send(report) })
-  door.own.add(breakpointRoute(context.job, async (line) => program.log && (await program.say(line))))
+  const mayAttach = (): boolean => options.info()?.refusesAttach !== true
+  door.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
   door.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   door.own.add(
     new PackageIndex({

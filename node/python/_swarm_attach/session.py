@@ -93,6 +93,8 @@ def start(argv, variables, size=None):
     if size is None:
         terminal = None
         theirs, ours = zip(os.pipe(), os.pipe()[::-1], os.pipe()[::-1])
+        # `_swarm_debug` leaves pdb alone if it reads this pipe.
+        variables["_SWARM_INPUT_INODE"] = str(os.fstat(theirs[0]).st_ino)
     else:
         variables["TERM"] = known_terminal(variables.get("TERM", ""))
         terminal, inside = os.openpty()

@@ -13,14 +13,14 @@ QUIET_RAY = (
     "import logging; logging.getLogger('ray._private.utils')"
     ".addFilter(lambda record: not str(record.msg).startswith('Python patch version mismatch'))"
 )
-DEBUGGER = "import sys; sys.version_info >= (3, 7) and __import__('_swarm_debug')"
+HOOKS = "import sys; sys.version_info >= (3, 7) and __import__('_swarm_hooks')"
 
 
 def join_cluster(job: Json, result: Json) -> None:
     """Adds what the user has to know to the `changes` and `notes` of `result`."""
     minor, packages = subprocess.check_output([PYTHON, "-E", "-c", PROBE], cwd="/", text=True).split()
     managed = Path(sysconfig.get_path("purelib"))
-    lines = [str(Path(__file__).parent.parent), DEBUGGER]
+    lines = [str(Path(__file__).parent.parent), HOOKS]
     if minor == RAY_PYTHON:
         # Ray and its dependencies come after the environment's own packages.
         lines.append(str(managed))

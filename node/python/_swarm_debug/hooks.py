@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import importlib
 import os
-import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -14,29 +13,10 @@ if TYPE_CHECKING:
 RAY_HOOKS = ("set_trace", "_driver_set_trace")
 
 
-def patched_spec(caller: Any, name: str, path: Any, target: Any) -> Any:
-    later = [each for each in sys.meta_path[sys.meta_path.index(caller) + 1 :] if hasattr(each, "find_spec")]
-    spec: Any = next(filter(None, (finder.find_spec(name, path, target) for finder in later)), None)
-    execute = getattr(getattr(spec, "loader", None), "exec_module", None)
-    if execute is None:
-        return spec
-
-    def exec_module(module: Any) -> None:
-        execute(module)
-        # The loader of a zip file serves all of its modules.
-        if module.__name__ == name:
-            (_patch_pdb if name == "pdb" else _patch_ray)(module)
-
-    spec.loader.exec_module = exec_module
-    return spec
-
-
-def _patch_pdb(pdb: Any) -> None:
-    # Every prompt is within `interaction`. The others print the reason for a stop before they call it.
-    for name in ("interaction", "user_call", "user_return", "user_exception"):
-        # The job may have its own module named pdb.
-        if hasattr(getattr(pdb, "Pdb", None), name):
-            setattr(pdb.Pdb, name, _with_terminal(getattr(pdb.Pdb, name)))
+def patch_pdb(pdb: Any) -> None:
+    # Before they call `interaction`, the others print the reason for a stop, or run a breakpoint's commands.
+    for name in ("interaction", "user_call", "user_line", "user_return", "user_exception"):
+        setattr(pdb.Pdb, name, _with_terminal(getattr(pdb.Pdb, name)))
 
 
 def _with_terminal(method: Any) -> Any:
@@ -49,7 +29,7 @@ def _with_terminal(method: Any) -> Any:
         from _swarm_debug.streams import redirected
 
         try:
-            with redirected(debugger):
+            with redirected(debugger, is_post_mortem=frame is None):
                 return method(debugger, frame, *args, **kwargs)
         except BdbQuit as error:
             # The debugger's frames would push those of the program out of the job's last lines.
@@ -58,7 +38,7 @@ def _with_terminal(method: Any) -> Any:
     return wrapper
 
 
-def _patch_ray(rpdb: Any) -> None:
+def patch_ray(rpdb: Any) -> None:
     """Ray overwrites PYTHONBREAKPOINT with these hooks, which wait without a limit for its own client."""
     if "RAY_DEBUG" in os.environ:
         return

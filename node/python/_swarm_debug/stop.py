@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import bdb
 import contextlib
 import json
 import os
@@ -21,7 +22,8 @@ MAX_COMPLETIONS = 5000
 class Stop:
     """It connects only when pdb reads, since commands from `.pdbrc` may resume without a prompt."""
 
-    def __init__(self, debugger: Any) -> None:
+    def __init__(self, debugger: Any, is_post_mortem: bool) -> None:
+        self._is_post_mortem = is_post_mortem
         self._debugger = debugger
         self._thread = threading.get_ident()
         self._is_main = threading.current_thread() is threading.main_thread()
@@ -48,7 +50,15 @@ class Stop:
             self._send("prompt", prompt)
         while True:
             if self._connection is None:
-                self._connect()
+                try:
+                    self._connect()
+                except bdb.BdbQuit:
+                    # As at the end of its input, pdb returns to the program, which has its own error to report.
+                    if self._is_post_mortem:
+                        return ""
+                    # `python -m pdb` would otherwise restart the program forever.
+                    self._debugger._user_requested_quit = True
+                    raise
             message = self._messages.get()
             kind, text = message["type"], message.get("text", "")
             if kind == "input":

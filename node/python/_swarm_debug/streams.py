@@ -59,6 +59,10 @@ def _has_input(debugger: Any) -> bool:
         descriptor = sys.stdin.fileno()
     except (AttributeError, OSError):
         return True
+    with contextlib.suppress(OSError):
+        # The pipe of `swarm job exec` or ssh, whose commands may come later.
+        if str(os.fstat(descriptor).st_ino) == os.environ.get("_SWARM_INPUT_INODE"):
+            return True
     # A map sets the variable. Its input is data, which must not run as commands.
     if WAIT_VARIABLE not in os.environ:
         with contextlib.suppress(OSError):
@@ -68,7 +72,7 @@ def _has_input(debugger: Any) -> bool:
 
 
 @contextlib.contextmanager
-def redirected(debugger: Any) -> Iterator[None]:
+def redirected(debugger: Any, is_post_mortem: bool) -> Iterator[None]:
     is_nested = hasattr(_local, "stop")
     with contextlib.ExitStack() as undo:
 
@@ -79,7 +83,7 @@ def redirected(debugger: Any) -> Iterator[None]:
         if is_nested or not _has_input(debugger):
             undo.enter_context(_lock)
             if not is_nested:
-                _local.stop = undo.enter_context(contextlib.closing(Stop(debugger)))
+                _local.stop = undo.enter_context(contextlib.closing(Stop(debugger, is_post_mortem)))
                 undo.callback(delattr, _local, "stop")
             # Also if nested: torch's debugger replaces `sys.stdin` in between.
             for name in ("stdin", "stdout", "stderr"):

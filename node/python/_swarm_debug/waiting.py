@@ -9,6 +9,7 @@ import socket
 import stat
 import sys
 import time
+from typing import NoReturn
 
 # `node/app/cli/debug/link.ts` starts the relay from here.
 FOLDER = "/tmp/.swarm-debug"
@@ -32,9 +33,10 @@ def connect(who: str, where: str) -> socket.socket:
     wait_s = _wait_s()
     if wait_s > 0 and not _has_timed_out:
         _link_python()
+        if _is_refused():
+            _give_up(f"cannot debug {where}: this provider does not allow attaching to running jobs")
         command = f"swarm job debug {os.environ.get('SWARM_JOB', 'JOB')}"
         _say(f"{NOTE}{who} stopped at {where}; attach within {wait_s} s: {command}")
-        _notify_node()
         deadline = time.monotonic() + wait_s
         while time.monotonic() < deadline:
             time.sleep(POLL_S)
@@ -42,7 +44,10 @@ def connect(who: str, where: str) -> socket.socket:
             if connection is not None:
                 return connection
         _has_timed_out = True
-    reason = f"no debugger attached to {where} within {wait_s} s (set {WAIT_VARIABLE} to wait longer)"
+    _give_up(f"no debugger attached to {where} within {wait_s} s (set {WAIT_VARIABLE} to wait longer)")
+
+
+def _give_up(reason: str) -> NoReturn:
     # The program may swallow the error.
     _say(f"swarm: {reason}")
     raise bdb.BdbQuit(reason)
@@ -80,14 +85,14 @@ def _say(line: str) -> None:
         os.write(2, f"{line}\n".encode(errors="replace"))
 
 
-def _notify_node() -> None:
-    """Lets the node write to the log if stderr may go elsewhere. The log itself is a deleted named pipe."""
+def _is_refused() -> bool:
+    """Asks the node, which also announces the stop if stderr may not be the log. The log is a deleted named pipe."""
     import http.client
 
     with contextlib.suppress(OSError, KeyError, http.client.HTTPException):
-        if stat.S_ISFIFO(os.fstat(2).st_mode) and os.fstat(2).st_nlink == 0:
-            return
+        is_logged = stat.S_ISFIFO(os.fstat(2).st_mode) and os.fstat(2).st_nlink == 0
         address = os.environ["SWARM_API"].rpartition("/")[2]
         with contextlib.closing(http.client.HTTPConnection(address, timeout=API_TIMEOUT_S)) as api:
-            api.request("POST", "/breakpoint")
-            api.getresponse()
+            api.request("GET" if is_logged else "POST", "/breakpoint")
+            return api.getresponse().status == http.client.FORBIDDEN
+    return False

@@ -8,6 +8,7 @@ import os
 import sys
 import threading
 import weakref
+from collections import Counter
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
@@ -15,6 +16,7 @@ from typing import Any
 from .events import EventFile, scalars_in
 from .sender import Sender
 
+_WORK = "/work/"
 _sender = Sender()
 _thread = threading.local()
 
@@ -44,6 +46,14 @@ def _observe(owner: Any, name: str, observer: Callable[..., None]) -> None:
     setattr(owner, name, observed)
 
 
+def _run_of(folder: object) -> str:
+    """Sweeps change the working directory, and use the same relative name in each."""
+    path = str(folder)
+    with suppress(OSError):
+        path = path if "://" in path else os.path.abspath(path)
+    return path[len(_WORK) :] if path.startswith(_WORK) else path
+
+
 def _add_event(run: str, event: Any) -> None:
     for tag, value in scalars_in(event):
         _sender.add(run, tag, event.step, value)
@@ -59,7 +69,14 @@ def _add_numbers(run: str, step: int, values: Mapping[str, Any]) -> None:
 
 def event_writer(module: Any) -> None:
     """Torch and tensorboardX write their files only every two minutes, so events are taken on their way there."""
-    _observe(module.EventFileWriter, "add_event", lambda _, self, event: _add_event(str(self.get_logdir()), event))
+    runs: weakref.WeakKeyDictionary[Any, str] = weakref.WeakKeyDictionary()
+
+    def on_event(_: None, writer: Any, event: Any) -> None:
+        if writer not in runs:
+            runs[writer] = _run_of(writer.get_logdir())
+        _add_event(runs[writer], event)
+
+    _observe(module.EventFileWriter, "add_event", on_event)
     _observe(module.EventFileWriter, "close", lambda *_: _sender.flush())
 
 
@@ -68,7 +85,8 @@ def tensorflow(module: Any) -> None:
     known: set[str] = set()
 
     def follow(run: str, file: EventFile, writer: weakref.ref[Any], is_exiting: bool) -> None:
-        if is_exiting and (alive := writer()) is not None:
+        alive = writer() if is_exiting else None
+        if alive is not None:
             with suppress(Exception):
                 alive.flush()
         for record in file.new_records():
@@ -87,7 +105,7 @@ def tensorflow(module: Any) -> None:
         writer = create(logdir, *args, **kwargs)
         with suppress(Exception):
             for path in files_in(str(logdir)) - known:
-                _sender.sources.append(functools.partial(follow, str(logdir), EventFile(path), weakref.ref(writer)))
+                _sender.sources.append(functools.partial(follow, _run_of(logdir), EventFile(path), weakref.ref(writer)))
                 _sender.start()
         return writer
 
@@ -102,7 +120,7 @@ def trainer(module: Any) -> None:
     def on_log(self: Any, args: Any, state: Any, control: Any, logs: Any, *more: Any, **kwargs: Any) -> Any:
         with suppress(Exception):
             if state.is_world_process_zero:
-                _add_numbers(str(args.output_dir), state.global_step, logs)
+                _add_numbers(_run_of(args.output_dir), state.global_step, logs)
         return original(self, args, state, control, logs, *more, **kwargs)
 
     module.CallbackHandler.on_log = on_log
@@ -116,6 +134,7 @@ def trainer_tensorboard(module: Any) -> None:
 def lightning(module: Any) -> None:
     """Observes each logger class, including those of other packages."""
     last: tuple[object, object, object] = (None, None, None)
+    calls: Counter[str] = Counter()
 
     def on_metrics(_: None, logger: Any, metrics: Any = None, step: Any = None, *__: Any, **___: Any) -> None:
         nonlocal last
@@ -128,9 +147,12 @@ def lightning(module: Any) -> None:
         if getattr(module.rank_zero_only, "rank", 0) == 0:
             # The TensorBoard logger writes this placeholder by itself.
             shown = {tag: value for tag, value in metrics.items() if tag != "hp_metric" or value != -1}
-            _add_numbers(str(logger.log_dir or type(logger).__name__), step or 0, shown)
+            run = _run_of(logger.log_dir or type(logger).__name__)
+            # `fabric.log` needs no step, and points with the same one would replace each other.
+            _add_numbers(run, calls[run] if step is None else step, shown)
+            calls[run] += 1
 
-    def on_subclass(cls: Any, /, **kwargs: Any) -> None:
+    def on_subclass(cls: Any, **kwargs: Any) -> None:
         super(module.Logger, cls).__init_subclass__(**kwargs)
         # Cloudpickle copies such a class with its methods, and the wrapper cannot be pickled.
         if cls.__module__ == "__main__" or "<locals>" in cls.__qualname__:

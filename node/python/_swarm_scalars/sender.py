@@ -30,6 +30,8 @@ class Sender:
         self.is_off = False
         self._address = urllib.parse.urlsplit(os.environ["SWARM_API"]).netloc
         self._warned: set[str] = set()
+        # Sockets import this codec. A child that is forked while the thread does so would inherit its import lock.
+        "".encode("idna")
         self._reset()
         os.register_at_fork(after_in_child=self._reset)
 
@@ -121,8 +123,8 @@ class Sender:
         if response.status != 200:
             # The program uses `swarm.report`.
             self.is_off = True
-        elif "warning" in (answer := json.loads(body)):
-            self._warn(answer["warning"])
+        elif "warning" in json.loads(body):
+            self._warn(json.loads(body)["warning"])
         return True
 
     def _warn(self, text: str) -> None:
@@ -142,6 +144,7 @@ def _is_first_rank() -> bool:
     if distributed is not None and hasattr(distributed, "get_rank") and distributed.is_initialized():
         _ranks[pid] = distributed.get_rank()
     elif pid not in _ranks:
-        given = (os.environ.get(name, "") for name in _RANK_VARIABLES)
+        # Alone, RANK is the program's own setting, such as the rank of a LoRA.
+        given = (os.environ.get(name, "") for name in _RANK_VARIABLES if name != "RANK" or "WORLD_SIZE" in os.environ)
         _ranks[pid] = next((int(rank) for rank in given if rank.isdecimal()), 0)
     return _ranks[pid] == 0

@@ -34,7 +34,7 @@ def _isolate() -> None:
     sys.path[at:at] = inherited
 
 
-__import__("_swarm_debug")
+__import__("_swarm_hooks")
 if _is_managed(sys.prefix):
     # A managed environment that the node cannot write to has no `.pth` file for this.
     __import__("_swarm_site")

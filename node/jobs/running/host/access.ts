@@ -90,6 +90,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     isPerNode: commit?.perNode === true,
     sync: needs.sync && { mode: needs.sync, minNodes: needs.minNodes, replacement },
     isReplacement: replacement > 0,
+    refusesAttach: state.provider.live.settings?.attach === false,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
     buildsSources:

@@ -55,6 +55,8 @@ export interface LeaseInfo {
   sync?: SyncPlace | undefined
   /** Whether this member joined a running attempt. Nothing that it writes counts. */
   isReplacement?: boolean
+  /** The owner has set `--no-attach`. */
+  refusesAttach?: boolean
   /** Whether all members set the variables that make one training of their programs. Older versions do not. */
   joinsTrainings?: boolean
   /** Whether the lease is past Started, and so billed. */

@@ -44,15 +44,6 @@ def _with_step_times(earlier_hook):
     return hook
 
 
-def _with_scalars(earlier_hook):
-    def hook(module):
-        if earlier_hook is not None:
-            earlier_hook(module)
-        _swarm_scalars.install(module)
-
-    return hook
-
-
 def _report_missing_mpirun(_):
     from _swarm_ray import mpi
 
@@ -112,9 +103,7 @@ if os.environ.get("SWARM_SYNC") and "NNODES" in os.environ:
 _is_rank = "NNODES" in os.environ or ("SWARM_MPI_HOSTS" in os.environ and _in_mpi)
 if _is_rank and "SWARM_API" in os.environ and os.environ.get("SWARM_STEP_TIMES") != "0":
     _on_import["torch"] = _with_step_times(_on_import.get("torch"))
-if "SWARM_API" in os.environ and os.environ.get("SWARM_SCALARS") != "0":
-    import _swarm_scalars
-
-    _on_import.update({name: _with_scalars(_on_import.get(name)) for name in _swarm_scalars.HOOKS})
+# Its finder must come after this one, or the two would call each other.
+__import__("_swarm_hooks")
 sys.meta_path.insert(0, _Finder(_on_import))
 run_next_sitecustomize(__file__)
