@@ -74,7 +74,7 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
         `Asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`
       )
     case 'job:waiting':
-      return stop(`Queued: ${String(event['why'])}`)
+      return stop(typeof event['why'] === 'string' ? `Queued: ${event['why']}` : 'Queued')
     case 'job:planned':
       return stop(`Received ${count(((event['plan'] ?? []) as unknown[]).length, 'bid')}`)
     case 'job:leased':
