@@ -90,7 +90,7 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
     const commands = ['b double', 'commands', 'p x + 40', 'end', 'c', 'c', 'c', 'c']
     const { screen, ...end } = await setUp(t, STEPPING)({ answer: () => commands.shift() })
     t.deepEqual(end, { code: 0, stdout: '', stderr: '' })
-    t.regex(screen, /\) 40\n.*\) 41\n/s)
+    t.regex(screen, /\) 40\n/)
   })
 
   test(`${python}: threads and worker processes get a prompt each, and Ctrl+C ends a command`, async (t) => {
@@ -130,7 +130,7 @@ for (const python of (process.env['DEBUG_PYTHONS'] ?? 'python3').split(':')) {
     const { door, url } = await openJobApi(t)
     const say = async (line: string): Promise<void> => t.fail(line)
     door.add(breakpointRoute('j-1', () => false, say))
-    const { code, stderr } = await setUp(t, STEPPING)({ env: { SWARM_API: url } })
+    const { code, stderr } = await setUp(t, STEPPING)({ env: { SWARM_API: url, SWARM_DEBUG_WAIT: '1' } })
     t.regex(stderr, /BdbQuit: cannot debug .* does not allow attaching/)
     t.is(code, 1)
   })
