@@ -2,11 +2,12 @@
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { scalarsText } from '../../cli/format/scalars.ts'
-import { plain, shellWord } from '../../cli/format/text.ts'
+import { plain } from '../../cli/format/text.ts'
 import { ago, duration, metricsText } from '../../cli/format/units.ts'
 import { outcomeText } from '../../cli/run/progress/outcome.ts'
 import { JobState } from '../parts/job-state.tsx'
 import { Table, Theirs } from '../parts/layout.tsx'
+import { commandText } from './command.ts'
 
 const SHOWN_PROVIDERS = 2
 const SHOWN_SCALARS = 3
@@ -21,7 +22,7 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly JobVie
           <a href={`#/jobs/${job.job}`}>
             <Theirs>{job.name}</Theirs>
           </a>
-          <Excerpt text={job.command.map(shellWord).join(' ')} isCode />
+          <Excerpt text={commandText(job.command)} isCode />
         </>,
         <>
           <JobState job={job} />

@@ -1,10 +1,10 @@
 /** One job: what became of it, and what it does. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
+import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { outcomeText } from '../../cli/run/progress/outcome.ts'
 import { idleText } from '../../cli/format/usage.ts'
 import { memory } from '../../cli/format/gpus.ts'
-import { shellWord } from '../../cli/format/text.ts'
 import { ago, count, dateTime, duration, listed } from '../../cli/format/units.ts'
 import { nameOf } from '../../cli/run/progress/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
@@ -12,6 +12,7 @@ import { ask, useLive } from '../api.tsx'
 import { Ask, Button, Confirm, Field, flagsIn } from '../parts/controls.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, Failed, Theirs, OnlyHere } from '../parts/layout.tsx'
+import { commandText } from './command.ts'
 import { Files } from './files.tsx'
 import { leftOutOf, type TimelineView, runAgain } from './job-api.ts'
 import { Log } from './log.tsx'
@@ -53,6 +54,7 @@ export function Job({ job }: { job: string }): JSX.Element {
 
 function Head({ view }: { view: JobView }): JSX.Element {
   const { job, name, phase, outcome, submittedAt, startedAt, endedAt } = view
+  const canRunAgain = !isDevSession(view.command)
   return (
     <section class="hero">
       <div>
@@ -76,33 +78,37 @@ function Head({ view }: { view: JobView }): JSX.Element {
           </OnlyHere>
         )}
         {phase === 'ended' ? (
-          <OnlyHere>
-            <Button look="main" onClick={async () => await runAgain(job)}>
-              Run again
-            </Button>
-          </OnlyHere>
+          canRunAgain && (
+            <OnlyHere>
+              <Button look="main" onClick={async () => await runAgain(job)}>
+                Run again
+              </Button>
+            </OnlyHere>
+          )
         ) : (
           <Confirm button="Stop" title="Stop this job?" confirm="Stop job" request={['POST', `jobs/${job}/stop`]}>
             The program can save a checkpoint, and its output files are downloaded.
           </Confirm>
         )}
-        <OnlyHere>
-          <Ask
-            button="Edit and run again"
-            title="Run again with changes"
-            confirm="Run"
-            onConfirm={async (form) =>
-              await runAgain(job, flagsIn(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
-            }
-          >
-            <p class="muted">Empty fields keep their previous values.</p>
-            <Field name="gpus" label="GPUs" hint="For example 24GB.. or A100:2" />
-            <Field name="nodes" label="Providers" />
-            <Field name="memory" label="Memory" hint="For example 4GB" />
-            <Field name="maxPrice" label="Maximum credits per GPU hour" />
-            <Field name="note" label="Note" hint="What is different about this run" />
-          </Ask>
-        </OnlyHere>
+        {canRunAgain && (
+          <OnlyHere>
+            <Ask
+              button="Edit and run again"
+              title="Run again with changes"
+              confirm="Run"
+              onConfirm={async (form) =>
+                await runAgain(job, flagsIn(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
+              }
+            >
+              <p class="muted">Empty fields keep their previous values.</p>
+              <Field name="gpus" label="GPUs" hint="For example 24GB.. or A100:2" />
+              <Field name="nodes" label="Providers" />
+              <Field name="memory" label="Memory" hint="For example 4GB" />
+              <Field name="maxPrice" label="Maximum credits per GPU hour" />
+              <Field name="note" label="Note" hint="What is different about this run" />
+            </Ask>
+          </OnlyHere>
+        )}
       </div>
     </section>
   )
@@ -150,7 +156,7 @@ function About({ view }: { view: JobView }): JSX.Element {
     <Card title="Details">
       <Facts
         of={{
-          Command: <code>{command.map(shellWord).join(' ')}</code>,
+          Command: <code>{commandText(command)}</code>,
           ...(requested && { Requested: requestText(nodes, requested) }),
           Results: <code>{output}</code>,
           Submitted: `${dateTime(submittedAt)}${attempt > 1 ? `, attempt ${attempt}` : ''}`,

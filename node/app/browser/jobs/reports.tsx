@@ -115,7 +115,7 @@ function curveOf({ name, reports }: Run, metric: string): Curve[] {
   // After a restart a program comes to the same steps again.
   const bySteps = new Map(known.map(({ step, metrics }) => [step, metrics[metric] ?? null]))
   const steps = [...bySteps.keys()].sort((a, b) => a - b)
-  return [{ name, x: steps, y: steps.map((step) => bySteps.get(step) ?? null) }]
+  return [{ name, x: steps, y: steps.map((step) => bySteps.get(step) ?? null), latest: known.at(-1)?.metrics[metric] }]
 }
 
 function Compare(props: {

@@ -8,7 +8,10 @@ import { Numbers } from './layout.tsx'
 export interface Curve {
   name: string
   x: number[]
+  /** Null stands for a number that is not finite, and leaves a gap. */
   y: Array<number | null>
+  /** The value that came last, where that need not be the one of the highest step. */
+  latest?: number | null | undefined
 }
 
 const HEIGHT = 170
@@ -16,12 +19,13 @@ const COLOURS = ['--main', '--second', '--third', '--fourth']
 /** The name of a colour in `colours.css`. With more curves, they begin anew. */
 const colourOf = (curve: number): string => COLOURS[curve % COLOURS.length] ?? ''
 const MOST_ROWS = 200
+const STEP = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 6 })
 
 export function Chart({ title, curves }: { title: string; curves: readonly Curve[] }): JSX.Element {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
   const data = uPlot.join(curves.map(({ x, y }) => [x, y]))
-  const names = curves.map(({ name, x }) => `${name} ${x.length === 1}`).join('\n')
+  const names = curves.map(({ name }) => name).join('\n')
   useEffect(() => {
     const parent = place.current
     if (parent === null) return undefined
@@ -47,9 +51,9 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
     <figure class="chart">
       <figcaption>
         <strong>{title}</strong>
-        {curves.map(({ name, y }, at) => (
+        {curves.map(({ name, y, latest = y.at(-1) }, at) => (
           <span>
-            <i style={{ background: `var(${colourOf(at)})` }} /> {curves.length > 1 && name} {valueText(y.at(-1))}
+            <i style={{ background: `var(${colourOf(at)})` }} /> {curves.length > 1 && name} {valueText(latest)}
           </span>
         ))}
       </figcaption>
@@ -72,6 +76,14 @@ function valueText(value: number | null | undefined): string {
   return value === undefined ? '–' : metricValue(value)
 }
 
+/** Points that no line reaches. Undefined values are the steps of other curves. */
+function lonePoints({ data }: uPlot, series: number): number[] {
+  const values: ArrayLike<number | null | undefined> = data[series] ?? []
+  const own = Array.from(values, (value, at) => ({ value, at })).filter(({ value }) => value !== undefined)
+  const isDrawn = (index: number): boolean => typeof own[index]?.value === 'number'
+  return own.filter((_, index) => isDrawn(index) && !isDrawn(index - 1) && !isDrawn(index + 1)).map(({ at }) => at)
+}
+
 function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options {
   const style = getComputedStyle(parent)
   const colour = (name: string): string => style.getPropertyValue(name)
@@ -87,12 +99,15 @@ function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options
     height: HEIGHT,
     legend: { show: false },
     scales: { x: { time: false } },
-    axes: [axis, { ...axis, size: 60 }],
+    axes: [
+      { ...axis, space: 70, values: (_, splits) => splits.map((step) => STEP.format(step)) },
+      { ...axis, size: 60 }
+    ],
     cursor: { drag: { x: true, y: false } },
     series: [
       {},
-      ...curves.map(({ x }, at): uPlot.Series => {
-        return { stroke: colour(colourOf(at)), width: 1.6, spanGaps: true, points: { show: x.length === 1 } }
+      ...curves.map((_, at): uPlot.Series => {
+        return { stroke: colour(colourOf(at)), width: 1.6, points: { show: false, filter: lonePoints } }
       })
     ]
   }
