@@ -83,7 +83,7 @@ it(`${NEEDS} a program with redirected stderr outlives its terminal, and takes c
   t.like(await running.ended, { code: 0, stdout: '42\n' })
 })
 
-it(`${NEEDS} pdb in job exec reads its own pipe, and job wait gives the program's prompt`, async (t) => {
+it(`${NEEDS} pdb in job exec reads its own pipe, and job wait gives a prompt after the node's restart`, async (t) => {
   const running = start(t, run('x = 1\nbreakpoint()\npass\nprint("x is", x)', '--ray', 'none', '--quiet'))
   await running.waitFor('stderr', /swarm job debug j-\w+\n/)
   const job = await running.job()
@@ -93,6 +93,9 @@ it(`${NEEDS} pdb in job exec reads its own pipe, and job wait gives the program'
   exec.child.stdin?.end('p 6 * 7\nc\n')
   t.regex((await exec.ended).stdout, /\(Pdb\) 42/)
 
-  t.is((await start(t, ['job', 'wait', job], inTerminal(SET_X)).ended).code, 0)
-  t.like(await running.ended, { code: 0, stdout: 'x is 101\n' })
+  await stage.testnet.stop(stage.requester)
+  await stage.testnet.start(stage.requester)
+  const waiting = start(t, ['job', 'wait', job], inTerminal(SET_X))
+  await waiting.waitFor('stdout', /x is 101/)
+  t.is((await waiting.ended).code, 0)
 })
