@@ -102,6 +102,7 @@ handler = importlib.import_module("transformers" + ".trainer_callback").Callback
 def log(step, **logs):
     handler.on_log(Of(output_dir="out"), Of(is_world_process_zero=True, global_step=step), None, logs)
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(log(9, loss=0.125)))
+log(50, loss=7)
 log(1, loss=0.5, accuracy=float("nan"))
 log(2, loss=0.25)
 `

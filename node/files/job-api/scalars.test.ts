@@ -40,6 +40,15 @@ test('a sample keeps a spike and a NaN', async (t) => {
     for (const step of [15_001, 17_777]) t.true(curves?.[0]?.steps.includes(step))
 })
 
+test('a sample has the step at which a run resumed, and nothing that it replaced', async (t) => {
+  const { sent, collector, post } = await open(t)
+  await post([curve('loss', 0, 30_000)])
+  await post([curve('loss', 20_001, 500)])
+  collector.flush()
+  t.is(sent[1]?.curves[0]?.steps[0], 20_001)
+  t.is(Math.max(...(sent[1]?.summary[0]?.steps ?? [])), 20_500)
+})
+
 test('the most curves with the longest names fit into messages, and one more gets a warning', async (t) => {
   const { sent, post } = await open(t)
   const answer = await post(Array.from({ length: 1001 }, (_, at) => curve(String(at).padEnd(500), 2 ** 52, 45)))

@@ -17,6 +17,8 @@ const MAX_CURVES = 1000
 const TOO_MANY = `only the first ${MAX_CURVES} logged scalars are shown`
 /** One point is kept of each stretch of 1/250 of the curve so far, so a million points become about 2,300. */
 const DETAIL = 250
+/** Bounds a curve whose steps go back all the time. */
+const MAX_KEPT = 20_000
 /** With the longest names, these still fit into a Scalars message and into a Result. */
 const BATCH_POINTS = 4000
 const SUMMARY_CURVES = 64
@@ -49,6 +51,13 @@ class Sample {
 
   add(step: number, value: number): void {
     const { steps, values } = this.curve
+    const isBack = step < (steps.at(-1) ?? step)
+    if (isBack) {
+      // The requester cuts its curve at this point too, so it is always kept.
+      this.#kept = Math.min(MAX_KEPT, steps.findLastIndex((earlier) => earlier < step) + 1)
+      this.#logged = this.#kept
+      this.#keptAt = this.#kept
+    }
     const from = values[this.#kept - 1]
     const isBest = this.#keptAt === this.#logged || jump(from, value) >= jump(from, values[this.#kept])
     const at = this.#kept + (isBest ? 0 : 1)
@@ -56,7 +65,7 @@ class Sample {
     values.splice(at, Infinity, value)
     this.#sent = Math.min(this.#sent, at)
     this.#logged++
-    if (this.#logged - this.#keptAt < this.#logged / DETAIL) return
+    if (!isBack && this.#logged - this.#keptAt < this.#logged / DETAIL) return
     this.#keptAt = this.#logged
     this.#kept++
   }

@@ -26,7 +26,7 @@ export function takeScalarSummary(turn: Turn, job: Job, { scalars }: Result): vo
   if (scalars === undefined || peer === undefined) return
   const last = followed(turn, job, peer)
   if (last !== undefined && (last.peer !== peer || last.received >= Math.max(last.number, scalars.number))) return
-  turn.emit(job, 'job:scalars', { peer, ...scalars })
+  turn.emit(job, 'job:scalars', { peer, ...scalars, summary: true })
 }
 
 function followed(turn: Turn, job: Job, sender: PeerId): JobLive['scalars'] {
