@@ -19,12 +19,17 @@ const COLOURS = ['--main', '--second', '--third', '--fourth']
 /** The name of a colour in `colours.css`. With more curves, they begin anew. */
 const colourOf = (curve: number): string => COLOURS[curve % COLOURS.length] ?? ''
 const MOST_ROWS = 200
+/** `JoinNullMode.Expand`: a gap also covers the steps that only other curves have. */
+const WIDEN_GAPS = 2
 const STEP = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 6 })
 
 export function Chart({ title, curves }: { title: string; curves: readonly Curve[] }): JSX.Element {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
-  const data = uPlot.join(curves.map(({ x, y }) => [x, y]))
+  const data = uPlot.join(
+    curves.map(({ x, y }) => [x, y]),
+    curves.map(() => [WIDEN_GAPS, WIDEN_GAPS])
+  )
   const names = curves.map(({ name }) => name).join('\n')
   useEffect(() => {
     const parent = place.current
@@ -63,8 +68,8 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
         heads={['Step', ...curves.map(({ name }) => name)]}
         rows={() =>
           [...data[0]]
-            .map((x, at) => [x, ...data.slice(1).map((values) => valueText(values[at]))])
             .filter((_, at) => (data[0].length - 1 - at) % every === 0)
+            .map((x) => [x, ...curves.map((curve) => valueText(curve.y[curve.x.lastIndexOf(x)]))])
         }
       />
     </figure>
