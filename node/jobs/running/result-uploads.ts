@@ -63,7 +63,10 @@ export class ResultUploads {
     const done = await buckets
       .writer(location)
       .then(async (client) => await uploadFromProviders(p2p, client, result, { signal, onProgress: this.#teller(job) }))
-      .catch(({ message }: Error) => void emit({ event: 'result:not-direct', job, attempt, reason: message }))
+      .catch(({ message }: Error) => {
+        emit({ event: 'result:not-direct', job, attempt, reason: message })
+        return undefined
+      })
     if (done !== undefined)
       await files.save({
         ...(files.get(job) ?? record),

@@ -160,4 +160,4 @@ def lightning(module: Any) -> None:
         if isinstance(vars(cls).get("log_metrics"), type(on_metrics)):
             _observe(cls, "log_metrics", on_metrics)
 
-    module.Logger.__init_subclass__ = classmethod(on_subclass)
+    module.Logger.__init_subclass__ = classmethod(on_subclass)  # type: ignore[arg-type]  # Python 3.7 has no `/`
