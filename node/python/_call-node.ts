@@ -65,7 +65,8 @@ export async function callNode(t: ExecutionContext, pythons = ['python3', 'pytho
       if (first === 'run') return { job: String(jobs.push(await run((await json(request)) as Asked)) - 1) }
       const { view, log, output } = jobs[Number(id)] as Ran
       if (what === 'logs') return log
-      if (what === 'result') return { providers: [{ folder: output }], output, log: join(output, 'log.txt') }
+      if (what === 'result')
+        return { providers: [{ folder: output, missing: false, reason: '' }], output, log: join(output, 'log.txt') }
       return what === 'advice' ? { lines: [] } : { ...view, job: id }
     }
     void answer().then((body) => response.end(typeof body === 'string' ? body : JSON.stringify(body)))

@@ -163,7 +163,7 @@ test('files that are only in a bucket do not pass for none, and a long list is c
 from swarm._client import node
 view = {"job": "j", "name": "n", "phase": "ended", "startedAt": 1, "command": [], "members": [], "outcome": {"cause": "succeeded"}}
 folder = {"folder": "", "files": [], "isCut": False}
-answers = {"jobs/j": view, "jobs/j/files": {"folders": [folder]}, "jobs/j/result": {"upload": {"url": "s3://lab/42"}}}
+answers = {"jobs/j": view, "jobs/j/files": {"folders": [folder]}, "jobs/j/result": {"providers": [], "upload": {"url": "s3://lab/42"}}}
 node.ask = lambda method, path, *_: answers[path]
 node.wait_for = lambda *_, **__: view
 job = swarm.find("j")
@@ -186,4 +186,24 @@ print(*job.files())
   })
   const { stdout, stderr } = await node.python(['main.py'])
   t.is(stdout, `${'True\n'.repeat(5)}out/c out/a/b`, stderr)
+})
+
+test('a program that succeeded raises if its result is missing or incomplete', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import swarm
+from swarm._client import node
+view = {"job": "j", "name": "n", "phase": "ended", "startedAt": 1, "command": [], "outcome": {"cause": "succeeded"}}
+node.wait_for = lambda *_, **__: view
+for missing, reason in ((True, "offline"), (False, "too large")):
+    answers = {"jobs/j": view, "jobs/j/result": {"providers": [{"name": "p", "missing": missing, "reason": reason}]}}
+    node.ask = lambda method, path, *_: answers[path]
+    try:
+        swarm.find("j").result()
+    except swarm.JobError as error:
+        print(error)
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.regex(stdout, /not downloaded: p: offline\n.*not downloaded: p: too large$/, stderr)
 })

@@ -121,10 +121,14 @@ class Job(Generic[T]):
         node.ask("POST", f"jobs/{node.part(self.id)}/stop")
 
     def check(self) -> Job[T]:
-        """Waits for the job to finish, and raises a JobError unless it succeeded."""
+        """Waits for the job to finish, and raises a JobError unless it succeeded and its result is complete."""
         if self.wait().state != "succeeded":
             raise JobError(self)
-        self._check_upload(node.ask("POST", f"jobs/{node.part(self.id)}/result", {}))
+        result = node.ask("POST", f"jobs/{node.part(self.id)}/result", {})
+        self._check_upload(result)
+        missing = [f"{each['name']}: {each['reason']}" for each in result["providers"] if each["missing"] or each["reason"]]
+        if missing:
+            raise JobError(self, f"some files of {self.id} were not downloaded: {'; '.join(missing)}")
         return self
 
     def _check_upload(self, result: dict[str, Any]) -> None:
