@@ -76,6 +76,16 @@ test('[Linux] volumes give way to a full disk, and expire', async (t) => {
   t.deepEqual(await names(), [])
 })
 
+test('[Linux] idle volumes give way to a job that outgrows both the quota and the disk', async (t) => {
+  let spare = Infinity
+  const { store, start, run, names } = await open(t, { spareBytes: async () => spare })
+  await run('j1', 'idle', 400_000)
+  await start('j2', 'large', 1_100_000)
+  spare = -1
+  await store.sweep()
+  t.deepEqual(await names(), [])
+})
+
 test('[Linux] a deletion waits for a running job, which keeps all files while new jobs get none', async (t) => {
   const { store, start, run, names, onDisk } = await open(t)
   await run('j0', 'other')

@@ -180,8 +180,13 @@ export class VolumeStore {
   async #trim(): Promise<void> {
     const { dir, now, isStranger, spareBytes = async () => await spareBytesIn(dir) } = this.#options
     if (this.#kept.length === 0) return
-    const usedBytes = [...this.#volumes].reduce((sum, { record }) => sum + record.sizeBytes, 0)
-    let leftBytes = Math.max(0, Math.min(this.maxBytes, usedBytes + (await spareBytes())))
+    // Evicting a mounted volume frees no space until its job ends.
+    const idleBytes = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? 0 : record.sizeBytes)
+    let diskBytes = Math.max(
+      0,
+      [...this.#volumes].reduce((sum, volume) => sum + idleBytes(volume), await spareBytes())
+    )
+    let quotaBytes = this.maxBytes
     const at = now()
     const unusedMs = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? -1 : at - record.usedAt)
     const rank = ({ record }: VolumeDirectory): number => Number(isStranger(record.requester))
@@ -191,9 +196,11 @@ export class VolumeStore {
       const isTooMany =
         owners.length >= MAX_VOLUMES || owners.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
       const isUnused = sizeBytes === 0 && volume.leases.size === 0 && (await volume.isEmpty())
-      if (isUnused || isTooMany || sizeBytes > leftBytes || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
+      const isTooLarge = sizeBytes > quotaBytes || idleBytes(volume) > diskBytes
+      if (isUnused || isTooMany || isTooLarge || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
       else {
-        leftBytes -= sizeBytes
+        quotaBytes -= sizeBytes
+        diskBytes -= idleBytes(volume)
         owners.push(requester)
       }
     }

@@ -31,10 +31,12 @@ export function volumesIn(env: Variables): JobVolume[] {
  * newer than an edit that was made while its job started, and a killed build leaves a lock that blocks all later ones.
  */
 export function cacheVariables(cacheDir: string, project: string, env: Readonly<Variables>): Variables {
-  if ('XDG_CACHE_HOME' in env) return {}
-  const hasOwn = 'HF_HOME' in env || 'HF_DATASETS_CACHE' in env
-  return {
-    ...given({ HF_DATASETS_CACHE: hasOwn ? undefined : `${cacheDir}/huggingface/datasets/${project}` }),
-    TORCH_EXTENSIONS_DIR: env['TORCH_EXTENSIONS_DIR'] ?? `${Inside.ray}/.torch_extensions`
-  }
+  const { XDG_CACHE_HOME: caches = cacheDir, HF_HOME: hub = `${caches}/huggingface` } = env
+  const { HF_DATASETS_CACHE: datasets, TORCH_EXTENSIONS_DIR: extensions } = env
+  // Many images set these variables to their defaults.
+  const isKept = (path: string): boolean => `${path}/`.startsWith(`${cacheDir}/`)
+  return given({
+    HF_DATASETS_CACHE: datasets === undefined && isKept(hub) ? `${hub}/datasets/${project}` : undefined,
+    TORCH_EXTENSIONS_DIR: extensions === undefined && isKept(caches) ? `${Inside.ray}/.torch_extensions` : undefined
+  })
 }
