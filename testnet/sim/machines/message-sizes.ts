@@ -25,8 +25,17 @@ export class MessageSizes {
     let row = this.#known.get(body.type)
     if (row === undefined) this.#known.set(body.type, (row = []))
     return (row[items] ??=
-      AROUND + sealEnvelope(realistic(message), { network: 'swarm', sign: () => SIGNATURE }).length)
+      AROUND +
+      sealEnvelope(realistic({ ...message, body: withoutScalars(body) }), { network: 'swarm', sign: () => SIGNATURE })
+        .length)
   }
+}
+
+/** Simulated programs log no scalars, and the flag's bytes would change the results of released scenarios. */
+function withoutScalars(body: Message): Message {
+  if (body.type !== 'commit') return body
+  const { readsScalars: _, ...commit } = body
+  return commit
 }
 
 /** How many items a message names, which decide its length. */
