@@ -82,6 +82,7 @@ test('a machine that could offer nothing at the start is examined again when it 
 })
 
 const WITHOUT_RULES = {
+  uploader: { sketch: async () => undefined },
   library: { names: () => [], version: '' },
   lineage: { datasetsOf: async () => [], track: async () => {} },
   rulesOf: () => []
@@ -94,7 +95,14 @@ test('a working directory is packed up to the configured size', async (t) => {
   await writeFile(join(work, 'large.bin'), randomBytes(3 * 2 ** 20))
   const submission = await new TestNetwork(dir, { program: async () => 0 }, {}).submission()
   const ownSets = { resolve: async () => [] }
-  const options = { blobs: { dir: blobs }, files: {}, clock: systemClock, config: { maxArchiveMib: 2 }, ownSets }
+  const options = {
+    uploader: {},
+    blobs: { dir: blobs },
+    files: {},
+    clock: systemClock,
+    config: { maxArchiveMib: 2 },
+    ownSets
+  }
   await t.throwsAsync(packJob({ ...submission, source: { dir: work } }, options as unknown as SubmitOptions), {
     message: /more than 2\.?0? MiB.*\.swarmignore/
   })
