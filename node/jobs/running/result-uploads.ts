@@ -2,6 +2,7 @@
  * Uploads the results of jobs to buckets: directly from their providers, or else from the download. That copy stays, so a
  * failed upload loses nothing.
  */
+import { isDevSession } from '../../../protocol/fit/features.ts'
 import { EndCause, type JobId, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
 import { isOriginal } from '../../../protocol/messages/roster.ts'
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
@@ -125,9 +126,14 @@ export class ResultUploads {
   }
 }
 
+/** A stop is the ordinary end of a `swarm dev` session. */
+export function isSuccess({ spec }: Job, cause: string | undefined): boolean {
+  return cause === EndCause.succeeded || (cause === EndCause.stopped && isDevSession(spec.command))
+}
+
 /** A job that has failed, or that lacks the output of a member, must not replace good objects. */
 function isPublishable(job: Job | undefined): boolean {
-  if (job?.result === undefined || checkedOutcome(job, job.result, []).cause !== EndCause.succeeded) return false
+  if (job?.result === undefined || !isSuccess(job, checkedOutcome(job, job.result, []).cause)) return false
   const { members = [], lost } = gangOf(job) ?? {}
   const present = job.result.outputs.map(({ peer }) => peer)
   const expected = members.filter(isOriginal).filter(({ peer }) => lost?.[peer] === undefined)

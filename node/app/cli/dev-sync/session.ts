@@ -1,4 +1,4 @@
-/** What this machine keeps of each `swarm dev` session, in `dev/JOB` of the data directory. */
+/** What this machine keeps of each `swarm dev` session, in `dev-sync/JOB` of the data directory. */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'

@@ -152,3 +152,10 @@ it(`the result of a provider with 0.3.0 passes through the requester${NEEDS}`, a
   t.deepEqual(await objects('old'), WRITTEN)
   t.deepEqual([store.direct.length, store.relayed], [0, 6])
 })
+
+it(`a stopped dev session uploads its result${NEEDS}`, async (t) => {
+  const { run, objects } = await setUp(t, ['anna'])
+  await run(['dev', '--cpus', '1', '--memory', '300MB', '--ray', 'none', '-o', 's3://lab/dev', '--', 'sh', '-c', WRITE])
+  await run(['dev', 'stop'])
+  t.deepEqual(await objects('dev'), WRITTEN)
+})

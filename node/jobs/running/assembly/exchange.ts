@@ -1,7 +1,7 @@
 /** What nodes fetch from each other for jobs: files, logs, results, checkpoints, and ways into a running program. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
+import type { JobId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
@@ -29,9 +29,8 @@ import type { Connection } from './connection.ts'
 import type { Foundation } from './foundation.ts'
 import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
-import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
-import { ResultUploads } from '../result-uploads.ts'
+import { isSuccess, ResultUploads } from '../result-uploads.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -101,11 +100,9 @@ export function openExchange(
   const keeper = stoppedAtEnd(new ResultHolder(shared))
   // `swarm provider set` can have changed it since the start.
   const maxBytes = (): number => maxResultBytes(config, stateOf().provider.live.settings?.maxArchiveBytes)
-  const hasSucceeded = (job: JobId): boolean => {
-    const { result, spec } = stateOf().requester.jobs[job] ?? {}
-    const cause = result?.outcome.cause
-    // A stop is the ordinary end of a session.
-    return cause === EndCause.succeeded || (cause === EndCause.stopped && isDevSession(spec?.command ?? []))
+  const hasSucceeded = (id: JobId): boolean => {
+    const job = stateOf().requester.jobs[id]
+    return job !== undefined && isSuccess(job, job.result?.outcome.cause)
   }
   const membersOf = (job: JobId, attempt: number): LogPart['members'] | undefined =>
     logWriters(stateOf().requester.jobs[job], attempt)
