@@ -16,10 +16,14 @@ export const Feature = {
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 
+export function withFeature<N extends Pick<Requirements, 'features'>>(needs: N, feature: Feature): N {
+  return { ...needs, features: [...(needs.features ?? []), feature] }
+}
+
 /** A converted batch script runs a module of the provider. */
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
   const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
-  return isScript ? { ...needs, features: [...(needs.features ?? []), Feature.slurm] } : needs
+  return isScript ? withFeature(needs, Feature.slurm) : needs
 }
 
 /** The provider's module that the job of `swarm dev` runs. */
@@ -30,7 +34,7 @@ export function isDevSession(command: readonly string[]): boolean {
 }
 
 export function withDev<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
-  return isDevSession(command) ? { ...needs, features: [...(needs.features ?? []), Feature.dev] } : needs
+  return isDevSession(command) ? withFeature(needs, Feature.dev) : needs
 }
 
 /** Older providers ignore `needs.features`, so an advert, bid or grant has to confirm each one. */

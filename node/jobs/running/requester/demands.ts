@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Feature } from '../../../../protocol/fit/features.ts'
+import { Feature, withFeature } from '../../../../protocol/fit/features.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/machine.ts'
@@ -122,19 +122,15 @@ export interface PackedParts {
 function withMpi({ needs, command, env, source, origin }: JobSubmission): JobSubmission['needs'] {
   const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
   const spansProviders = needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir).length > 0
-  return spansProviders ? { ...needs, features: [...(needs.features ?? []), Feature.mpi] } : needs
+  return spansProviders ? withFeature(needs, Feature.mpi) : needs
 }
 
 function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmission): JobSubmission['needs'] {
-  return parseVolumes(volume).length === 0
-    ? needs
-    : { ...needs, features: [...(needs.features ?? []), Feature.volumes] }
+  return parseVolumes(volume).length === 0 ? needs : withFeature(needs, Feature.volumes)
 }
 
 function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
-  return data.some(({ root }) => isUrl(root))
-    ? { ...needs, features: [...(needs.features ?? []), Feature.urls] }
-    : needs
+  return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
 /** What the job asks for with each of its wishes. */
