@@ -130,8 +130,8 @@ export class GroupPacker {
       const bytes = file.read(0, file.info.size)
       const isIntact =
         bytes.length === file.info.size && (!file.hasChanged() || bytes.equals(file.read(0, bytes.length)))
-      if (!isIntact && reads < MAX_READS) continue
-      this.#noteChange(file, isIntact)
+      if (!isIntact) continue
+      this.#noteGrowth(file)
       return { path, type, info: file.info, bytes }
     }
     throw new ChangedError(path)
@@ -152,13 +152,12 @@ export class GroupPacker {
     }
     yield* compressLongEntries(entryHeader({ path, type: 'file', sizeBytes: info.size }, info), content(file.pieces()))
     if (length !== info.size) throw new ChangedError(path)
-    this.#noteChange(file, !file.hasChanged() || (await file.crc(this.#pause)) === crc)
+    if (file.hasChanged() && (await file.crc(this.#pause)) !== crc) throw new ChangedError(path)
+    this.#noteGrowth(file)
     this.#count([{ path, type: 'file', info }])
   }
 
-  /** @param isIntact whether what was read is still there, as in a log that has only grown */
-  #noteChange(file: SourceFile, isIntact: boolean): void {
-    if (!isIntact) throw new ChangedError(file.path)
+  #noteGrowth(file: SourceFile): void {
     if (file.hasGrown) this.#written.leftOut.push(`${shownName(file.path)}: ${GREW}`)
   }
 
