@@ -6,11 +6,12 @@
  * Every verb is idempotent where that is possible, and every resource is recorded in `stateDir` before it is made. All
  * names on the host derive from `JobName`, so a sweep touches only what its own node made.
  */
-import type { Readable, Writable } from 'node:stream'
+import type { Duplex, Readable, Writable } from 'node:stream'
 import type { Server, Socket } from 'node:net'
 import type { EgressLink, EgressUsage } from './egress/egress.ts'
 import type { FileGate, GateEvents } from './mounts/gate.ts'
 import type { HostNames } from './hosts.ts'
+import type { Isolation } from './isolation.ts'
 import type { JobName } from './names.ts'
 import type { JobUsage } from './usage.ts'
 
@@ -21,6 +22,10 @@ export interface Capabilities {
   nftables: boolean
   bubblewrap: boolean
   cgroup: 'v2' | 'v1' | 'none'
+  /** By default `FULL_ISOLATION`. */
+  isolation?: Isolation
+  /** Why no connections of a job can be carried by streams. Absent if they can. */
+  streamsMissing?: string
   /** Why no folder can be attached to a running sandbox, which building environments needs. Absent if it works. */
   attachMissing?: string
   /** Why programs cannot wait for a file when they open it. Absent if they can. */
@@ -81,6 +86,9 @@ export interface TunnelPath {
    */
   candidates: Array<{ address: string; port: number }>
 }
+
+/** Opens a stream to a port of another member. Rejects if nothing listens there. */
+export type OpenStream = (address: string, port: number) => Promise<Duplex>
 
 /** Two IPv4 addresses whose datagrams this host passes on to each other. */
 export interface RelayPair {
@@ -297,6 +305,11 @@ export interface Privileged {
   switchPath?(name: JobName, publicKey: Uint8Array, path: TunnelPath): Promise<void>
   /** Sets the MTU of the tunnel, which is 1280 at first. */
   setMtu?(name: JobName, mtu: number): Promise<void>
+  /**
+   * Hands the job's TCP connections to these IPv4 mesh addresses to `open`, also those of `connect`. Replaces the earlier
+   * list.
+   */
+  routeStreams?(name: JobName, addresses: readonly string[], open: OpenStream): Promise<void>
 
   /**
    * Passes datagrams on between two addresses, in the kernel. Replaces the pair with the same id, which keeps its
@@ -332,13 +345,19 @@ export interface Privileged {
   powerProblem?(limit: PowerLimit): Promise<string | undefined>
   /** Limits the power of GPUs until the job is destroyed, which gives back the earlier limits. */
   limitPower?(name: JobName, limits: readonly PowerLimit[]): Promise<void>
+  /**
+   * Without a mount namespace, the folders of a sandbox, such as `/work`, are below this folder. Paths in `argv`, `env` and
+   * `cwd` then have to begin with it. Known before anything is made.
+   */
+  sandboxRoot?(name: JobName): string
   createSandbox(spec: SandboxSpec): Promise<SandboxProcess>
   exec(name: JobName, spec: ExecSpec): Promise<SandboxProcess>
   /**
    * Opens a TCP connection inside the job's network namespace, to 127.0.0.1 or a member's mesh address. The socket is
    * paused. Rejects with `connect-failed`.
+   * @param from the mesh address that the listener sees as its peer; one of those of `routeStreams`
    */
-  connect(name: JobName, port: number, host?: string): Promise<Socket>
+  connect(name: JobName, port: number, host?: string, from?: string): Promise<Socket>
   /**
    * Listens on an address inside the job's network namespace: loopback, or this member's mesh address once it is
    * assigned. The caller has to handle `connection` events at once. `destroy` closes the listener and its connections.
