@@ -6,6 +6,7 @@ import { networkInterfaces } from 'node:os'
 import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import { DAY_MS, MINUTE_MS } from '../text/duration.ts'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, USUAL_NETWORK } from '../../../protocol/network/names.ts'
+import { SANDBOX_SETTINGS, type SandboxSetting } from '../offering/sandbox.ts'
 import * as addressKinds from './address-kinds.ts'
 import * as kinds from './kinds.ts'
 import type { Kind } from './kinds.ts'
@@ -214,6 +215,13 @@ const provider = {
     topic: 'common',
     description:
       "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer IDs, which can be combined with me or friends"
+  }),
+  sandbox: setting<SandboxSetting>({
+    kind: kinds.oneOf(SANDBOX_SETTINGS),
+    default: 'full',
+    topic: 'common',
+    description:
+      "Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet, your local network and this machine's ports"
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,

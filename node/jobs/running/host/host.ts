@@ -7,9 +7,11 @@ import type { Config } from '../../../core/config/index.ts'
 import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
 import { TYPED } from '../../../core/installation.ts'
+import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { whyNoBuilds } from './environments.ts'
+import { Levels, type Rejected } from './levels.ts'
 
 /** What this machine can run. If it can run no work, `missing` has a sentence for each reason, with what to do about it. */
 export interface Host {
@@ -17,6 +19,11 @@ export interface Host {
   environment: PythonEnvironment | undefined
   resources: Resources | undefined
   missing: string[]
+  /** What separates jobs from this machine, if a sandbox works. */
+  isolation?: Isolation
+  /** The better sandboxes that do not work here. */
+  rejected?: Rejected[]
+  levels?: Levels
   /** Why no environments can be built here. Absent if they can. */
   attachMissing?: string
   /** Why programs cannot wait for a file when they open it, so that they start once their data is complete. */
@@ -43,19 +50,12 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     host.missing.push(
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
-  else if (process.getuid?.() !== 0)
-    host.missing.push(
-      'running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester'
-    )
   if (host.missing.length > 0) return host
+  const levels = before?.levels ?? levelsOf(config.dataDir, self)
+  host.levels = levels
   try {
-    if (before?.isSwept === true) host.privileged = before.privileged
-    else {
-      const { createPrivileged } = await import('../../../machine/privileged/privileged.ts')
-      host.privileged =
-        before?.privileged ?? createPrivileged({ owner: ownerName(self), stateDir: join(config.dataDir, 'host') })
-      host.swept = await sweepLeftovers(host.privileged, config.dataDir)
-    }
+    host.privileged = await levels.full()
+    if (before?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir)
     host.isSwept = true
   } catch (error) {
     // For example a process that waits for a broken disk and cannot be killed. The node can still request jobs.
@@ -64,22 +64,34 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     )
     return host
   }
+  if (config.sandbox === 'full' && host.privileged === undefined) {
+    host.missing.push(
+      'running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester'
+    )
+    return host
+  }
   if (!config.offer) {
     host.missing.push('offering is disabled (--no-offer); enable it with: swarm provider set --offer')
     return host
   }
-  if (host.privileged === undefined) return host
   const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
   const { detectResources } = await import('../../../machine/gpu/resources.ts')
-  const [capabilities, environment, resources] = await Promise.all([
-    host.privileged.capabilities(),
+  const [{ chosen, rejected }, environment, resources] = await Promise.all([
+    levels.choose(config.sandbox),
     environmentOfNode(config),
     detectResources(config.dataDir, config)
   ])
   if (environment === undefined) host.missing.push(noEnvironment(config))
-  const egressMissing = config.egress === 'internet' ? await host.privileged.egressMissing?.() : undefined
-  const missing = [...host.missing, ...capabilities.missing]
-  return { ...host, ...capabilities, missing, environment, resources, ...given({ egressMissing }) }
+  const found = { ...host, environment, resources, rejected }
+  if (chosen === undefined)
+    return { ...found, missing: [...host.missing, ...(rejected.at(-1)?.missing ?? ['a sandbox'])] }
+  const { privileged, capabilities, isolation } = chosen
+  const egressMissing = config.egress === 'internet' ? await privileged.egressMissing?.() : undefined
+  return { ...capabilities, ...found, privileged, isolation, ...given({ egressMissing }) }
+}
+
+export function levelsOf(dataDir: string, self: string): Levels {
+  return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host') })
 }
 
 function noEnvironment({ python }: Config): string {
@@ -97,8 +109,8 @@ export function workFolder(dataDir: string): string {
  * Removes the files, processes and networks that an earlier run of this node left of its jobs.
  * Returns the names of the jobs that were found.
  */
-export async function sweepLeftovers(privileged: Privileged, dataDir: string): Promise<string[]> {
-  const swept = await privileged.sweep([])
+export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
+  const swept = await levels.sweep()
   const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   await removeFolder(workFolder(dataDir), join(dataDir, 'host', 'removed'))
   return swept

@@ -2,9 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
-import { createPrivileged } from '../../../machine/privileged/privileged.ts'
-import { ownerName } from '../../../lease/work/names.ts'
-import { sweepLeftovers } from './host.ts'
+import { levelsOf, sweepLeftovers } from './host.ts'
 
 /**
  * Must run in the node's own network namespace, while the node does not run.
@@ -14,6 +12,5 @@ export async function sweepHost(dataDir: string): Promise<string[]> {
   const key = join(dataDir, 'identity.key')
   if (!existsSync(key)) return []
   const { peer } = loadOrCreateIdentity(key)
-  const privileged = createPrivileged({ owner: ownerName(peer), stateDir: join(dataDir, 'host') })
-  return await sweepLeftovers(privileged, dataDir)
+  return await sweepLeftovers(levelsOf(dataDir, peer), dataDir)
 }

@@ -1,0 +1,113 @@
+/** Chooses the implementation of `Privileged`: the best one that the owner allows and that works on this machine. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { SandboxSetting } from '../../../core/offering/sandbox.ts'
+import { FULL_ISOLATION, type Isolation } from '../../../machine/privileged/isolation.ts'
+import type { PrivilegedOptions } from '../../../machine/privileged/privileged.ts'
+import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
+
+export interface Level {
+  sandbox: Isolation['sandbox']
+  load: () => Promise<(options: PrivilegedOptions) => Privileged>
+  /** Set for a variant that only `auto` allows. */
+  device?: PrivilegedOptions['device']
+}
+
+const loadFull: Level['load'] = async () => (await import('../../../machine/privileged/privileged.ts')).createPrivileged
+
+/** The best one first. */
+const LEVELS: readonly Level[] = [
+  // As root.
+  { sandbox: 'full', load: loadFull }
+  // With user namespaces.
+  // Anywhere.
+]
+
+/** A level that does not work here. Each line of `missing` names the administrator's fix. */
+export interface Rejected {
+  sandbox: Isolation['sandbox']
+  missing: string[]
+}
+
+export interface Choice {
+  /** Absent if no level works. */
+  chosen?: { privileged: Privileged; capabilities: Capabilities; isolation: Isolation }
+  /** The better levels that were tried, the best one first. */
+  rejected: Rejected[]
+}
+
+const NO_ROOT = 'root: start the node with sudo'
+
+/** The implementations of one node. Each is made once, when it is first needed. */
+export class Levels {
+  readonly #options: PrivilegedOptions
+  readonly #table: readonly Level[]
+  readonly #isRoot: boolean
+  readonly #made = new Map<Level, Privileged>()
+
+  constructor(options: PrivilegedOptions, table = LEVELS, isRoot = process.getuid?.() === 0) {
+    this.#options = options
+    this.#table = table
+    this.#isRoot = isRoot
+  }
+
+  /** Root's verbs, with which a node relays tunnels even if it runs no jobs. */
+  async full(): Promise<Privileged | undefined> {
+    const level = this.#table.find(({ sandbox }) => sandbox === 'full')
+    return this.#isRoot && level !== undefined ? await this.#open(level) : undefined
+  }
+
+  /** Removes what earlier runs left at any level, whatever the setting is now. Returns the names of their jobs. */
+  async sweep(): Promise<string[]> {
+    const swept = (await (await this.full())?.sweep([])) ?? []
+    for (const level of this.#table) {
+      if (level.sandbox === 'full' || !existsSync(this.#stateDir(level))) continue
+      const privileged = await this.#open(level)
+      try {
+        swept.push(...(await privileged.sweep([])))
+      } finally {
+        await this.#release(level)
+      }
+    }
+    return swept
+  }
+
+  /** Tries the levels that the setting allows until one works. */
+  async choose(setting: SandboxSetting): Promise<Choice> {
+    const rejected: Rejected[] = []
+    for (const level of this.#table) {
+      const { sandbox, device } = level
+      if (setting !== 'auto' && (setting !== sandbox || device !== undefined)) continue
+      if (sandbox === 'full' && !this.#isRoot) {
+        if (device === undefined) rejected.push({ sandbox, missing: [NO_ROOT] })
+        continue
+      }
+      const privileged = await this.#open(level)
+      const capabilities = await privileged.capabilities()
+      const { missing, isolation = FULL_ISOLATION } = capabilities
+      if (missing.length === 0) return { chosen: { privileged, capabilities, isolation }, rejected }
+      rejected.push({ sandbox, missing })
+      if (sandbox !== 'full') await this.#release(level)
+    }
+    return { rejected }
+  }
+
+  async #open(level: Level): Promise<Privileged> {
+    const { device, load } = level
+    const options = { ...this.#options, stateDir: this.#stateDir(level), ...(device === undefined ? {} : { device }) }
+    const privileged = this.#made.get(level) ?? (await load())(options)
+    this.#made.set(level, privileged)
+    return privileged
+  }
+
+  /** Ends the helper processes of a level that is not used. */
+  async #release(level: Level): Promise<void> {
+    await this.#made.get(level)?.keepReady?.(0)
+    this.#made.delete(level)
+  }
+
+  /** Each level has records of its own, which only it can undo. */
+  #stateDir({ sandbox }: Level): string {
+    return sandbox === 'full' ? this.#options.stateDir : join(this.#options.stateDir, sandbox)
+  }
+}
