@@ -219,6 +219,11 @@ export class PeopleNode {
     return [...this.#machines(), ...hosts].filter(({ peer }) => connected.has(peer))
   }
 
+  /** The machines of the person whose join token this node has used. Their jobs may always run here. */
+  get owners(): PeerId[] {
+    return []
+  }
+
   /** Machines whose jobs may run here because their owner is a friend. */
   get friendly(): PeerId[] {
     const { people, guests } = this.#options

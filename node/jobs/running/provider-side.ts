@@ -187,7 +187,7 @@ export class ProviderSide implements Provider {
     const { interpreter, p2p, bulk, people, keepers, hosting } = this.#parts
     const dataMib = cacheRoomMib(settings.diskMib, bulk.cache.forJobs)
     const { imageSpace } = hosting
-    const friends = servesFriends(settings.allow) ? people.friendly : []
+    const friends = [...new Set([...people.owners, ...(servesFriends(settings.allow) ? people.friendly : [])])]
     const before = this.#settings.offering
     const offering = reason === ''
     const { leasesEndAt: _, offeredAgainAt: __, leaving: ___, ...lasting } = settings
