@@ -122,7 +122,7 @@ export class Cgroups {
       const controller = this.layout.controllers[name]
       const target = join(controller?.mount ?? '', path, file)
       if (controller?.version !== version || (OF_SWAP.test(file) && !existsSync(target))) continue
-      for (const value of values) writeFileSync(target, value)
+      for (const value of values) writeSetting(target, value)
     }
   }
 
@@ -264,6 +264,15 @@ export class Cgroups {
 
 /** Kernels that do not count swapped memory lack these files. */
 const OF_SWAP = /swap|memsw/
+
+function writeSetting(file: string, value: string): void {
+  try {
+    writeFileSync(file, value)
+  } catch (error) {
+    // v1 refuses a CPU quota above that of an ancestor, such as a container. The ancestor's quota then limits the job.
+    if (basename(file) !== 'cpu.cfs_quota_us' || (error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
+  }
+}
 
 function inPool(path: string): string {
   return join(dirname(path), POOL, basename(path))
