@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
+import { isSandboxed } from '../../machine/privileged/sandbox/spawn-closed.ts'
 import { OwnerUse } from './owner-use.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import type { Reason, Withheld } from './withheld.ts'
@@ -107,8 +108,12 @@ function withoutDesktop(unit: UnitOffer, takenMib: number): UnitOffer {
   return { ...unit, vramMib: freeGib * 1024, memoryGb: Math.min(unit.memoryGb, freeGib) }
 }
 
-/** Tells by its cgroup whether a process is of a job. `node` is this node's name in the cgroups of its jobs. */
+/**
+ * Tells whether a process is of a job: by its ancestors, since jobs without root have no cgroup, or by its cgroup.
+ * @param node this node's name in the cgroups of its jobs
+ */
 export function whoRuns(node: string, pid: number): 'job' | 'owner' | 'nobody' {
+  if (isSandboxed(pid)) return 'job'
   try {
     return isOfJob(readFileSync(`/proc/${pid}/cgroup`, 'utf8'), node) ? 'job' : 'owner'
   } catch {

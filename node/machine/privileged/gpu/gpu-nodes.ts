@@ -3,9 +3,10 @@
  * CUDA program starts, appears when root's first program asks for it. So what is missing is made here, by NVIDIA's own
  * tool or, where it is not installed, from the numbers in /proc.
  */
-import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { accessSync, constants, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { findTool, runAny } from '../host/command.ts'
+import { isRoot } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
 import { capabilityFile, gpuAddress } from './gpu-proc.ts'
 import type { GpuDevice } from '../verbs.ts'
@@ -45,6 +46,8 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
       await makeNode(node)
       const { path } = node
       const access = accessTo(path)
+      if (access === 'root' && !isRoot())
+        throw missing(`you may not open ${path}: ask an administrator to add you to its group`)
       if (access === 'root')
         throw missing(`only root may open ${path}: sudo chgrp video ${path} && sudo chmod 660 ${path}`)
       if (access !== 'all') groups.add(access)
@@ -114,7 +117,7 @@ async function makeNode({ path, made, fix }: Node): Promise<void> {
     if (findTool('nvidia-modprobe') !== undefined) await runAny(['nvidia-modprobe', ...made.options])
     else if (made.major === 'nvidia-uvm' && findTool('modprobe') !== undefined) await runAny(['modprobe', 'nvidia-uvm'])
     const major = majorOf(made.major)
-    if (!isReady() && major !== undefined) {
+    if (!isReady() && major !== undefined && isRoot()) {
       mkdirSync(dirname(path), { recursive: true, mode: 0o755 })
       await runAny(['mknod', '-m', '666', path, 'c', String(major), String(made.minor)])
     }
@@ -127,9 +130,20 @@ async function makeNode({ path, made, fix }: Node): Promise<void> {
  * `video` or `render`. A sandbox has no other files or nodes of that group.
  */
 function accessTo(path: string): 'all' | number | 'root' {
+  // Without root, a job has the user and the groups of the node.
+  if (!isRoot()) return mayOpen(path) ? 'all' : 'root'
   const { mode, gid } = statSync(path)
   if ((mode & 0o006) === 0o006) return 'all'
   return (mode & 0o060) === 0o060 && gid !== 0 ? gid : 'root'
+}
+
+function mayOpen(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** Whether a path is a character device, with these numbers if they are given. */

@@ -3,8 +3,9 @@
  */
 import { execFile } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
-import { join } from 'node:path'
+import { isAbsolute, join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
+import { isRoot } from './user.ts'
 
 /** Where tools are looked up. The list is fixed, so that the caller's PATH cannot choose what runs as root. */
 export const TOOL_FOLDERS = ['/usr/sbin', '/usr/bin', '/sbin', '/bin', '/usr/local/sbin', '/usr/local/bin']
@@ -19,6 +20,7 @@ const PACKAGES: Record<string, string> = {
   bwrap: 'bubblewrap',
   nsenter: 'util-linux',
   setpriv: 'util-linux',
+  unshare: 'util-linux',
   mknod: 'coreutils',
   wg: 'wireguard-tools',
   sh: 'dash',
@@ -35,7 +37,9 @@ const toolPaths = new Map<string, string>()
 export function findTool(name: string): string | undefined {
   const known = toolPaths.get(name)
   if (known !== undefined) return known
-  for (const folder of TOOL_FOLDERS) {
+  // A user without root installs tools elsewhere, for example with conda.
+  const ownFolders = isRoot() ? [] : (process.env['PATH'] ?? '').split(':').filter(isAbsolute)
+  for (const folder of [...TOOL_FOLDERS, ...ownFolders]) {
     const path = join(folder, name)
     try {
       accessSync(path, constants.X_OK)

@@ -10,6 +10,7 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { run, tool, TOOL_ENVIRONMENT } from './command.ts'
+import { isRoot } from './user.ts'
 
 /** How long `removeFolder` waits for the deletion, ms. Most folders are gone by then. */
 const SOON_MS = 1_000
@@ -31,7 +32,7 @@ export async function removeFolder(folder: string, trash: string, soonMs = SOON_
     await rename(folder, place)
   } catch {
     // The trash is on another disk.
-    return void (await run(['rm', ...removal(folder)]))
+    return void (await run(['sh', ...removal(folder)]))
   }
   const deleted = deleteAll(place).then(async () => await rmdir(trash).catch(() => {}))
   await Promise.race([deleted, delay(soonMs)])
@@ -48,11 +49,13 @@ export async function emptyTrash(trash: string): Promise<void> {
  */
 async function deleteAll(path: string): Promise<void> {
   const options = { cwd: '/', env: TOOL_ENVIRONMENT, detached: true, stdio: 'ignore' } as const
-  const child = spawn(tool('rm'), removal(path), options)
+  const child = spawn(tool('sh'), removal(path), options)
   child.unref()
   await once(child, 'exit').catch(() => {})
 }
 
+/** Arguments of `sh`. Only root can empty folders that a job has made unreadable or read-only. `chmod -R` follows no links. */
 function removal(path: string): string[] {
-  return ['-rf', ...(process.platform === 'linux' ? ['--one-file-system'] : []), '--', path]
+  const rm = `rm -rf ${process.platform === 'linux' ? '--one-file-system ' : ''}-- "$1"`
+  return ['-c', isRoot() ? `exec ${rm}` : `${rm} || { chmod -R -- u+rwX "$1"; ${rm}; }`, 'sh', path]
 }

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, readdirSync, readlinkSync } from 'node:fs'
 import { PrivilegedError } from '../error.ts'
+import { parentOf } from '../host/process-table.ts'
 
 /**
  * Descriptors of this process that a child would inherit. LevelDB opens its files without O_CLOEXEC, and a shell may
@@ -9,6 +10,22 @@ import { PrivilegedError } from '../error.ts'
  */
 const inherited = new Set<number>()
 const MAX_SPAWNS = 20
+
+/** The pids of the spawned programs that still run. */
+const running = new Set<number>()
+
+/** Whether a process belongs to a job of this node. Orphans count too, since every sandbox adopts its own. */
+export function isSandboxed(pid: number): boolean {
+  for (let at: number | undefined = pid; at !== undefined; at = parentOf(at)) if (running.has(at)) return true
+  return false
+}
+
+function track(child: ChildProcess): ChildProcess {
+  const { pid } = child
+  if (pid === undefined) return child
+  running.add(pid)
+  return child.once('exit', () => running.delete(pid))
+}
 
 /**
  * Spawns a program that has the descriptors of `stdio` and no others. Through an inherited one a job could read and
@@ -24,7 +41,7 @@ export function spawnClosed(file: string, args: string[], stdio: Array<'pipe' | 
       const all = Array.from({ length }, (_, fd) => stdio[fd] ?? (inherited.has(fd) ? nothing : 'ignore'))
       const child = spawn(file, args, { cwd: '/', env: {}, detached: true, stdio: all })
       const found = child.pid === undefined ? [] : inheritedBy(child.pid, stdio.length)
-      if (found.length === 0) return child
+      if (found.length === 0) return track(child)
       for (const fd of found) inherited.add(fd)
       child.kill('SIGKILL')
       for (const stream of child.stdio) stream?.destroy()
