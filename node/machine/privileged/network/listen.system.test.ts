@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:http'
 import type { Server } from 'node:net'
 import test from 'ava'
-import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
-import { MeshPorts } from '../../network/wireguard/ports.ts'
-import { jobName, probeTcp, ownerName, tempFolder, whyNot } from './_lab.ts'
-import { leftovers } from './_leftovers.ts'
-import { namesOf } from './names.ts'
-import { createPrivileged } from './privileged.ts'
+import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
+import { MeshPorts } from '../../../network/wireguard/ports.ts'
+import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../_lab.ts'
+import { leftovers } from '../_leftovers.ts'
+import { namesOf } from '../names.ts'
+import { createPrivileged } from '../privileged.ts'
 
 const reason = await whyNot()
 const real = reason === '' ? test.serial : test.serial.skip

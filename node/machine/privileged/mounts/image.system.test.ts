@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from './_lab.ts'
-import { copyPrograms, Sandboxes } from './_sandboxes.ts'
-import { mountProblem } from './mounts/attach.ts'
+import { whyNot } from '../_lab.ts'
+import { copyPrograms, Sandboxes } from '../_sandboxes.ts'
+import { mountProblem } from './attach.ts'
 
 const sandboxes = new Sandboxes('i')
 const { privileged } = sandboxes
