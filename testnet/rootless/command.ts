@@ -1,0 +1,34 @@
+/** Runs programs with a deadline. */
+import { execFile } from 'node:child_process'
+
+export type Variables = Record<string, string>
+
+export interface Ran {
+  code: number
+  stdout: string
+  stderr: string
+}
+
+const TIMEOUT_MS = 600_000
+
+export function run([program = '', ...args]: string[]): Promise<Ran> {
+  return new Promise((resolve, reject) => {
+    const options = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: 2 ** 26 } as const
+    const child = execFile(program, args, options, (error, stdout, stderr) => {
+      if (child.exitCode === null || child.pid === undefined) reject(error ?? new Error(`${program} was killed`))
+      else resolve({ code: child.exitCode, stdout, stderr })
+    })
+    child.stdin?.end()
+  })
+}
+
+/** The program's stdout. Rejects with all of its output if it fails. */
+export async function output(argv: string[]): Promise<string> {
+  const { code, stdout, stderr } = await run(argv)
+  if (code !== 0) throw new Error(`${argv.join(' ')} exited with ${code}:\n${stdout}${stderr}`)
+  return stdout
+}
+
+export function assignments(variables: Variables): string[] {
+  return Object.entries(variables).map(([name, value]) => `${name}=${value}`)
+}

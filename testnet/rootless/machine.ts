@@ -1,0 +1,63 @@
+/** A machine of a test, used through its shell. */
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { assignments, output, type Ran, run, type Variables } from './command.ts'
+
+export interface MachinePlace {
+  name: string
+  uid: number
+  /** Its home directory, as the test sees it. */
+  home: string
+  /** The working directory of its commands, which has the same path for the test. */
+  project: string
+  env: Variables
+  /** The words before a command that is to run there. */
+  enter: () => string[]
+}
+
+export class Machine {
+  readonly place: MachinePlace
+
+  constructor(place: MachinePlace) {
+    this.place = place
+  }
+
+  /** A command line for the test's host that runs `argv` on this machine. */
+  command(argv: string[], more: Variables = {}): string[] {
+    const { enter, project, env } = this.place
+    return [...enter(), 'env', '-i', '-C', project, ...assignments({ ...env, ...more }), ...argv]
+  }
+
+  swarm(...args: string[]): Promise<Ran> {
+    return run(this.command(['swarm', ...args]))
+  }
+
+  /** Like `swarm`, but returns stdout and rejects if the command fails. */
+  ok(...args: string[]): Promise<string> {
+    return output(this.command(['swarm', ...args]))
+  }
+
+  async json<T>(command: string, ...args: string[]): Promise<T> {
+    return JSON.parse(await this.ok(command, '--json', ...args)) as T
+  }
+
+  async start(...flags: string[]): Promise<this> {
+    await this.ok('start', '--detach', ...flags)
+    return this
+  }
+
+  /** Lets the other machine run jobs here. Both nodes have to run. */
+  async invite(friend: Machine): Promise<void> {
+    const text = await this.ok('invite', friend.place.name)
+    await friend.ok('join', /swarm-friend-\w+/.exec(text)?.[0] ?? text)
+  }
+
+  async write(files: Record<string, string>): Promise<void> {
+    const { project, uid } = this.place
+    for (const [path, text] of Object.entries(files)) {
+      await mkdir(dirname(join(project, path)), { recursive: true })
+      await writeFile(join(project, path), text)
+    }
+    await output(['chown', '-hR', `${uid}:${uid}`, project])
+  }
+}
