@@ -3,6 +3,7 @@ import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
 import { type CgroupLayout, detectLayout, memoryVersion } from './cgroup.ts'
 import { findTool, lastLines, missingTools, runAny } from './host/command.ts'
+import { FULL_ISOLATION } from './isolation.ts'
 import { gateProblem } from './mounts/gate.ts'
 import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
 import { isContainer, trialAdvice } from './trial-advice.ts'
@@ -15,35 +16,40 @@ const NEEDED_BITS = [7n, 12n, 21n]
 /**
  * Probes the host. Never rejects.
  * @param stateDir where the folders of jobs will be. Without it, images are not tried.
+ * @param device with `none`, WireGuard is not needed
  */
-export async function probe(layout: CgroupLayout, stateDir?: string): Promise<Capabilities> {
+export async function probe(layout: CgroupLayout, stateDir?: string, device?: DeviceKind): Promise<Capabilities> {
   const root = hasPrivilege()
   const [needs, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
-    findParts(layout).then(tryParts),
+    findParts(layout, device !== 'none').then(tryParts),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
     root && stateDir !== undefined ? mountProblem('image', stateDir).catch(({ message }: Error) => message) : undefined,
     root && stateDir !== undefined ? libcForPackages(stateDir).catch(() => undefined) : undefined
   ])
-  return { root, ...needs, attachMissing, gateMissing, imagesMissing, libc }
+  const isolation = device === 'none' && { isolation: { ...FULL_ISOLATION, network: 'streams' as const } }
+  return { root, ...needs, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
 }
 
-type Needs = Pick<Capabilities, 'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'missing'>
+type Needs = Pick<Capabilities, 'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'missing' | 'streamsMissing'>
 
 /** What the host has of the parts that every job needs, and the kinds of WireGuard device that it can make. */
 type Parts = Needs & { devices: DeviceKind[] }
 
 /** Looks for the tools and rights that every job needs, without trying a job. */
-export async function findParts(layout: CgroupLayout = detectLayout()): Promise<Parts> {
+export async function findParts(layout: CgroupLayout = detectLayout(), needsWireguard = true): Promise<Parts> {
   const root = hasPrivilege()
-  const [devices, nftMissing] = await Promise.all([deviceKinds(root), nftablesProblem(root)])
+  const [devices, nftMissing] = await Promise.all([
+    needsWireguard ? deviceKinds(root) : ['none' as const],
+    nftablesProblem(root)
+  ])
   const [wireguard = 'none'] = devices
   const bubblewrap = findTool('bwrap') !== undefined
   const cgroup = memoryVersion(layout)
   const getTun = isContainer() ? 'start the container with --device /dev/net/tun' : 'modprobe tun'
   const needs: Array<[isMissing: boolean, line: string]> = [
     [!root, 'root: run as root, or give CAP_NET_ADMIN and CAP_SYS_ADMIN to the container'],
-    [wireguard === 'none', 'WireGuard: apt-get install wireguard-tools wireguard-go'],
+    [devices.length === 0, 'WireGuard: apt-get install wireguard-tools wireguard-go'],
     [root && wireguard === 'wireguard-go' && !hasTun(), `/dev/net/tun: ${getTun}`],
     [!bubblewrap, 'bubblewrap: apt-get install bubblewrap'],
     [cgroup === 'none', 'cgroups: mount cgroup2 at /sys/fs/cgroup with its memory controller']
@@ -62,6 +68,8 @@ async function tryParts({ devices, ...found }: Parts): Promise<Needs> {
   for (const device of devices) {
     const failure = await tryJob(device)
     if (failure?.step === 'tunnel' && device !== devices.at(-1)) continue
+    if (failure?.step === 'streams')
+      return { ...found, wireguard: device, streamsMissing: trialAdvice(failure, device) }
     return { ...found, wireguard: device, missing: failure === undefined ? [] : [trialAdvice(failure, device)] }
   }
   return found

@@ -27,7 +27,7 @@ import type { JobRecord, Records } from './record.ts'
 import type { Queue } from './turns.ts'
 import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
-import type { ExecSpec, ImageSpec, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
+import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
 
 /** What all jobs of a node share. */
@@ -101,6 +101,10 @@ export class Job {
   async join(cidrs: readonly string[]): Promise<void> {
     await this.tunnel.join(cidrs)
     await this.#preferMeshAddress()
+  }
+
+  async routeStreams(addresses: readonly string[], open: OpenStream): Promise<void> {
+    await this.tunnel.routeStreams(addresses, open, () => this.connector().listen('127.0.0.1', 0))
   }
 
   /** Connects the job to the internet, unless it is. */

@@ -44,7 +44,7 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
   const egress = new EgressCheck()
   return {
     async capabilities() {
-      const found = await probe(jobs.cgroups.layout, stateDir)
+      const found = await probe(jobs.cgroups.layout, stateDir, options.device)
       if (options.device === undefined && found.wireguard !== 'none') jobs.useDevice(found.wireguard)
       return found
     },
@@ -81,6 +81,10 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
       checkMtu(mtu)
       return jobs.inTurn(name, (job) => job.tunnel.setMtu(mtu))
     },
+    routeStreams(name, addresses, open) {
+      addresses.forEach(checkHost)
+      return jobs.inTurn(name, (job) => job.routeStreams(addresses, open))
+    },
 
     relay(pair, totalBytesPerSecond) {
       checkRelay(pair, totalBytesPerSecond)
@@ -107,10 +111,11 @@ export function createPrivileged(options: PrivilegedOptions): Privileged {
 
     createSandbox: (spec) => jobs.inTurn(spec.name, (job) => job.createSandbox(spec)),
     exec: async (name, spec) => await jobs.get(name).exec(spec),
-    async connect(name, port, host = '127.0.0.1') {
+    async connect(name, port, host = '127.0.0.1', from) {
       checkPort(port)
       checkHost(host)
-      return await jobs.get(name).connector().connect(port, host)
+      if (from !== undefined) checkHost(from)
+      return await jobs.get(name).connector().connect(port, host, from)
     },
     async listen(name, host, port) {
       checkPort(port)

@@ -20,8 +20,8 @@ export interface JobRecord {
   uid: number
   /** UDP port of its WireGuard socket. */
   listenPort: number
-  /** What made its device, and has to remove it. */
-  device: 'kernel' | 'wireguard-go'
+  /** What made its device, and has to remove it. With `none`, the link only holds the job's addresses. */
+  device: 'kernel' | 'wireguard-go' | 'none'
   /** The process of wireguard-go, once it has been started. A sweep finds an unrecorded one by its command line. */
   daemon?: ProcessId
   /**

@@ -20,6 +20,7 @@ export function trialAdvice(failure: TrialFailure, device: DeviceKind, inContain
 
 function nextStep({ step, cause }: TrialFailure, device: DeviceKind, inContainer: boolean): string {
   const what = step === 'sandbox' ? 'sandboxes' : 'job networks'
+  if (step === 'streams') return 'kernel support for streams: modprobe -a nft_tproxy nft_log nfnetlink_log'
   if (step === 'addresses')
     return 'IPv6 for job networks: reboot without the option that `grep ipv6 /proc/cmdline /etc/modprobe.d/*` shows'
   if (NO_ROOM.test(cause)) return `room for ${what}: raise the limit that \`df /run; sysctl user\` shows to be reached`

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { readlinkSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { lastLines } from './host/command.ts'
 import { identify, isAlive } from './host/process-table.ts'
 import { namesIn, readText } from './host/read.ts'
@@ -22,7 +23,7 @@ const LIMITS = { memoryMib: 128, cpus: 1, pids: 16, shmMib: 1, tmpMib: 1 }
 
 /** The step at which a trial failed, and what the failing tool said. */
 export interface TrialFailure {
-  step: 'tunnel' | 'addresses' | 'sandbox'
+  step: 'tunnel' | 'addresses' | 'sandbox' | 'streams'
   cause: string
 }
 
@@ -41,12 +42,14 @@ export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefin
     await jobs.attacher.keepReady(true)
     await jobs.createNetwork({ name, privateKey: randomBytes(32), listenPort: 0 })
     const job = jobs.get(name)
-    await tryPeer(job)
+    if (device !== 'none') await tryPeer(job)
     step = 'addresses'
     await job.join(['100.64.0.1/16', 'fd00::1/64'])
     step = 'sandbox'
-    await trySandbox(job, folder)
-    return undefined
+    const streams = streamsProblem(job)
+    await trySandbox(job, folder).finally(() => streams)
+    const cause = await streams
+    return cause === undefined ? undefined : { step: 'streams', cause }
   } catch (error) {
     return { step, cause: lastLines(readText(join(folder, 'log'))) || (error as Error).message }
   } finally {
@@ -58,6 +61,19 @@ export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefin
 async function tryPeer({ tunnel }: Job): Promise<void> {
   await tunnel.setPeers([{ publicKey: randomBytes(32), presharedKey: randomBytes(32), allowedIps: ['100.64.0.2/32'] }])
   if ((await tunnel.stats()).length !== 1) throw new Error('the WireGuard device does not list its peer')
+}
+
+/** Why the connections of this job, which has the address 100.64.0.1, cannot become streams. Undefined if they can. */
+export async function streamsProblem(job: Job): Promise<string | undefined> {
+  const other = '100.64.0.3'
+  try {
+    await job.routeStreams([other], async () => new PassThrough())
+    const socket = await job.connector().connect(1, other)
+    socket.destroy()
+    return undefined
+  } catch (error) {
+    return (error as Error).message
+  }
 }
 
 async function trySandbox(job: Job, folder: string): Promise<void> {

@@ -26,14 +26,14 @@ const HELPER = `
 const net = require('node:net')
 process.on('disconnect', () => process.exit(0))
 const failed = (id) => (error) => process.send({ id, error: error.code })
-process.on('message', ({ id, port, host, listen }) => {
+process.on('message', ({ id, port, host, from, listen }) => {
   if (!listen) {
     const socket = new net.Socket()
     socket.pause()
     let seconds = 0
     const clock = setInterval(() => ++seconds > ${CONNECT_SECONDS} && socket.destroy({ code: 'ETIMEDOUT' }), 1000)
     socket.once('error', failed(id)).once('close', () => clearInterval(clock))
-    return socket.connect(port, host, () => {
+    return socket.connect({ port, host, localAddress: from }, () => {
       clearInterval(clock)
       process.send({ id }, socket)
     })
@@ -47,6 +47,7 @@ process.on('message', ({ id, port, host, listen }) => {
 interface SocketRequest {
   host: string
   port: number
+  from?: string
   listen: boolean
 }
 
@@ -91,8 +92,8 @@ export class Connector {
    * Opens a connection from within the namespace. Rejects with `connect-failed`. The error's cause has the system's
    * code.
    */
-  async connect(port: number, host = '127.0.0.1'): Promise<Socket> {
-    return (await this.#request({ host, port, listen: false })) as Socket
+  async connect(port: number, host = '127.0.0.1', from?: string): Promise<Socket> {
+    return (await this.#request({ host, port, from, listen: false })) as Socket
   }
 
   /** Listens on an address of the namespace. Rejects with `listen-failed`. */
@@ -102,6 +103,7 @@ export class Connector {
 
   /** Ends the helper, waits for it, and closes all sockets that it handed over. Idempotent. */
   async close(): Promise<void> {
+    this.#child.ref()
     this.#child.kill('SIGKILL')
     await this.#ended.promise
     for (const handle of this.#open) close(handle)

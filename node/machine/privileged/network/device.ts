@@ -20,12 +20,13 @@ export async function hasKernelWireguard(): Promise<boolean> {
 
 /** Applies lines of WireGuard's userspace API to a device of either kind. */
 export async function configure(kind: DeviceKind, names: Names, lines: UapiLines): Promise<void> {
-  if (lines.length === 0) return
+  if (lines.length === 0 || kind === 'none') return
   await (kind === 'kernel' ? kernelSet(names, lines) : uapiSet(names.uapi, lines))
 }
 
 /** Reads the counters of all peers of a device of either kind. */
 export function statsOf(kind: DeviceKind, names: Names): Promise<PeerStats[]> {
+  if (kind === 'none') return Promise.resolve([])
   return kind === 'kernel' ? kernelStats(names) : uapiStats(names.uapi)
 }
 

@@ -3,6 +3,7 @@
  * from a peer's own addresses, and the only other link that a namespace can have, the one to the internet, brings its
  * own rules.
  */
+import type { Server } from 'node:net'
 import { useBbr } from './congestion.ts'
 import { configure, type DeviceKind, statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
@@ -12,7 +13,8 @@ import { type Names, TUNNEL_LINK } from '../names.ts'
 import { Paths } from './path.ts'
 import { endpointText, hexKey, peerLines } from './peers.ts'
 import { MTU } from './network.ts'
-import type { PeerStats, TunnelPath, TunnelPeer } from '../verbs.ts'
+import { StreamRoutes } from './stream-routes.ts'
+import type { OpenStream, PeerStats, TunnelPath, TunnelPeer } from '../verbs.ts'
 
 /** The tunnel of one job. Only one method may run at a time, except for `join`, beside which the others can run. */
 export class JobTunnel {
@@ -23,6 +25,7 @@ export class JobTunnel {
   #cidrs: readonly string[] = []
   #peers: TunnelPeer[] = []
   #mtu = MTU
+  #streams: StreamRoutes | undefined
 
   /** @param shell the shell inside the namespace */
   constructor(device: DeviceKind, names: Names, paths: Paths, shell: NetShell) {
@@ -87,6 +90,15 @@ export class JobTunnel {
     await configure(this.#device, this.#names, [`public_key=${key}`, `endpoint=${endpoint}`])
   }
 
+  /** @param listen opens a listener on the namespace's loopback */
+  async routeStreams(addresses: readonly string[], open: OpenStream, listen: () => Promise<Server>): Promise<void> {
+    const own = this.meshAddress
+    if (own === undefined) throw new PrivilegedError('no-network', `job ${this.#names.name} has no address yet`)
+    this.#streams ??= new StreamRoutes(this.#names, await listen())
+    const commands = await this.#streams.change(own, addresses, open)
+    await this.#liveShell().run(commands)
+  }
+
   async setMtu(mtu: number): Promise<void> {
     await this.#liveShell().run([{ argv: ['ip', 'link', 'set', TUNNEL_LINK, 'mtu', String(mtu)] }])
     this.#mtu = mtu
@@ -112,7 +124,7 @@ export class JobTunnel {
   /** Ends the shell, because a namespace exists as long as a process is in it. */
   async close(): Promise<void> {
     this.#paths.abandon()
-    await this.#shell.close()
+    await Promise.all([this.#shell.close(), this.#streams?.close()])
   }
 
   async #applyPaths(peers: readonly TunnelPeer[]): Promise<void> {

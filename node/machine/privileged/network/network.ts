@@ -26,6 +26,14 @@ export const MTU = 1280
  */
 const BUFFERS_AFTER_MS = 500
 
+/** Lines for `ip -batch` that make a link to nowhere. More kernels have veth pairs than dummy links. */
+export const DEAD_END = [
+  `link add ${TUNNEL_LINK} type veth peer name void0`,
+  `link set ${TUNNEL_LINK} arp off addrgenmode none`,
+  'link set void0 arp off addrgenmode none',
+  'link set void0 up'
+]
+
 /**
  * The first step: makes a namespace, and a device in it that is up and has no key, address or peer. Returns a shell
  * that waits inside. `onSpawn` records the daemon of wireguard-go.
@@ -35,14 +43,14 @@ export async function buildNetwork(
   names: Names,
   onSpawn: (id: ProcessId) => Promise<void>
 ): Promise<NetShell> {
-  const isKernel = kind === 'kernel'
-  const daemon = isKernel ? undefined : startDaemon(names, onSpawn)
+  const daemon = kind === 'wireguard-go' ? startDaemon(names, onSpawn) : undefined
   await Promise.all([daemon, run(['ip', 'netns', 'add', names.namespace])])
   // To move a device there takes 20-30 ms, all of it waiting for the kernel. It is down at first.
-  await (isKernel ? createKernelDevice(names) : run(['ip', 'link', 'set', names.link, 'netns', names.namespace]))
+  if (kind === 'wireguard-go') await run(['ip', 'link', 'set', names.link, 'netns', names.namespace])
+  if (kind === 'kernel') await createKernelDevice(names)
   const shell = new NetShell(names.namespacePath)
-  const rename = isKernel ? [] : [`link set ${names.link} name ${TUNNEL_LINK}`]
-  const lines = [...rename, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
+  const link = { kernel: [], 'wireguard-go': [`link set ${names.link} name ${TUNNEL_LINK}`], none: DEAD_END }[kind]
+  const lines = [...link, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
   try {
     await shell.run([{ argv: ['ip', '-batch', '-'], input: lines.join('\n') }])
   } catch (error) {

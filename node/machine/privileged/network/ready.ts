@@ -60,7 +60,7 @@ export class ReadyNetworks {
     if (this.#wanted > 0) this.refill()
     if (taken === undefined) return undefined
     const { daemon, device } = taken.record
-    if (taken.shell.isAlive && (device === 'kernel' || (daemon !== undefined && isAlive(daemon)))) return taken
+    if (taken.shell.isAlive && (device !== 'wireguard-go' || (daemon !== undefined && isAlive(daemon)))) return taken
     void this.#remove(taken).catch(() => {})
     return this.take()
   }

@@ -1,0 +1,154 @@
+/**
+ * Catches the TCP connections that a job in a network namespace makes to members without a tunnel. Their addresses are
+ * routed to the namespace itself, where nftables holds back each SYN (`syn.py`) until its stream is open. Only then does
+ * `tproxy` hand it to the node's listener. So a closed port is refused, which programs that wait for a server rely on.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Duplex, Readable } from 'node:stream'
+import { PrivilegedError } from '../error.ts'
+import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
+import { lastLines, tool, TOOL_ENVIRONMENT } from '../host/command.ts'
+import { type Names, TUNNEL_LINK } from '../names.ts'
+import type { OpenStream } from '../verbs.ts'
+import type { ShellCommand } from './net-shell.ts'
+import { splice } from './splice.ts'
+
+const TABLE = 'swarm_streams'
+const LOG_GROUP = 1
+const Mark = { accept: 1, refuse: 2 } as const
+/** How long an open stream waits for its connection. The program may have given up meanwhile. */
+const ACCEPT_MS = 10_000
+
+/** A connection from its first SYN on. */
+interface Attempt {
+  sequence: number
+  /** Set while its stream waits for it. */
+  accept?: (socket: Socket) => void
+}
+
+export class StreamRoutes {
+  readonly #helper: ChildProcess
+  readonly #port: number
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #ended = Promise.withResolvers<void>()
+  readonly #attempts = new Map<string, Attempt>()
+  #addresses: readonly string[] = []
+  #open: OpenStream | undefined
+
+  /** @param listener on 127.0.0.1 in the namespace. The caller closes it and its connections. */
+  constructor(names: Names, listener: Server) {
+    this.#port = (listener.address() as AddressInfo).port
+    listener.on('connection', (socket) => this.#onConnection(socket)).on('error', () => {})
+    const python = [tool('python3'), '-I', '-S', join(import.meta.dirname, 'syn.py'), String(LOG_GROUP)]
+    this.#helper = spawn(tool('nsenter'), [`--net=${names.namespacePath}`, '--', ...python], {
+      cwd: '/',
+      env: TOOL_ENVIRONMENT,
+      detached: true,
+      // Node can neither set IP_TRANSPARENT nor tell a listener's descriptor in a public way.
+      stdio: ['pipe', 'pipe', 'pipe', (Reflect.get(listener, '_handle') as { fd: number }).fd]
+    })
+    let output = ''
+    this.#helper.stderr?.on('data', (text) => (output += text))
+    this.#helper.stdin?.on('error', () => {})
+    const onEnd = (): void => {
+      this.#fail(lastLines(output))
+      this.#ended.resolve()
+    }
+    this.#helper.once('error', onEnd).once('close', onEnd)
+    createInterface({ input: this.#helper.stdout as Readable }).on('line', (line) => {
+      if (line === 'ready') this.#ready.resolve()
+      else void this.#onSyn(line)
+    })
+  }
+
+  /** Replaces the addresses. Returns the commands that put this into effect in the namespace. */
+  async change(own: string, addresses: readonly string[], open: OpenStream): Promise<ShellCommand[]> {
+    using _ = new AwakeTimer(() => this.#fail('no answer'), HELPER_MS)
+    await this.#ready.promise
+    const gone = this.#addresses.filter((address) => !addresses.includes(address))
+    this.#addresses = [...addresses]
+    this.#open = open
+    const ip = (lines: string[]): ShellCommand[] =>
+      lines.length === 0 ? [] : [{ argv: ['ip', '-batch', '-'], input: lines.join('\n') }]
+    // A route without its rule would lead to the job's own listeners.
+    return [
+      ...ip(gone.map((address) => `route del local ${address} dev ${TUNNEL_LINK}`)),
+      { argv: ['nft', '-f', '-'], input: rules(addresses, this.#port) },
+      ...ip(addresses.map((address) => `route replace local ${address} dev ${TUNNEL_LINK} src ${own}`))
+    ]
+  }
+
+  async close(): Promise<void> {
+    this.#helper.kill('SIGKILL')
+    await this.#ended.promise
+  }
+
+  #fail(cause: string): void {
+    this.#ready.reject(new PrivilegedError('tool-failed', `cannot catch the job's connections: ${cause}`))
+  }
+
+  async #onSyn(hex: string): Promise<void> {
+    const packet = Buffer.from(hex, 'hex')
+    const tcp = packet.subarray(((packet[0] ?? 0) & 15) * 4)
+    if (tcp.length < 20) return
+    const [address, port, sequence] = [packet.subarray(16, 20).join('.'), tcp.readUInt16BE(2), tcp.readUInt32BE(4)]
+    const key = [packet.subarray(12, 16).join('.'), tcp.readUInt16BE(0), address, port].join()
+    const resend = (mark: number): void => void this.#helper.stdin?.write(`${mark} ${hex}\n`)
+    const known = this.#attempts.get(key)
+    if (known?.sequence === sequence) return known.accept && resend(Mark.accept)
+    const attempt: Attempt = { sequence }
+    this.#attempts.set(key, attempt)
+    const forget = (): void => void (this.#attempts.get(key) === attempt && this.#attempts.delete(key))
+    const stream = await this.#open?.(address, port).catch(() => undefined)
+    if (stream === undefined) forget()
+    else awaitConnection(attempt, stream, forget)
+    resend(stream === undefined ? Mark.refuse : Mark.accept)
+  }
+
+  #onConnection(socket: Socket): void {
+    socket.on('error', () => {})
+    const key = [socket.remoteAddress, socket.remotePort, socket.localAddress, socket.localPort].join()
+    const accept = this.#attempts.get(key)?.accept
+    if (accept === undefined) socket.resetAndDestroy()
+    else accept(socket)
+  }
+}
+
+function awaitConnection(attempt: Attempt, stream: Duplex, forget: () => void): void {
+  stream.on('error', () => {})
+  const timer = setTimeout(() => {
+    stream.destroy()
+    forget()
+  }, ACCEPT_MS).unref()
+  attempt.accept = (socket) => {
+    attempt.accept = undefined
+    clearTimeout(timer)
+    splice(socket.once('close', forget), stream)
+  }
+}
+
+function rules(addresses: readonly string[], port: number): string {
+  const removal = `table ip ${TABLE}\ndelete table ip ${TABLE}\n`
+  if (addresses.length === 0) return removal
+  return `${removal}table ip ${TABLE} {
+  chain prerouting {
+    type filter hook prerouting priority -150; policy accept;
+    meta mark ${Mark.accept} meta l4proto tcp tproxy to 127.0.0.1:${port} accept
+    meta mark ${Mark.accept} meta mark set ${Mark.refuse}
+  }
+  chain input {
+    type filter hook input priority -10; policy accept;
+    ip daddr != { ${addresses.join(', ')} } accept
+    iif != lo drop
+    meta l4proto != tcp reject
+    tcp flags & (syn | ack) != syn accept
+    meta mark ${Mark.accept} accept
+    meta mark ${Mark.refuse} reject with tcp reset
+    log group ${LOG_GROUP} queue-threshold 1 drop
+  }
+}
+`
+}
