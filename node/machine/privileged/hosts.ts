@@ -29,12 +29,17 @@ export function hostsText(hostname: string, hosts: readonly HostNames[] = []): s
  * `no-sandbox`.
  */
 export function writeHosts({ folder, hostname, name }: Names, hosts: readonly HostNames[]): void {
+  checkHostNames(hosts)
+  const path = join(folder, 'etc', 'hosts')
+  if (!existsSync(path)) throw new PrivilegedError('no-sandbox', `job ${name} has no sandbox`)
+  writeFileSync(path, hostsText(hostname, hosts))
+}
+
+/** Throws `bad-argument`. */
+export function checkHostNames(hosts: readonly HostNames[]): void {
   for (const { address, names } of hosts) {
     const bad = [...(isIP(address) === 0 ? [address] : []), ...names.filter((each) => !HOST_NAME.test(each))]
     if (bad.length > 0)
       throw new PrivilegedError('bad-argument', `${JSON.stringify(bad[0])} is no address or host name`)
   }
-  const path = join(folder, 'etc', 'hosts')
-  if (!existsSync(path)) throw new PrivilegedError('no-sandbox', `job ${name} has no sandbox`)
-  writeFileSync(path, hostsText(hostname, hosts))
 }

@@ -1,0 +1,129 @@
+/** The node's loopback sockets for one job. They talk only to the job's user and the node's, and end with the job. */
+import { once } from 'node:events'
+import { Server, type ServerOpts, Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { getSystemErrorName } from 'node:util'
+import { AwakeTimer } from '../host/awake.ts'
+import { ipNumber } from './addresses.ts'
+import type { Addon } from './build.ts'
+
+/** Only a listener with a full backlog makes a connection wait. */
+const CONNECT_MS = 15_000
+const BACKLOG = 4096
+
+export function systemError(code: string): NodeJS.ErrnoException {
+  return Object.assign(new Error(code), { code })
+}
+
+/** Node has no public way to the descriptor of a socket. */
+function descriptorOf(socket: Socket): number {
+  return (Reflect.get(socket, '_handle') as { fd: number } | null)?.fd ?? -1
+}
+
+/** A server whose users never hear of the connections that `admit` refuses. */
+class GuardedServer extends Server {
+  readonly #admit: (socket: Socket) => boolean
+
+  constructor(options: ServerOpts, admit: (socket: Socket) => boolean) {
+    super(options)
+    this.#admit = admit
+  }
+
+  override emit(event: string, ...args: unknown[]): boolean {
+    return (event !== 'connection' || this.#admit(args[0] as Socket)) && super.emit(event, ...args)
+  }
+}
+
+export class JobSockets {
+  readonly #addon: Addon
+  readonly #users: [job: number, node: number]
+  readonly #ledger: number
+  readonly #open = new Set<Duplex | Server>()
+  #isClosed = false
+
+  constructor(addon: Addon, uid: number, ledger: number) {
+    this.#addon = addon
+    this.#users = [uid, process.geteuid?.() ?? uid]
+    this.#ledger = ledger
+  }
+
+  checkOpen(): void {
+    if (this.#isClosed) throw systemError('ENETDOWN')
+  }
+
+  isListening(address: string, port: number): boolean {
+    const family = this.#addon.findListener(...this.#users, ipNumber(address), port)
+    if (family < 0) throw systemError(getSystemErrorName(family))
+    return family > 0
+  }
+
+  async listen(host: string, port: number, options: ServerOpts = {}): Promise<Server> {
+    const server = new GuardedServer({ noDelay: true, ...options }, (socket) => {
+      this.track(socket)
+      const isOwn = this.#addon.isOwnConnection(...this.#users, this.#ledger, descriptorOf(socket)) === 1
+      if (!isOwn) this.cut(socket)
+      return isOwn
+    })
+    await once(server.listen({ host, port, backlog: BACKLOG, exclusive: true }), 'listening')
+    this.track(server)
+    this.checkOpen()
+    return server
+  }
+
+  /** The socket is paused. */
+  async connect(host: string, port: number, localAddress?: string): Promise<Socket> {
+    this.checkOpen()
+    const socket = new Socket().pause().setNoDelay()
+    this.track(socket)
+    using _ = new AwakeTimer(() => socket.destroy(systemError('ETIMEDOUT')), CONNECT_MS)
+    await once(socket.connect({ host, port, ...(localAddress === undefined ? {} : { localAddress }) }), 'connect')
+    this.checkOpen()
+    const fd = descriptorOf(socket)
+    const result = this.#addon.registerConnection(...this.#users, this.#ledger, fd, ipNumber(host), port)
+    if (result === 1) return socket
+    this.cut(socket)
+    throw systemError(result < 0 ? getSystemErrorName(result) : 'ECONNREFUSED')
+  }
+
+  /** Until the socket has been ended in order, closing it resets it. That holds also if the node is killed. */
+  resetUnlessEnded(socket: Socket): void {
+    this.#addon.resetOnClose(descriptorOf(socket), 1)
+    socket.prependOnceListener('finish', () => this.#addon.resetOnClose(descriptorOf(socket), 0))
+  }
+
+  /** Closes a connection so that its other end gets an error. */
+  cut(side: Duplex): void {
+    if (side instanceof Socket) this.#addon.resetOnClose(descriptorOf(side), 1)
+    side.destroy(systemError('ECONNRESET'))
+  }
+
+  /** Makes something end with the job. */
+  track(handle: Duplex | Server): void {
+    this.#open.add(handle)
+    handle.once('close', () => this.#open.delete(handle))
+    handle.on('error', () => {})
+    if (handle instanceof Socket) this.#reportResets(handle)
+    if (this.#isClosed) this.close()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const handle of this.#open) {
+      if (handle instanceof Server) handle.close()
+      else this.cut(handle)
+    }
+    this.#open.clear()
+  }
+
+  /** libuv reports a reset that arrives together with data as the end of the stream. */
+  #reportResets(socket: Socket): void {
+    const push = socket.push.bind(socket)
+    socket.push = (chunk: unknown, encoding) => {
+      const error = chunk === null ? this.#addon.takeError(descriptorOf(socket)) : 0
+      // EPIPE is a reset after the real end.
+      if (error === 0 || getSystemErrorName(-error) === 'EPIPE') return push(chunk, encoding)
+      this.cut(socket)
+      return false
+    }
+  }
+}
