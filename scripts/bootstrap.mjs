@@ -83,7 +83,7 @@ async function main(name, args) {
 }
 
 /** The settings that matter to the set-up. */
-const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_DATA_DIR']
+const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_DATA_DIR', 'SWARM_SANDBOX']
 
 /**
  * Runs `swarm setup`, which shows its progress and what is missing on stderr. Its stdout is for programs. Variables that

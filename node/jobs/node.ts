@@ -49,6 +49,7 @@ import type { ReachView } from '../network/reach.ts'
 import type { RelayUsage } from '../network/relay/server.ts'
 import type { UsageMeter } from '../core/usage/view.ts'
 import type { DatasetRules } from './dataset-rules.ts'
+import type { Isolation } from '../machine/privileged/isolation.ts'
 
 /** A lease on this node's units. */
 export interface LeaseView {
@@ -145,6 +146,10 @@ export interface ProviderView {
   drainsUntilAt?: number
   /** The disk that unpacked container images take, and may take. Absent if none run here. */
   imageSpace?: { usedBytes: number; maxBytes: number }
+  /** What separates jobs from this machine. Absent if no sandbox works, or none was tried. */
+  isolation?: Isolation
+  /** The better sandboxes that do not work here, the best one first. */
+  unavailable?: Array<{ sandbox: Isolation['sandbox']; missing: string[] }>
   /** Why this machine is not offered. Absent if it is. */
   notOffered?: string
   /** Present while it serves nobody else, because its owner has not confirmed its recovery from a damaged file. */

@@ -713,6 +713,9 @@ export namespace swarm {
         /** Requirements sync. */
         sync?: (string|null);
 
+        /** Requirements isolation. */
+        isolation?: (string|null);
+
         /** Requirements archiveSketch. */
         archiveSketch?: (string|null);
 
@@ -837,6 +840,9 @@ export namespace swarm {
 
             /** Requirements sync */
             sync?: (string|null);
+
+            /** Requirements isolation */
+            isolation?: (string|null);
 
             /** Requirements archiveSketch */
             archiveSketch?: (string|null);
@@ -1082,6 +1088,12 @@ export namespace swarm {
         /** Versions features. */
         features: string[];
 
+        /** Versions sandbox. */
+        sandbox?: (string|null);
+
+        /** Versions lacks. */
+        lacks?: (string|null);
+
         /**
          * Encodes the specified Versions message. Does not implicitly {@link swarm.Versions.verify|verify} messages.
          * @param message Versions message or plain object to encode
@@ -1167,6 +1179,12 @@ export namespace swarm {
 
             /** Versions features */
             features?: (string[]|null);
+
+            /** Versions sandbox */
+            sandbox?: (string|null);
+
+            /** Versions lacks */
+            lacks?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

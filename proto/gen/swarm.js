@@ -1197,6 +1197,7 @@ Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
 Requirements.prototype.sync = null;
+Requirements.prototype.isolation = null;
 Requirements.prototype.archiveSketch = null;
 
 let $oneOfFields;
@@ -1228,6 +1229,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_sync", {
 get: $util.oneOfGetter($oneOfFields = ["sync"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_isolation", {
+get: $util.oneOfGetter($oneOfFields = ["isolation"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1304,6 +1311,8 @@ if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archi
 writer.uint32(562).string(message.archiveSketch);
 if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
 writer.uint32(578).string(message.packageSketch);
+if (message.isolation != null && $Object.hasOwnProperty.call(message, "isolation"))
+writer.uint32(858).string(message.isolation);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -1571,6 +1580,13 @@ message.sync = reader.stringVerify();
 message._sync = "sync";
 continue;
 }
+case 107: {
+if (wireType !== 2)
+break;
+message.isolation = reader.stringVerify();
+message._isolation = "isolation";
+continue;
+}
 case 70: {
 if (wireType !== 2)
 break;
@@ -1748,6 +1764,8 @@ if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archi
 object.archiveSketch = message.archiveSketch;
 if (message.packageSketch != null && $Object.hasOwnProperty.call(message, "packageSketch"))
 object.packageSketch = message.packageSketch;
+if (message.isolation != null && $Object.hasOwnProperty.call(message, "isolation"))
+object.isolation = message.isolation;
 return object;
 };
 
@@ -2064,6 +2082,8 @@ Versions.prototype.pythons = $util.emptyArray;
 Versions.prototype.forgets = null;
 Versions.prototype.relayCommit = null;
 Versions.prototype.features = $util.emptyArray;
+Versions.prototype.sandbox = null;
+Versions.prototype.lacks = null;
 
 let $oneOfFields;
 
@@ -2076,6 +2096,18 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Versions.prototype, "_relayCommit", {
 get: $util.oneOfGetter($oneOfFields = ["relayCommit"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Versions.prototype, "_sandbox", {
+get: $util.oneOfGetter($oneOfFields = ["sandbox"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Versions.prototype, "_lacks", {
+get: $util.oneOfGetter($oneOfFields = ["lacks"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -2120,6 +2152,10 @@ writer.uint32(120).bool(message.relayCommit);
 if (message.features != null && message.features.length)
 for (let i = 0; i < message.features.length; ++i)
 writer.uint32(130).string(message.features[i]);
+if (message.sandbox != null && $Object.hasOwnProperty.call(message, "sandbox"))
+writer.uint32(858).string(message.sandbox);
+if (message.lacks != null && $Object.hasOwnProperty.call(message, "lacks"))
+writer.uint32(866).string(message.lacks);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -2291,6 +2327,20 @@ message.features = [];
 message.features.push(reader.stringVerify());
 continue;
 }
+case 107: {
+if (wireType !== 2)
+break;
+message.sandbox = reader.stringVerify();
+message._sandbox = "sandbox";
+continue;
+}
+case 108: {
+if (wireType !== 2)
+break;
+message.lacks = reader.stringVerify();
+message._lacks = "lacks";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2372,6 +2422,10 @@ object.features = $Array(message.features.length);
 for (let j = 0; j < message.features.length; ++j)
 object.features[j] = message.features[j];
 }
+if (message.sandbox != null && $Object.hasOwnProperty.call(message, "sandbox"))
+object.sandbox = message.sandbox;
+if (message.lacks != null && $Object.hasOwnProperty.call(message, "lacks"))
+object.lacks = message.lacks;
 return object;
 };
 

@@ -8,6 +8,7 @@ import { unitMismatch } from './units.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../messages/messages.ts'
 import { pythonMismatch, satisfiesMinor } from './versions.ts'
+import { isolationMismatch } from './isolation.ts'
 
 /** The region in keys and topics that stands for all regions. */
 export const ANY_REGION = 'any'
@@ -57,6 +58,7 @@ export function advertMismatch(needs: Requirements, advert: ResourceAdvert): Mis
     unreadIndex(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
     forgetMismatch(needs, advert.versions) ??
+    isolationMismatch(needs, advert.versions) ??
     featureMismatch(needs, advert.versions) ??
     imageMismatch(needs, advert.versions) ??
     noteMismatch(needs, advert.notes)

@@ -9,6 +9,7 @@ import { unreadIndex } from '../fit/indexes.ts'
 import { driverMismatch } from '../fit/nvidia.ts'
 import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
+import { isolationMismatch } from '../fit/isolation.ts'
 
 /** A bid with its sender and this peer's monotonic time when it arrived. It is valid for `bid.validMs` from then. */
 export interface ReceivedBid {
@@ -48,6 +49,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     unreadIndex(needs, versions) ??
     hubMismatch(needs, versions) ??
     forgetMismatch(needs, versions) ??
+    isolationMismatch(needs, versions) ??
     featureMismatch(needs, versions) ??
     relayCommitMismatch(needs, versions) ??
     imageMismatch(needs, versions)

@@ -155,6 +155,8 @@ export interface Requirements {
   hub?: boolean
   /** Providers have to delete all of the job afterwards. */
   forget?: boolean
+  /** `any`, `full`, or guarantees with commas, see `protocol/fit/isolation.ts`. Absent from older requesters. */
+  isolation?: string | undefined
   /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
   packed?: boolean | undefined
   /** How the members' training processes synchronize. Absent: as the program does by itself. */
@@ -232,6 +234,10 @@ export interface Versions {
   hub?: boolean
   /** Whether it deletes a job at its requester's request. Providers of older versions do not. */
   forgets?: boolean
+  /** `full`, `userns` or `process`. Absent: the full sandbox with WireGuard, as in all older versions. */
+  sandbox?: string
+  /** The guarantees of the full sandbox that this one lacks, and `wireguard` if it has none, with commas. */
+  lacks?: string
   /** What it supports, see `Feature`. */
   features?: string[]
   /** Whether it knows `Commit.relayCommit`. Providers of older versions do not. */

@@ -90,6 +90,7 @@ export const RefusalCode = {
   forget: 'forget',
   feature: 'feature',
   only: 'only',
+  isolation: 'isolation',
   image: 'image',
   packages: 'packages',
   egress: 'egress',

@@ -6,8 +6,8 @@ import { settingOf } from '../../core/config/setting.ts'
 import { CONFIG_KEYS, type ConfigKey } from '../../core/config/table.ts'
 import type { Manifest } from './format.ts'
 
-/** With the old values, commands for the new node could reach the old one. */
-const NOT_RESTORED: readonly ConfigKey[] = ['dataDir', 'apiSocket']
+/** With the old paths, commands for the new node could reach the old one. Consent to a sandbox holds for one machine. */
+const NOT_RESTORED: readonly ConfigKey[] = ['dataDir', 'apiSocket', 'sandbox']
 const OF_MACHINE: readonly ConfigKey[] = [
   ...(['listen', 'announce', 'region', 'gpuIds', 'claimGpus', 'cpus', 'memoryMib', 'powerLimit'] as const),
   ...(['python', 'eventLog', 'networkFile', 'environmentsDir'] as const)

@@ -213,6 +213,10 @@ function addProviderCommands(program: Command): void {
     .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer IDs', several)
     .option('--offer', 'offer this machine to the network')
     .option('--no-offer', 'stop offering this machine; running jobs continue')
+    .option(
+      '--sandbox <WHICH>',
+      'full, or without root: auto, userns or process, whose jobs may reach your local network; restarts the node'
+    )
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
     .option('--no-attach', 'do not allow connections to running jobs')
     .optionsGroup('Listing:')

@@ -13,6 +13,7 @@ import { printJson, type Sink } from './terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from './run/submission/needs.ts'
 import { whole } from './run/submission/values.ts'
+import { sandboxLines } from './format/sandbox.ts'
 
 export interface ProvidersFlags extends FieldFlags {
   limit?: string
@@ -39,6 +40,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   if (output.json) return printJson(output, found)
   const { out, err } = output
   if (found.providers.length > 0) printTable(out, found.providers, columnsOf(out, flags.wide === true))
+  for (const line of sandboxLines(found.providers.map(({ advert }) => advert))) err.line(line)
   for (const text of found.providers.flatMap(brokenText)) err.line(err.colors.yellow(text))
   const { connectedPeers } = await answer(client.status.$get())
   err.line(err.colors.dim(searchLine(found, connectedPeers)))

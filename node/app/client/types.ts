@@ -36,7 +36,9 @@ export interface JobFields {
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
-  /** outbound network access for the program: none or internet (default: none) */
+  /** what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any) */
+  isolation?: string | undefined
+  /** outbound network access for the program: none or internet (default: none, except on providers that cannot block it) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
@@ -141,7 +143,9 @@ export interface TrialJob {
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
-  /** outbound network access for the program: none or internet (default: none) */
+  /** what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any) */
+  isolation?: string | undefined
+  /** outbound network access for the program: none or internet (default: none, except on providers that cannot block it) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
@@ -236,7 +240,9 @@ export interface ReplicaJob {
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
-  /** outbound network access for the program: none or internet (default: none) */
+  /** what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any) */
+  isolation?: string | undefined
+  /** outbound network access for the program: none or internet (default: none, except on providers that cannot block it) */
   egress?: 'none' | 'internet' | undefined
   /** container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's Dockerfile (default: the provider's own system) */
   image?: string | undefined
@@ -321,6 +327,7 @@ export interface ProgramJob {
     maxPriceMicroPerGpuHour: number
     acceptClaimed: boolean
     forget?: boolean | undefined
+    isolation?: string | undefined
     ray: string
     python: string
     termMs: number
@@ -823,6 +830,8 @@ export interface ProviderState {
       cuda?: string | undefined
       libc?: string | undefined
       dataFiles?: string | undefined
+      sandbox?: string | undefined
+      lacks?: string | undefined
       pythons?: Array<string> | undefined
       features?: Array<string> | undefined
       indexes?: boolean | undefined
@@ -899,6 +908,22 @@ export interface ProviderState {
         usedBytes: number
         maxBytes: number
       }
+    | undefined
+  isolation?:
+    | {
+        sandbox: 'full' | 'userns' | 'process'
+        network: 'wireguard' | 'streams'
+        hasOwnUser: boolean
+        hidesFiles: boolean
+        hasOwnNetwork: boolean
+        limitsMemory: boolean
+      }
+    | undefined
+  unavailable?:
+    | Array<{
+        sandbox: 'full' | 'userns' | 'process'
+        missing: Array<string>
+      }>
     | undefined
   notOffered?: string | undefined
   isOwnerOnly?: boolean | undefined
@@ -1147,6 +1172,7 @@ export interface Operations {
         maxPriceMicroPerGpuHour: number
         acceptClaimed: boolean
         forget?: boolean | undefined
+        isolation?: string | undefined
         ray: string
         python: string
         termMs: number
@@ -1193,6 +1219,8 @@ export interface Operations {
             cuda?: string | undefined
             libc?: string | undefined
             dataFiles?: string | undefined
+            sandbox?: string | undefined
+            lacks?: string | undefined
             pythons?: Array<string> | undefined
             features?: Array<string> | undefined
             indexes?: boolean | undefined
@@ -1564,6 +1592,7 @@ export interface Operations {
         maxPriceMicroPerGpuHour: number
         acceptClaimed: boolean
         forget?: boolean | undefined
+        isolation?: string | undefined
         ray: string
         python: string
         termMs: number
@@ -2641,6 +2670,7 @@ export interface Operations {
             maxPriceMicroPerGpuHour: number
             acceptClaimed: boolean
             forget?: boolean | undefined
+            isolation?: string | undefined
             ray: string
             python: string
             termMs: number

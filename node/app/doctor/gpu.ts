@@ -54,13 +54,16 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   await check('gpu-driver', 'driver', () => driverFindings(resources))
   if (cards.some(isNvidia)) await check('gpu-libraries', 'driver libraries', libraryFindings)
   const environment = await environmentOfNode(config)
-  if (process.getuid?.() !== 0) {
+  if (process.getuid?.() !== 0 && config.sandbox === 'full') {
     const fix = asRoot('doctor --gpu')
-    await check('gpu-sandbox', 'sandbox', async () => fail('only root can create a sandbox and test GPUs in it', fix))
+    await check('gpu-sandbox', 'sandbox', async () =>
+      fail('only root can create the full sandbox and test GPUs in it; SWARM_SANDBOX=auto tries the others', fix)
+    )
   } else if (environment !== undefined && process.platform === 'linux') {
-    await withSandboxes(environment, async (sandboxes) => {
+    const works = await withSandboxes(config, environment, async (sandboxes) => {
       await examineSandbox(sandboxes, cards, check)
     })
+    if (!works) await check('gpu-sandbox', 'sandbox', async () => fail('no sandbox works on this machine', ''))
   }
   return report(resources, cards, checks)
 }

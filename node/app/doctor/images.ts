@@ -5,14 +5,20 @@ import { asRoot } from '../../core/installation.ts'
 import { RELEASE } from '../../files/debian/release.ts'
 import { nearestFolder } from './basics.ts'
 import { checkOf, fine, warn } from './check.ts'
+import { weakerSandbox } from './sandboxes.ts'
 
 export const images = checkOf('images', 'container images', 'provider', async ({ config }) => {
   const { images: allowed, imageMib, dataDir } = config
   if (allowed.includes(NO_IMAGE)) return fine('none; jobs with an image are refused, as configured (--images off)')
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    return warn('not checked: only root on Linux can run jobs in images', asRoot('doctor'))
+  const weaker = (await weakerSandbox(config))?.capabilities
+  if (weaker === undefined && (process.platform !== 'linux' || process.getuid?.() !== 0))
+    return warn('not checked: images need Linux, and root or user namespaces', asRoot('doctor'))
+  if (weaker?.imagesMissing !== undefined)
+    return warn(`jobs with an image, --apt or --volume are refused: ${weaker.imagesMissing}`, '')
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
-  const why = await mountProblem('image', await nearestFolder(dataDir)).catch(({ message }: Error) => message)
+  const why = weaker
+    ? undefined
+    : await mountProblem('image', await nearestFolder(dataDir)).catch(({ message }: Error) => message)
   if (why !== undefined) {
     const fix = why.includes('apt-get') ? why.split(': ')[1] : undefined
     return warn(
@@ -22,7 +28,7 @@ export const images = checkOf('images', 'container images', 'provider', async ({
   }
   const from = allowed.includes(ANY_IMAGE) ? 'from any registry' : `from ${allowed.join(', ')}`
   const { libcForPackages } = await import('../../machine/privileged/capabilities.ts')
-  const libc = await libcForPackages(await nearestFolder(dataDir)).catch(() => undefined)
+  const libc = weaker ? weaker.libc : await libcForPackages(await nearestFolder(dataDir)).catch(() => undefined)
   const packages = reaches(libc, RELEASE.libc)
     ? `${RELEASE.title} packages can be installed`
     : `jobs with --apt are refused because this OS is older than ${RELEASE.title} or a different distribution`

@@ -10,6 +10,7 @@ import { limitsFile, readLimits } from '../../machine/privileged/gpu/power.ts'
 import { Service } from '../service/manager.ts'
 import { holderOf } from '../../core/store/holder.ts'
 import { checkOf, fail, fine, type Finding, warn } from './check.ts'
+import { sandboxAudience } from '../../core/offering/sandbox.ts'
 
 /** A node keeps its own logs smaller. Those of version 0.1.0 grew without end. */
 const MAX_LOG_BYTES = 64 * 2 ** 20
@@ -83,9 +84,14 @@ export const offer = checkOf('offer', 'offered to others', 'provider', async ({ 
 })
 
 /** Whom a node serves that offers its machine. */
-function audience({ peer, provider: { settings, isOwnerOnly } }: NodeStatus): Finding[] {
+function audience({ peer, provider: { settings, isOwnerOnly, isolation } }: NodeStatus): Finding[] {
   if (isOwnerOnly === true)
     return warn('no: a file was damaged or restored, and you have not confirmed the result', CONFIRM)
+  if (sandboxAudience(isolation) === 'owner')
+    return warn(
+      'only to your own machines, because jobs could read your files',
+      'use Linux 5.13 or newer with Landlock enabled'
+    )
   const isOpen = servesFriends(settings.allow) || settings.allow.some((entry) => entry !== ME && entry !== peer)
   return fine(isOpen ? 'yes' : 'no, as configured (--allow me)')
 }

@@ -4,7 +4,10 @@ import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { RAY_VERSION } from '../../lease/environment/versions.ts'
 import { asRoot, TYPED } from '../../core/installation.ts'
-import { checkOf, fail, fine, warn } from './check.ts'
+import { checkOf, fail, type Finding, fine, warn } from './check.ts'
+import type { Config } from '../../core/config/index.ts'
+import { CONSENT_HINT, isolationText } from '../../core/offering/sandbox.ts'
+import { trySandbox, weakerSandbox } from './sandboxes.ts'
 
 export const system = checkOf('system', 'system', 'provider', async ({ config }) => {
   if (process.platform !== 'linux') {
@@ -13,6 +16,7 @@ export const system = checkOf('system', 'system', 'provider', async ({ config })
       'use a Linux machine as the provider'
     )
   }
+  if (config.sandbox !== 'full') return await chosenSandbox(config)
   const { probe } = await import('../../machine/privileged/capabilities.ts')
   const { detectLayout } = await import('../../machine/privileged/cgroup.ts')
   const { missing, wireguard, cgroup } = await probe(detectLayout())
@@ -20,14 +24,43 @@ export const system = checkOf('system', 'system', 'provider', async ({ config })
     return fine(
       `root, WireGuard (${wireguard}), nftables, bubblewrap, cgroups (${cgroup})${await whyCopied(config.dataDir)}`
     )
-  return missing.flatMap((line) => {
-    const at = line.indexOf(': ')
-    const [what, fix] = at < 0 ? [line, ''] : [line.slice(0, at), line.slice(at + 2)]
-    if (what === 'root')
-      return fail('not root: this node can request jobs but not run them', `${asRoot('start')}   (${fix})`)
-    return fail(`${what} is missing`, fix.startsWith('apt-get') && process.getuid?.() !== 0 ? `sudo ${fix}` : fix)
-  })
+  return [...missing.flatMap(missingPart), ...WITH_LESS]
 })
+
+const WITH_LESS = warn(`a weaker sandbox may work here; ${CONSENT_HINT}`, `${TYPED.swarm} provider set --sandbox auto`)
+
+function partsOf(line: string): [what: string, fix: string] {
+  const at = line.indexOf(': ')
+  const [what, fix] = at < 0 ? [line, ''] : [line.slice(0, at), line.slice(at + 2)]
+  return [what, fix.startsWith('apt-get') && process.getuid?.() !== 0 ? `sudo ${fix}` : fix]
+}
+
+function missingPart(line: string): Finding[] {
+  const [what, fix] = partsOf(line)
+  if (what === 'root')
+    return fail('not root: this node can request jobs but not run them', `${asRoot('start')}   (${fix})`)
+  return fail(`${what} is missing`, fix)
+}
+
+/** The sandbox that works, and the change that gives the next better one. */
+async function chosenSandbox(config: Config): Promise<Finding[]> {
+  const { chosen, rejected } = await trySandbox(config)
+  const { sandbox, missing = [] } = rejected.at(-1) ?? {}
+  if (chosen === undefined) return [...missing.flatMap(missingPart), ...(config.sandbox === 'auto' ? [] : WITH_LESS)]
+  const { isolation, capabilities } = chosen
+  const parts = missing.map(partsOf)
+  const better = sandbox === isolation.sandbox ? 'WireGuard' : `the ${sandbox} sandbox`
+  return [
+    ...fine(
+      `sandbox: ${isolationText(isolation)}`,
+      config.sandbox === 'auto' ? '' : 'for the best one that works: --sandbox auto'
+    ),
+    ...(sandbox === undefined
+      ? []
+      : warn(`${better} needs ${parts.map(([what]) => what).join(', ')}`, parts.map(([, fix]) => fix).join('; '))),
+    ...(capabilities.streamsMissing === undefined ? [] : warn(`no streams: ${capabilities.streamsMissing}`, ''))
+  ]
+}
 
 /** Jobs with many files begin later where each gets a copy of them. */
 async function whyCopied(dataDir: string): Promise<string> {
@@ -77,11 +110,18 @@ export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status 
 })
 
 export const internet = checkOf('egress', 'internet for jobs', 'provider', async ({ config, status }) => {
+  const weaker = await weakerSandbox(config)
+  if (weaker?.isolation.hasOwnNetwork === false)
+    return fine("all jobs reach the internet, the local network and this machine's ports, whatever --egress says")
   // A flag of the running node may have switched it on.
   const isOffered = status?.provider.settings.egress === 'internet'
   const isBlocked = status?.warnings.some((text) => text.startsWith('jobs cannot reach the internet')) === true
   if (config.egress === 'none' && !isOffered && !isBlocked)
     return fine('none; jobs reach only each other (--egress internet allows internet access)')
+  if (weaker !== undefined)
+    return isOffered
+      ? fine('jobs that request it reach public addresses')
+      : warn('not offered now', `${TYPED.swarm} status   (a running node says why)`)
   if (process.getuid?.() !== 0)
     return warn('jobs may reach the internet; only root can check whether that works', asRoot('doctor'))
   const { canCountConnections } = await import('../../machine/privileged/egress/egress.ts')

@@ -9,21 +9,53 @@ import { stateDir } from '../../core/config/paths.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { createPrivileged } from '../../machine/privileged/privileged.ts'
-import type { Privileged } from '../../machine/privileged/verbs.ts'
+import type { Config } from '../../core/config/index.ts'
+import { isWritable } from '../../core/disk/unwritable.ts'
+import { type Choice, Levels } from '../../jobs/running/host/levels.ts'
 
-/** Lends sandboxes to `work`, and removes them. */
+type Settings = Pick<Config, 'sandbox' | 'dataDir'>
+
+/** Several checks ask at once, and share one trial. */
+const trials = new WeakMap<Settings, Promise<Choice>>()
+
+/** The sandbox that a node with these settings would get. */
+export function trySandbox(config: Settings): Promise<Choice> {
+  const trial = trials.get(config) ?? withChoice(config, async () => {})
+  trials.set(config, trial)
+  return trial
+}
+
+/** That sandbox, unless it is the full one or there is none. */
+export async function weakerSandbox(config: Settings): Promise<Choice['chosen']> {
+  if (process.platform !== 'linux' || config.sandbox === 'full') return undefined
+  const { chosen } = await trySandbox(config)
+  return chosen?.isolation.sandbox === 'full' ? undefined : chosen
+}
+
+/** Lends sandboxes to `work`, and removes them. False if none works here. */
 export async function withSandboxes(
+  config: Settings,
   environment: PythonEnvironment,
   work: (sandboxes: GpuSandboxes) => Promise<void>
-): Promise<void> {
-  const root = join(stateDir(), 'doctor')
+): Promise<boolean> {
+  const { chosen } = await withChoice(config, async (sandboxes) => await work({ ...sandboxes, environment }))
+  return chosen !== undefined
+}
+
+async function withChoice(
+  { sandbox, dataDir }: Settings,
+  work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
+): Promise<Choice> {
+  const root = join(isWritable(stateDir()) ? stateDir() : join(dataDir, 'host'), 'doctor')
   for (const name of await readdir(root).catch(() => []))
     if (!isAlive(Number.parseInt(name, 36))) await remove(join(root, name)).catch(() => {})
   const dir = join(root, process.pid.toString(36))
   await makeFolder(dir, 0o700)
   try {
-    await work({ privileged: privilegedOf(dir), environment, dir })
+    const choice = await levelsIn(dir).choose(sandbox)
+    const { privileged } = choice.chosen ?? {}
+    if (privileged !== undefined) await work({ privileged, dir }).finally(() => privileged.keepReady?.(0))
+    return choice
   } finally {
     // What hangs in a driver stays, and its folder too, so that the next process tries again. The report is not lost.
     await remove(dir).catch(() => {})
@@ -32,11 +64,11 @@ export async function withSandboxes(
   }
 }
 
-function privilegedOf(dir: string): Privileged {
-  return createPrivileged({ owner: `doctor${basename(dir)}`, stateDir: join(dir, 'host') })
+function levelsIn(dir: string): Levels {
+  return new Levels({ owner: `doctor${basename(dir)}`, stateDir: join(dir, 'host') })
 }
 
 async function remove(dir: string): Promise<void> {
-  await privilegedOf(dir).sweep([])
+  await levelsIn(dir).sweep()
   await rm(dir, { recursive: true, force: true })
 }

@@ -17,7 +17,7 @@ const CLOSE_SECONDS = 210
 /** Services that load firewall rules, which decide whether jobs reach the internet. systemd ignores those that are absent. */
 const FIREWALLS = ['docker', 'firewalld', 'iptables', 'netfilter-persistent', 'nftables', 'ufw']
 
-/** What only root's node needs, since only it runs jobs. */
+/** What only root's node needs, for the full sandbox. */
 const SYSTEM_UNIT = `Wants=network-online.target
 After=network-online.target ${FIREWALLS.map((name) => `${name}.service`).join(' ')}
 `

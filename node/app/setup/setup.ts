@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { removeCopies } from '../../core/code/copies.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
-import { ensureEnvironment, type EnvironmentOptions, otherPythonWarning } from '../../lease/environment/environment.ts'
+import { ensureEnvironment, otherPythonWarning } from '../../lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { installSshPackage } from '../../lease/environment/install.ts'
@@ -13,6 +13,9 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { TYPED } from '../../core/installation.ts'
 import { say, SetupError } from './progress.mjs'
 import { installSystem, removeSystem } from './system.ts'
+import type { Config } from '../../core/config/index.ts'
+import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
+import { isWritable } from '../../core/disk/unwritable.ts'
 
 /** The result of a set-up. */
 export interface SetUp {
@@ -40,16 +43,18 @@ const installedPackages = (): string[] => readLists(noteFile(), { packages: [] a
  */
 export async function setUp({
   python,
-  condaMirror
-}: Pick<EnvironmentOptions, 'python' | 'condaMirror'> = {}): Promise<SetUp> {
+  condaMirror,
+  sandbox = 'full'
+}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox'>> = {}): Promise<SetUp> {
   if (process.platform !== 'linux')
     throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
+  if (!isWritable(defaultDataDir())) throw new SetupError(`${defaultDataDir()} cannot be written: ${USE_LOCAL_DISK}`)
   const problems: string[] = []
   const note = (error: unknown): undefined => {
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
     problems.push(error.message)
   }
-  const installed = (await installSystem().catch(note)) ?? []
+  const installed = (await installSystem(sandbox === 'full' && process.getuid?.() === 0).catch(note)) ?? []
   if (installed.length > 0) {
     await makeFolder(defaultDataDir(), 0o700)
     const packages = [...new Set([...installedPackages(), ...installed])]

@@ -97,10 +97,11 @@ async function aptInstall(missing: readonly string[]): Promise<void> {
 
 /**
  * Installs the missing programs, as root on Debian and systems like it.
+ * @param isRequired whether jobs will run in the full sandbox. Others do without these programs.
  * @returns the Debian packages that were installed
  * @throws SetupError with the command to type if this process cannot install them
  */
-export async function installSystem(): Promise<string[]> {
+export async function installSystem(isRequired: boolean): Promise<string[]> {
   const needs = NEEDS.filter(({ isPresent }) => !isPresent())
   const missing = needs.map(({ name }) => name)
   if (missing.length === 0) return []
@@ -110,8 +111,15 @@ export async function installSystem(): Promise<string[]> {
     await aptInstall(missing)
     return missing
   } catch (error) {
-    if (!(error instanceof SetupError) || !needs.every(({ forSome }) => forSome === true)) throw error
-    say(`Jobs with torch.compile, Triton or vLLM will fail on this machine. ${error.message}`)
+    if (!(error instanceof SetupError)) throw error
+    if (needs.every(({ forSome }) => forSome === true))
+      say(`Jobs with torch.compile, Triton or vLLM will fail on this machine. ${error.message}`)
+    else if (isRequired)
+      throw new SetupError(`${error.message}\nTo do without the full sandbox, set SWARM_SANDBOX=auto.`)
+    else
+      say(
+        `Continuing without ${missing.join(', ')}, which cannot be installed here; \`swarm doctor\` says what they add.`
+      )
     return []
   }
 }

@@ -39,6 +39,16 @@ export function diskProblem(dir: string): DiskProblem | undefined {
     }
 }
 
+/** Whether this user can write to a folder, or create it. */
+export function isWritable(dir: string): boolean {
+  try {
+    accessSync(dir, constants.W_OK)
+    return true
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT' && isWritable(dirname(dir))
+  }
+}
+
 /** @throws NodeError if the disk of this folder is read-only or full */
 export function checkDisk(dir: string): void {
   const found = diskProblem(dir)

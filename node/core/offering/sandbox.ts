@@ -1,4 +1,67 @@
 /** The setting `sandbox`: the owner's consent to run jobs with less than root and WireGuard give. */
+import type { Guarantee } from '../../../protocol/fit/isolation.ts'
+import type { ProviderSettings } from '../../../protocol/machine.ts'
+import type { Versions } from '../../../protocol/messages/messages.ts'
+import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
+import { EVERYBODY } from './allowed.ts'
 
 export const SANDBOX_SETTINGS = ['full', 'auto', 'userns', 'process'] as const
 export type SandboxSetting = (typeof SANDBOX_SETTINGS)[number]
+
+/** What an owner agrees to with any setting but `full`. */
+export const CONSENT = [
+  'Only you and your friends can run jobs without the full sandbox.',
+  "Those jobs may reach the internet, your local network, cloud metadata and this machine's ports and sockets.",
+  'They may run as your user. If the kernel cannot hide your files from them either, only your own jobs are accepted.'
+]
+
+/** The consent in the hint that names the flag. */
+export const CONSENT_HINT = "your own and friends' jobs may then reach the local network and this machine's ports"
+
+/** Whom a sandbox is fit for, whatever `allow` says. */
+export function sandboxAudience(isolation: Isolation = FULL_ISOLATION): 'anyone' | 'friends' | 'owner' {
+  if (isolation.sandbox === 'full') return 'anyone'
+  return isolation.hasOwnUser || isolation.hidesFiles ? 'friends' : 'owner'
+}
+
+/** Narrows whom the owner allows to those for whom the sandbox is fit. It lets nobody in. */
+export function narrowAudience(
+  { allow, friends = [] }: Pick<ProviderSettings, 'allow' | 'friends'>,
+  isolation: Isolation | undefined,
+  known: { owners: readonly string[]; friends: readonly string[] }
+): { allow: string[]; friends: string[] } {
+  const audience = sandboxAudience(isolation)
+  if (audience === 'anyone') return { allow, friends }
+  const fit = new Set([...known.owners, ...(audience === 'friends' ? known.friends : [])])
+  return {
+    allow: [...fit].filter((peer) => allow.includes(EVERYBODY) || allow.includes(peer)),
+    friends: friends.filter((peer) => fit.has(peer))
+  }
+}
+
+/** What adverts and bids say of a sandbox: nothing if it is the full one with WireGuard. */
+export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Versions, 'sandbox' | 'lacks'> {
+  const { sandbox, network } = isolation
+  if (sandbox === 'full' && network === 'wireguard') return {}
+  const has: Record<Guarantee | 'wireguard', boolean> = {
+    network: isolation.hasOwnNetwork,
+    memory: isolation.limitsMemory,
+    paths: sandbox !== 'process',
+    user: isolation.hasOwnUser,
+    files: isolation.hidesFiles,
+    wireguard: network === 'wireguard'
+  }
+  return {
+    sandbox,
+    lacks: Object.entries(has)
+      .flatMap(([what, isThere]) => (isThere ? [] : what))
+      .join()
+  }
+}
+
+/** `process (separate user, Landlock); network: streams` */
+export function isolationText({ sandbox, network, hasOwnUser, hidesFiles }: Isolation): string {
+  const means = `${hasOwnUser ? 'separate' : 'your'} user, ${hidesFiles ? '' : 'no '}Landlock`
+  const name = { full: 'full', userns: 'user namespaces', process: `process (${means})` }[sandbox]
+  return `${name}; network: ${network === 'wireguard' ? 'WireGuard' : 'streams'}`
+}

@@ -10,6 +10,7 @@ import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isPlace } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'
+import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
 
 /** What a value looks like. */
 export type Form =
@@ -183,6 +184,13 @@ export const jobName: Kind<string, string> = {
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
 
 export const only: Kind<string, string> = text(ONLY_PATTERN, ONLY, 'WHO')
+
+const GUARANTEE = `(${GUARANTEES.join('|')})`
+export const isolation: Kind<string, string> = text(
+  new RegExp(`^(any|full|${GUARANTEE}(,${GUARANTEE}){0,${GUARANTEES.length}})$`),
+  `any, full, or some of ${GUARANTEES.join()}`,
+  'WHAT'
+)
 
 export const region = text(
   /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/,

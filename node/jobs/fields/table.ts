@@ -133,9 +133,14 @@ export const PROGRAM_FIELDS = {
       page: 'privacy.md'
     }
   ),
+  isolation: field(
+    kinds.isolation,
+    "what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any)",
+    { topic: 'selection', to: 'needs.isolation', page: 'without-root.md#require-isolation' }
+  ),
   egress: field(
     kinds.words({ none: '', internet: 'internet' }),
-    'outbound network access for the program: none or internet (default: none)',
+    'outbound network access for the program: none or internet (default: none, except on providers that cannot block it)',
     { topic: 'environment', to: 'needs.egress', unset: '', page: 'egress.md' }
   ),
   image: field(

@@ -230,6 +230,11 @@ export class PeopleNode {
     return [...people.friendly, ...guests.peers]
   }
 
+  /** The machines that the owner has marked as hers by hand. */
+  get marked(): PeerId[] {
+    return this.#options.people.own
+  }
+
   /** Machines whose jobs may not run here. */
   get banned(): PeerId[] {
     const { people, guests } = this.#options

@@ -21,6 +21,7 @@ import { cacheRoomMib, type HostingChange } from './host/settings.ts'
 import { leaseViews } from './views.ts'
 import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
+import { narrowAudience } from '../../core/offering/sandbox.ts'
 
 /** Most relays that are announced. More make no difference, and their number changes with each connection. */
 const MAX_TOLD_RELAYS = 3
@@ -55,7 +56,7 @@ export class ProviderSide implements Provider {
   view(): ProviderView {
     const { state } = this.#parts.interpreter
     const { reason, closed } = this.#whyNot(this.#settings)
-    const { imageSpace } = this.#parts.hosting
+    const { imageSpace, host } = this.#parts.hosting
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
     return {
@@ -69,6 +70,8 @@ export class ProviderSide implements Provider {
       ...given({
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
+        isolation: host.isolation,
+        unavailable: host.rejected?.length === 0 ? undefined : host.rejected,
         notOffered,
         closed,
         hours,
@@ -154,7 +157,12 @@ export class ProviderSide implements Provider {
   async checkEgress(): Promise<void> {
     const { hosting, stopping } = this.#parts
     const { host } = hosting
-    if (host.missing.length > 0 || host.privileged?.egressMissing === undefined) return
+    if (
+      host.missing.length > 0 ||
+      host.isolation?.hasOwnNetwork === false ||
+      host.privileged?.egressMissing === undefined
+    )
+      return
     const missing = await host.privileged.egressMissing()
     if (missing === undefined) delete host.egressMissing
     else host.egressMissing = missing
@@ -208,7 +216,9 @@ export class ProviderSide implements Provider {
     }
     const { config, self } = this.#parts
     this.#isOwnerOnly = isOwnerOnly(config.dataDir)
-    const inForce = this.#isOwnerOnly ? { ...this.#settings, allow: [self], friends: [] } : this.#settings
+    const inForce = this.#isOwnerOnly
+      ? { ...this.#settings, allow: [self], friends: [] }
+      : { ...this.#settings, ...this.#audience() }
     interpreter.input({ type: 'command', command: { type: 'setProvider', settings: inForce } })
     interpreter.report({ type: 'contacts', contacts: people.contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
@@ -216,6 +226,13 @@ export class ProviderSide implements Provider {
       this.#parts.events.emit(
         offering ? { event: 'provider:offered' } : { event: 'provider:withdrawn', reason, isPlanned }
       )
+  }
+
+  /** Whom the sandbox is fit for, of those that the owner allows. */
+  #audience(): Pick<ProviderSettings, 'allow' | 'friends'> {
+    const { self, people, hosting } = this.#parts
+    const owners = [self, ...people.owners, ...people.marked]
+    return narrowAudience(this.#settings, hosting.host.isolation, { owners, friends: people.friendly })
   }
 
   #timeSettings(): Pick<ProviderSettings, 'leasesEndAt' | 'offeredAgainAt'> {

@@ -150,7 +150,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     project,
     ...{ reports, files, network, paths, program, image, door, saving, data, python, preparation },
     ray: new LeaseRay({ ...context, network, onEvicted: (error) => reports.fail(EndCause.outOfMemory, error) }),
-    egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' }),
+    egress: new LeaseEgress({ ...context, wanted: effect.egress === 'internet' && options.sharesNetwork !== true }),
     attachments,
     bandwidth,
     mpi,

@@ -8,6 +8,7 @@ import { Feature, featureMismatch } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
+import { isolationMismatch, olderRequesterMismatch } from '../../fit/isolation.ts'
 import { mismatch } from '../../fit/mismatch.ts'
 import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
@@ -183,6 +184,8 @@ export function needsProblem(settings: ProviderSettings, needs: Requirements): R
     return mismatch(RefusalCode.term, 'termMs', needs.termMs, maxTermMs)
   if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)
   return (
+    olderRequesterMismatch(needs, versions) ??
+    isolationMismatch(needs, versions) ??
     pythonMismatch(needs, versions) ??
     egressProblem(settings, needs) ??
     environmentProblem(settings, needs) ??

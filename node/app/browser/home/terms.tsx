@@ -5,6 +5,7 @@ import type { ProviderView } from '../../../jobs/node.ts'
 import { ask, Failure } from '../api.tsx'
 import { Ask, Field, type FieldProps, textIn } from '../parts/controls.tsx'
 import { Card, OnlyHere } from '../parts/layout.tsx'
+import { sandboxFields } from '../../cli/format/sandbox.ts'
 
 const MICRO = 1e6
 
@@ -50,6 +51,15 @@ export function Terms({ provider }: { provider: ProviderView }): JSX.Element {
             value={powerLimit}
             hint="For example 250W. Leave empty for the GPU's default."
           />
+        )}
+        {Object.entries(sandboxFields(provider)).map(
+          ([title, text]) =>
+            text !== '' && (
+              <div>
+                <dt>{title[0]?.toUpperCase() + title.slice(1)}</dt>
+                <dd>{text}</dd>
+              </div>
+            )
         )}
       </dl>
     </Card>

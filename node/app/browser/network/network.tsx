@@ -10,6 +10,7 @@ import { useLive } from '../api.tsx'
 import { EVERYBODY, kindsOf } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, Failed, Figure, Table, Theirs } from '../parts/layout.tsx'
+import { sandboxText } from '../../cli/format/sandbox.ts'
 
 const PEERS_MS = 4000
 /** A search asks other nodes. */
@@ -63,12 +64,14 @@ function rowOf(
 ): Array<string | JSX.Element> {
   const { name, region, units: offered, freeUnits, priceMicroPerGpuHour: price } = advert
   const whose = self ? 'this machine' : friend === undefined ? region : `owned by ${friend}`
+  const sandbox = sandboxText(advert.versions)
   return [
     <span title={peer}>
       <Theirs>{name}</Theirs> <span class="muted">{whose}</span>
     </span>,
     <>
       <Theirs>{units(offered)}</Theirs> <span class="muted">{coresAndMemory(offered)}</span>
+      {sandbox !== '' && <div class="muted">{sandbox}</div>}
     </>,
     `${freeUnits} of ${offered.length}`,
     price === 0 ? 'free' : credits(price),

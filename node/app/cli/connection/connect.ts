@@ -79,13 +79,14 @@ export function placeFlags({ dataDir, apiSocket }: CommonFlags): string {
 }
 
 /** Root's running node, if the user may mean it: she has named its data directory, or none. */
-export function rootsNodeBeside({ dataDir, sources }: NodePlace): RootsNode | undefined {
+export function rootsNodeBeside({ dataDir, config, sources }: NodePlace): RootsNode | undefined {
   const roots = findRootsNode()
-  const isUnnamed = sources.dataDir === 'default' && sources.apiSocket === 'default'
+  // Who has chosen a sandbox without root has a provider of her own.
+  const isUnnamed = config.sandbox === 'full' && sources.dataDir === 'default' && sources.apiSocket === 'default'
   return isUnnamed || roots?.dataDir === dataDir ? roots : undefined
 }
 
-/** Commands about the machine and its offer. Only root's node runs jobs, so they rarely mean the user's own. */
+/** Commands about the machine and its offer. By default only root's node runs jobs, so they rarely mean the user's own. */
 const ABOUT_THE_MACHINE = /^(?:ban|doctor|drain|friends?|invite|provider|service|status|stop|unban|update)\b/
 
 /** Warns before a command that may be meant for root's node. Who runs a node of her own submits jobs there undisturbed. */

@@ -68,7 +68,10 @@ export const RunShape = z.object({
     .record(z.string(), z.string())
     .optional()
     .describe('environment variables for the program, which the providers can read'),
-  internet: z.boolean().optional().describe('whether the program may reach the internet (default: false)'),
+  internet: z
+    .boolean()
+    .optional()
+    .describe('whether the program may reach the internet (default: only where that cannot be blocked)'),
   minutes: z.number().positive().max(1440).default(60).describe('the job is stopped after this time'),
   ...CostShape,
   ...PrivacyShape,
@@ -117,7 +120,7 @@ function flagsOf(asked: z.output<typeof RunShape>, folder: string): RunFlags {
     data: Object.entries(data).map(([set, path]) => `${set}=${place(path)}`),
     env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
     ...given({ gpus, cpus, memory, nodes, name, only, forget }),
-    ...(internet === true ? { egress: 'internet' } : {})
+    ...(internet === undefined ? {} : { egress: internet ? 'internet' : 'none' })
   }
 }
 

@@ -17,6 +17,7 @@ import { internalError, UsageError } from '../command/errors.ts'
 import { listed } from '../format/units.ts'
 import { newStatus } from '../connection/node-process.ts'
 import type { Sink } from '../terminal/output.ts'
+import { offersMachine } from './sandbox-consent.ts'
 
 /** A network to enter. Without `closed`, the secret counts that the node has for this name, if it has one. */
 export interface Target {
@@ -39,7 +40,7 @@ export async function enterNetwork(invocation: Invocation<object>, target: Targe
     )
   if (!(await isAlive(place.socket))) {
     keep(place.dataDir, target, output.err)
-    const offers = process.platform === 'linux' && process.getuid?.() === 0
+    const offers = await offersMachine(place, invocation)
     return await ensureNode(await findNode(flags, env), invocation, { offers })
   }
   const client = apiClient(place.socket)

@@ -38,7 +38,7 @@ export async function askBeforeStart(
 ): Promise<boolean> {
   // What has run before goes on as it did, also in a terminal where nobody answers.
   if (existsSync(peersFolder(config.dataDir, config.network))) return false
-  const asksWhom = canOffer && config.offer && sources.allow === 'default'
+  const asksWhom = canOffer && config.offer && config.sandbox === 'full' && sources.allow === 'default'
   const whom = asksWhom ? await askWhom(err, ask) : undefined
   // An empty list means friends too, and older versions of Swarm know no words.
   if (whom !== undefined) patchConfigFile(configFileOf(config.dataDir), { allow: whom === FRIENDS ? [] : [whom] })

@@ -37,7 +37,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   recoverAll(dataDir)
   const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
   // What jobs left on this host is named after the old key.
-  if (before !== undefined && process.platform === 'linux' && process.getuid?.() === 0)
+  if (before !== undefined && process.platform === 'linux')
     await sweepHost(dataDir).catch((error: Error) =>
       output.err.line(`could not clean up after jobs on this host: ${error.message}`)
     )

@@ -1,5 +1,7 @@
 /** `swarm setup`: installs what a provider needs, or removes it. */
-import { join } from 'node:path'
+import type { Config } from '../../../core/config/index.ts'
+import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
+import { trySandbox } from '../../doctor/sandboxes.ts'
 import { isAlive } from '../../http/socket.ts'
 import { IS_PACKAGE, TYPED } from '../../../core/installation.ts'
 import { sweepHost } from '../../../jobs/running/host/sweep.ts'
@@ -24,17 +26,17 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   if (output.json) return printJson(output, { installed, python })
   if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)
   const what = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`
-  const missing = await stillMissing(config.dataDir)
+  const missing = await stillMissing(config)
   output.out.line(missing.length === 0 ? `ready to run jobs: ${what}` : `installed: ${what}`)
   for (const problem of missing) output.err.line(`this machine cannot host jobs yet: ${problem}`)
 }
 
 /** What no installation can bring, such as the rights of root, or those of a container. */
-async function stillMissing(dataDir: string): Promise<string[]> {
-  if (process.getuid?.() !== 0) return [`hosting jobs requires root: sudo ${TYPED.start}`]
-  const { createPrivileged } = await import('../../../machine/privileged/privileged.ts')
-  const { missing } = await createPrivileged({ owner: 'setup', stateDir: join(dataDir, 'host') }).capabilities()
-  return missing
+async function stillMissing(config: Config): Promise<string[]> {
+  const { chosen, rejected } = await trySandbox(config)
+  if (chosen !== undefined) return []
+  const less = `; or run \`${TYPED.swarm} start --sandbox auto\` (${CONSENT_HINT})`
+  return [`it needs ${rejected.at(-1)?.missing.join('; ')}${config.sandbox === 'auto' ? '' : less}`]
 }
 
 async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
@@ -44,7 +46,7 @@ async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<v
   const { paths, packages, staying } = await removeSetUp()
   if (flags.data === true) {
     // Must come before the data folder goes: the identity in it tells which network links and cgroups the node's jobs left.
-    if (process.platform === 'linux' && process.getuid?.() === 0)
+    if (process.platform === 'linux')
       await sweepHost(dataDir).catch((error: Error) =>
         output.err.line(`could not clean up after jobs on this host: ${error.message}`)
       )

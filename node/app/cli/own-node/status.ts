@@ -17,6 +17,9 @@ import { momentText } from '../../../core/offering/moment.ts'
 import { howToMeet } from '../network/open.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { CONFIRM } from '../../../core/disk/recoveries.ts'
+import { sandboxAudience } from '../../../core/offering/sandbox.ts'
+import type { Isolation } from '../../../machine/privileged/isolation.ts'
+import { sandboxFields } from '../format/sandbox.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
@@ -147,18 +150,22 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
     price: `${credits(settings.priceMicroPerGpuHour)} credits per hour${region}`,
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
+    ...sandboxFields(provider),
     environments:
       settings.builds === true
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
     images: imagesText(provider),
-    internet: settings.egress === 'internet' ? 'public addresses only, for jobs that request it' : '',
+    internet:
+      settings.egress === 'internet' && provider.isolation?.hasOwnNetwork !== false
+        ? 'public addresses only, for jobs that request it'
+        : '',
     'job access':
       settings.attach === false ? 'disabled: requesters cannot connect to their running jobs (--no-attach)' : '',
     'accepts jobs from':
       provider.isOwnerOnly === true
         ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
-        : allowText(settings.allow, peer, settings.friends?.length),
+        : allowText(settings.allow, peer, settings.friends?.length, provider.isolation),
     banned: (settings.banned ?? []).join('\n')
   }
 }
@@ -174,7 +181,12 @@ function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: 
 }
 
 /** The allow list in words. `self` is this node's own peer id, and `machines` how many friends have. */
-export function allowText(allow: readonly string[], self: string, machines = 0): string {
+export function allowText(allow: readonly string[], self: string, machines = 0, isolation?: Isolation): string {
+  const audience = sandboxAudience(isolation)
+  if (audience === 'owner')
+    return 'only you, because jobs can read your files here; mark your other machines with: swarm own add NAME'
+  if (audience === 'friends' && allow.some((entry) => entry !== self && entry !== ME && entry !== FRIENDS))
+    return 'only those in --allow who are your friends or your own machines, because this is not the full sandbox'
   if (allow.includes(EVERYBODY)) return 'everybody'
   const friends = machines === 0 ? [] : [`friends, on ${count(machines, 'machine')}: see \`swarm friends\``]
   const others = [...friends, ...allow.filter((entry) => entry !== self && entry !== ME && entry !== FRIENDS)]

@@ -112,13 +112,14 @@ async function mayMove(
 }
 
 /**
- * The running node, or a new one, once it knows how others reach it. Root's can also run the jobs of friends, which is what both
+ * The running node, or a new one, once it knows how others reach it. A provider's can also run the jobs of friends, which is what both
  * sides are here for.
  */
 async function ownNode(invocation: Invocation<object>) {
   const { ensureNode, waitForAddresses } = await import('../connection/background.ts')
   const place = await findNode(invocation.flags, invocation.env)
-  const offers = process.platform === 'linux' && process.getuid?.() === 0
+  const { offersMachine } = await import('../network/sandbox-consent.ts')
+  const offers = await offersMachine(place, invocation)
   const client = await ensureNode(place, invocation, { offers })
   await waitForAddresses(client, place, invocation.output.err)
   return client

@@ -24,6 +24,7 @@ export interface ProviderFlags {
   hours?: string
   powerLimit?: string
   images?: string
+  sandbox?: string
   maxArchive?: string
   attach?: boolean
   offer?: boolean
@@ -45,12 +46,15 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const place = await findNode(flags, env)
   const client = (await isAlive(place.socket)) ? apiClient(place.socket) : undefined
   // Saved for this user's node, the change would leave the machine's offer as it is.
-  if (client === undefined && rootsNodeBeside(place) !== undefined) throw notRunning(place, flags)
+  if (client === undefined && flags.sandbox === undefined && rootsNodeBeside(place) !== undefined)
+    throw notRunning(place, flags)
   const before = client === undefined ? undefined : await answer(client.status.$get())
   // Peers that a flag of the running node allows are not allowed at later starts.
   const later = readPatch(flags, loadConfig({ dataDir: place.dataDir }, env).config.allow, before?.peer)
   const patch = before === undefined ? later : readPatch(flags, before.provider.settings.allow, before.peer)
   const file = configFileOf(place.dataDir)
+  if (flags.sandbox !== undefined)
+    await (await import('./sandbox.ts')).setSandbox(flags.sandbox, place, client, output.err)
   const view = client === undefined ? undefined : await answer(client.provider.$patch({ json: patch }))
   try {
     patchConfigFile(file, savedOffer(later))
@@ -65,10 +69,13 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
       'see `swarm doctor`; the node checks again every few minutes'
     )
-  if (output.json) return printJson(output, { patch, applied: client !== undefined, file })
+  if (output.json)
+    return printJson(output, { patch: { ...patch, sandbox: flags.sandbox }, applied: client !== undefined, file })
   const { err } = output
   if (patch.allow !== undefined)
-    err.line(`accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length)}`)
+    err.line(
+      `accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
+    )
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined
@@ -93,7 +100,7 @@ function readPatch(flags: ProviderFlags, allow: readonly string[], self: string 
     allow: isAboutPeople ? changeAllow(self === undefined ? allow : [self, ...allow], flags) : undefined
   }
   const patch: Patch = Object.fromEntries(Object.entries(read).filter(([, value]) => value !== undefined))
-  if (Object.keys(patch).length === 0)
+  if (Object.keys(patch).length === 0 && flags.sandbox === undefined)
     throw new UsageError(
       'nothing to set',
       'specify what to change, for example: swarm provider set --allow 12D3KooW… --price 0.5'

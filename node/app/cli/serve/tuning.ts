@@ -22,7 +22,7 @@ const MODEL = "the name of one of the job's datasets, or a model on the Hugging 
 const PROGRAM = "a path, relative to this file's directory"
 
 /** What training needs is what a replica needs, unless the section says otherwise. */
-const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'timeouts', 'only', 'forget'] as Array<
+const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'isolation', 'timeouts', 'only', 'forget'] as Array<
   keyof JobFile
 >
 const OWN = ['requirements', 'maxTime', 'duration', 'restarts', 'grace']

@@ -4,6 +4,8 @@ import { CONFIRM } from '../../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { plain } from '../format/text.ts'
 import type { LogLevel, NodeLog } from './log.ts'
+import { sandboxAudience } from '../../../core/offering/sandbox.ts'
+import type { Isolation } from '../../../machine/privileged/isolation.ts'
 
 /** A refused requester is reported at most once in this time, because it repeats its offers. */
 const REPEAT_MS = 10 * 60_000
@@ -22,9 +24,9 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
     const log = logOf()
     log.event(event)
     // Whoever is banned was put out on purpose, and needs no command that lets him in.
-    const { settings, isOwnerOnly } = node.provider.view()
+    const { settings, isOwnerOnly, isolation } = node.provider.view()
     const isBanned = settings.banned?.includes(String(event['to'])) === true
-    const line = isBanned ? undefined : notice(event, reported, isOwnerOnly)
+    const line = isBanned ? undefined : notice(event, reported, isOwnerOnly, isolation)
     if (line !== undefined) log.write(line.level, line.text, event)
     if (reported.size > MAX_REPORTED) reported.delete(reported.keys().next().value ?? '')
   }
@@ -35,7 +37,12 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
  * @param reported when each requester and each attempt was last reported; this function updates it
  * @param isOwnerOnly whether the node serves nobody else until its owner confirms a recovered file
  */
-export function notice(event: LogEvent, reported: Map<string, number>, isOwnerOnly = false): Notice | undefined {
+export function notice(
+  event: LogEvent,
+  reported: Map<string, number>,
+  isOwnerOnly = false,
+  isolation?: Isolation
+): Notice | undefined {
   const { job = '', epoch = '' } = event
   switch (event.event) {
     case 'node:reach':
@@ -51,7 +58,7 @@ export function notice(event: LogEvent, reported: Map<string, number>, isOwnerOn
     case 'receipt:disputed':
       return { level: 'warn', text: `receipt  for ${job} is disputed: ${text(event['reason'])}` }
     case 'message:sent':
-      return refusal(event, reported, isOwnerOnly)
+      return refusal(event, reported, isOwnerOnly, isolation)
     default:
       return undefined
   }
@@ -69,14 +76,24 @@ function isFirst(reported: Map<string, number>, { job = '', attempt = 0, t }: Lo
   return true
 }
 
-function refusal(event: LogEvent, reported: Map<string, number>, isOwnerOnly: boolean): Notice | undefined {
+function refusal(
+  event: LogEvent,
+  reported: Map<string, number>,
+  isOwnerOnly: boolean,
+  isolation?: Isolation
+): Notice | undefined {
   const { type, code, to } = event as { type?: unknown; code?: unknown; to?: unknown }
   if (type !== 'refusal' || code !== 'not-allowed' || typeof to !== 'string') return undefined
   if (event.t - (reported.get(to) ?? -REPEAT_MS) < REPEAT_MS) return undefined
   reported.set(to, event.t)
+  const next = {
+    anyone: `allow it with: swarm provider set --allow ${to}`,
+    friends: 'this sandbox serves at most your friends: see `swarm status`, or invite one with: swarm invite NAME',
+    owner: `this sandbox serves only you; if that machine is yours: swarm own add ${to}`
+  }[sandboxAudience(isolation)]
   const why = isOwnerOnly
     ? `this node serves only you, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
-    : `its requester is not allowed here; allow it with: swarm provider set --allow ${to}`
+    : `its requester is not allowed here; ${next}`
   return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${why}` }
 }
 

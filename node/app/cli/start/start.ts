@@ -28,6 +28,7 @@ import { nodeOutput } from './log-file.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
 import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
+import { withFreePort } from './shared-port.ts'
 
 /** How long the API may take to close, and the process to end by itself after that. */
 const API_CLOSE_MS = 5000
@@ -59,7 +60,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   return flags.detach === true
     ? await startDetached(invocation, config, socket)
-    : await runHere(output, loaded, socket, howToLook(flags))
+    : await runHere(output, await withFreePort(loaded, output.err), socket, howToLook(flags))
 }
 
 function howToLook(flags: CommonFlags): string {

@@ -48,7 +48,7 @@ const { perNode, egress, minNodes, ...required } = apiShape('needs')
 /** What is installed at a provider. */
 export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
-  ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles'),
+  ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
   pythons: z.array(z.string()).optional(),
   features: z.array(z.string()).optional(),
   ...all(z.boolean().optional(), 'indexes', 'mixedArch', 'hub', 'images', 'forgets', 'relayCommit')

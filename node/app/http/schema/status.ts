@@ -46,12 +46,22 @@ const LeaseSchema: z.ZodType<LeaseView> = z.object({
   usage: z.array(MeterSchema).optional()
 })
 
+const Sandbox = z.enum(['full', 'userns', 'process'])
+
 export const ProviderSchema: z.ZodType<ProviderView> = z.object({
   settings: Settings,
   leases: z.array(LeaseSchema),
   draining: z.boolean(),
   drainsUntilAt: Count.optional(),
   imageSpace: z.object({ usedBytes: Count, maxBytes: Count }).optional(),
+  isolation: z
+    .object({
+      sandbox: Sandbox,
+      network: z.enum(['wireguard', 'streams']),
+      ...all(z.boolean(), 'hasOwnUser', 'hidesFiles', 'hasOwnNetwork', 'limitsMemory')
+    })
+    .optional(),
+  unavailable: z.array(z.object({ sandbox: Sandbox, missing: z.array(z.string()) })).optional(),
   notOffered: z.string().optional(),
   isOwnerOnly: z.boolean().optional(),
   closed: z.object({ by: z.enum(['pause', 'hours']), untilAt: Count.optional() }).optional(),

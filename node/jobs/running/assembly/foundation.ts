@@ -17,6 +17,7 @@ import { openStore } from '../../../core/store/store.ts'
 import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
 import { checkNotRestoring } from '../../../core/disk/restored.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
+import { checkUnclaimed, claim, isOnNetwork } from '../../../core/disk/shared-folder.ts'
 
 /** @param cleanup gets what takes these parts down again */
 export async function layFoundation(
@@ -30,8 +31,10 @@ export async function layFoundation(
   const warnings: string[] = []
   checkNotRestoring(given.dataDir)
   checkDisk(given.dataDir)
+  await checkUnclaimed(given.dataDir)
   const store = await openStore({ dir: given.dataDir })
   cleanup.defer(async () => await store.close())
+  if (await isOnNetwork(given.dataDir)) cleanup.defer(await claim(given.dataDir))
   recoverAll(given.dataDir)
   const keyFile = join(given.dataDir, 'identity.key')
   const identity = loadOrCreateIdentity(keyFile)

@@ -12,6 +12,9 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { whyNoBuilds } from './environments.ts'
 import { Levels, type Rejected } from './levels.ts'
+import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
+
+const WITH_LESS = `with --sandbox auto (${CONSENT_HINT})`
 
 /** What this machine can run. If it can run no work, `missing` has a sentence for each reason, with what to do about it. */
 export interface Host {
@@ -65,9 +68,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     return host
   }
   if (config.sandbox === 'full' && host.privileged === undefined) {
-    host.missing.push(
-      'running jobs needs root (namespaces, WireGuard): start with sudo, or use this node only as a requester'
-    )
+    host.missing.push(`running jobs needs root (namespaces, WireGuard): start with sudo, or ${WITH_LESS}`)
     return host
   }
   if (!config.offer) {
@@ -83,10 +84,13 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
   ])
   if (environment === undefined) host.missing.push(noEnvironment(config))
   const found = { ...host, environment, resources, rejected }
-  if (chosen === undefined)
-    return { ...found, missing: [...host.missing, ...(rejected.at(-1)?.missing ?? ['a sandbox'])] }
+  if (chosen === undefined) {
+    const hint = config.sandbox === 'auto' ? [] : [`or start ${WITH_LESS}`]
+    return { ...found, missing: [...host.missing, ...(rejected.at(-1)?.missing ?? []), ...hint] }
+  }
   const { privileged, capabilities, isolation } = chosen
-  const egressMissing = config.egress === 'internet' ? await privileged.egressMissing?.() : undefined
+  const egressMissing =
+    config.egress === 'internet' && isolation.hasOwnNetwork ? await privileged.egressMissing?.() : undefined
   return { ...capabilities, ...found, privileged, isolation, ...given({ egressMissing }) }
 }
 
@@ -134,9 +138,11 @@ export function hostWarnings(
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
   warnings.push(...(resources?.problems ?? []))
   if (noBuilds !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${noBuilds}`)
-  if (gateMissing !== undefined)
+  // The status lists what a weaker sandbox lacks.
+  const isFull = (host.isolation?.sandbox ?? 'full') === 'full'
+  if (isFull && gateMissing !== undefined)
     warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)
-  if (imagesMissing !== undefined && !config.images.includes(NO_IMAGE))
+  if (isFull && imagesMissing !== undefined && !config.images.includes(NO_IMAGE))
     warnings.push(`jobs with a container image are rejected on this node: ${imagesMissing}`)
   if (egressMissing !== undefined) warnings.push(`jobs cannot reach the internet from here: ${egressMissing}`)
   return warnings

@@ -8,7 +8,7 @@ const HOST: Host = { privileged: undefined, environment: undefined, resources: u
 /** A machine that gets Ray after the start of its node. */
 async function setUp(openCache: () => Promise<void>) {
   const options = {
-    config: { egress: 'none', images: ['off'], dataDir: '/nonexistent' },
+    config: { meshPorts: { first: 1, last: 2 }, egress: 'none', images: ['off'], dataDir: '/nonexistent' },
     version: '0.1.0',
     bulk: { openCache },
     makeWork: (host: Host) => ({ host }),
@@ -52,7 +52,13 @@ test('on a machine with cards of AMD alone, no job gets one before its test', as
   const unit = { unit: 'AMD-0000:83:00.0', model: 'mi300x' }
   const devices = new Map([[unit.unit, { uuid: unit.unit, minor: 128, driver: 'amd' }]])
   const options = {
-    config: { egress: 'none', images: ['off'], dataDir: '/nonexistent', powerLimit: '' },
+    config: {
+      meshPorts: { first: 1, last: 2 },
+      egress: 'none',
+      images: ['off'],
+      dataDir: '/nonexistent',
+      powerLimit: ''
+    },
     ...{ version: '0.1.0', self: 'a', clock: systemClock, leased: () => new Set() },
     ...{ bulk: { openCache: async () => {} }, makeWork: () => ({ close: async () => {} }) },
     events: { subscribe: () => () => {} }

@@ -18,7 +18,8 @@ const loadFull: Level['load'] = async () => (await import('../../../machine/priv
 /** The best one first. */
 const LEVELS: readonly Level[] = [
   // As root.
-  { sandbox: 'full', load: loadFull }
+  { sandbox: 'full', load: loadFull },
+  { sandbox: 'full', load: loadFull, device: 'none' }
   // With user namespaces.
   // Anywhere.
 ]

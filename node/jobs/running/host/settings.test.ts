@@ -22,6 +22,7 @@ test('a provider says its NVIDIA driver and the CUDA version of it, and nothing 
         condaMirror: undefined,
         maxEnvironmentsGib: 1,
         volumeMib: 1,
+        meshPorts: { first: 1, last: 2 },
         modelHub: 'none'
       },
       { missing: [], resources: { gpus } } as unknown as Host,

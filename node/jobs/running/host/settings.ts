@@ -9,6 +9,8 @@ import { condaAccess, type CondaSettings } from '../../../lease/environment/cond
 import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
 import type { Host } from './host.ts'
+import { sandboxVersions } from '../../../core/offering/sandbox.ts'
+import { FULL_ISOLATION } from '../../../machine/privileged/isolation.ts'
 
 const MIB = 1024 * 1024
 
@@ -19,15 +21,13 @@ export type HostingChange = Pick<
 >
 /** Settings that follow from what the machine has. */
 export type HostSettings = HostingChange &
-  Pick<ProviderSettings, 'diskMib' | 'versions' | 'runtimeMissing' | 'notes' | 'egress'>
+  Pick<ProviderSettings, 'diskMib' | 'versions' | 'runtimeMissing' | 'notes' | 'egress' | 'maxSlots'>
 
 /** Settings of this node's provider. If it cannot run jobs, `runtimeMissing` says why. */
 export function providerSettings(config: Config, host: Host, self: string, version: string): ProviderSettings {
   return {
     ...hostSettings(config, host, version),
     offering: config.offer && host.missing.length === 0,
-    // Each job takes one of these ports.
-    maxSlots: config.meshPorts.last - config.meshPorts.first + 1 - (host.resources?.gpus.length ?? 0),
     region: config.region,
     name: config.name,
     priceMicroPerGpuHour: config.priceMicroPerGpuHour,
@@ -41,12 +41,17 @@ export function providerSettings(config: Config, host: Host, self: string, versi
 }
 
 export function hostSettings(
-  config: CondaSettings & Pick<Config, 'egress' | 'modelHub' | 'volumeMib'>,
+  config: CondaSettings & Pick<Config, 'egress' | 'modelHub' | 'volumeMib' | 'meshPorts'>,
   host: Host,
   version: string
 ): HostSettings {
-  const { environment, resources } = host
+  const { environment, resources, isolation = FULL_ISOLATION } = host
+  // Without a cgroup, one packed job could take the memory of its neighbours.
+  const packs = isolation.limitsMemory
+  const hasInternet = !isolation.hasOwnNetwork || (config.egress === 'internet' && host.egressMissing === undefined)
   return {
+    // Each job takes one of these ports.
+    maxSlots: packs ? config.meshPorts.last - config.meshPorts.first + 1 - (resources?.gpus.length ?? 0) : 1,
     units: resources?.units ?? [],
     diskMib: resources?.diskMib ?? 0,
     versions: {
@@ -55,12 +60,13 @@ export function hostSettings(
       python: environment?.pythonMinor ?? '',
       arch: process.arch,
       ...driverVersions(resources),
+      ...sandboxVersions(isolation),
       indexes: true,
       forgets: true,
       features: [
         Feature.dev,
         Feature.mpi,
-        Feature.packing,
+        ...(packs ? [Feature.packing] : []),
         Feature.slurm,
         Feature.sync,
         Feature.urls,
@@ -80,7 +86,7 @@ export function hostSettings(
     },
     runtimeMissing: host.missing.join('; '),
     notes: resources?.notes ?? {},
-    egress: config.egress === 'internet' && host.egressMissing === undefined ? 'internet' : ''
+    egress: hasInternet ? 'internet' : ''
   }
 }
 

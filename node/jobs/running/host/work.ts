@@ -75,6 +75,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
         return limitsFor(units, host.resources?.gpus ?? [], powerLimit)
       },
       conda: condaAccess(context.config),
+      sharesNetwork: host.isolation?.hasOwnNetwork === false,
       nameServers: context.config.egressNameServers,
       leaseInfo: (lease: LeaseKey) => leaseInfo(context.stateOf(), lease, context.self)
     }

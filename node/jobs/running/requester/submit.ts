@@ -42,6 +42,7 @@ import { type Lineage, originOf } from './lineage.ts'
 import { withSentSources } from './sent-sources.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
+import { isolationOf } from '../../fields/isolation.ts'
 
 const MIB = 1024 * 1024
 
@@ -241,8 +242,9 @@ async function checkSource(path: string, kind: 'directory' | 'file'): Promise<vo
 function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): JobSpec {
   const { archive, data, image, packages } = packed
   const { name, command, waitMs, dryRun, confirm, times = {}, maxRestarts, replaceSlow, prefer, doneBy } = submission
+  const needs = { ...submission.needs, isolation: isolationOf(submission) }
   const [first, ...otherwise] = demandsOf(
-    { ...submission, needs: withDev(withSlurm(submission.needs, command), command) },
+    { ...submission, needs: withDev(withSlurm(needs, command), command) },
     packed,
     self
   )

@@ -146,6 +146,8 @@ export interface WorkOptions {
   watches?: DiskWatchOptions['watches']
   /** Name servers for jobs with internet access. By default the host's own. */
   nameServers?: readonly string[]
+  /** Whether jobs run in the host's network, so that they have its internet access already. */
+  sharesNetwork?: boolean
   /** Public addresses of this host's internet connection, which jobs may not reach. Absent only in tests. */
   publicAddresses?: () => string[]
   /** The storage of runs. Absent only in tests. */

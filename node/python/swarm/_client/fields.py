@@ -47,7 +47,10 @@ class Fields(TypedDict, total=False):
     only: str
     # have providers delete the data, image, results, command and log after the job, and sign that they did
     forget: bool
-    # outbound network access for the program: none or internet (default: none)
+    # what a provider's sandbox must guarantee: full, or some of network,memory,paths,user,files (default: any)
+    isolation: str
+    # outbound network access for the program: none or internet (default: none, except on providers that cannot block
+    # it)
     egress: Literal["none", "internet"]
     # container image to run in: a name like python:3.12, an archive from `docker save`, or . to build the directory's
     # Dockerfile (default: the provider's own system)

@@ -11,6 +11,7 @@ import { plain } from '../../format/text.ts'
 import { bandwidth, bytes, credits, duration, listed, roughly, shortPeer } from '../../format/units.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { roleNames } from './text.ts'
+import { sandboxLines } from '../../format/sandbox.ts'
 
 export type { PlanRow }
 
@@ -103,6 +104,9 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
+    ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
+      (line) => `${line}; see --isolation`
+    ),
     ...linkLines(rows),
     ...volumeLines(rows),
     ...(data === true ? dataLines(rows) : []),

@@ -37,18 +37,22 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
     example.includes('asked sync')
       ? 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'
       : example.includes('asked volumes')
-        ? 'keeps no volumes: its owner has disabled them, or its Swarm or Linux is too old; remove --volume'
+        ? 'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
         : 'lacks a feature that the job needs: its owner has disabled it, or has to run `swarm update`',
   [RefusalCode.image]: (_, example) => {
     const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
     return arch === undefined
-      ? 'cannot run this container image: its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
+      ? 'cannot run this container image: it runs without root, its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
       : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``
   },
   [RefusalCode.packages]: () =>
-    'does not install Debian 12 packages: its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
+    'does not install Debian 12 packages: it runs without root, its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
   [RefusalCode.only]: () =>
     'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
+  [RefusalCode.isolation]: (_, example) =>
+    example.includes('asked paths,')
+      ? 'has no fixed paths like /work or /data, which the job names or requires; use relative paths, $SWARM_DATA and $SWARM_OUTPUT, or pass --isolation any'
+      : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
     'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',

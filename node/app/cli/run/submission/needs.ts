@@ -4,6 +4,7 @@ import type { NeedsInput } from '../../../http/schema/common.ts'
 import { gpus, readAs, whole } from './values.ts'
 import { withSync } from '../../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'
+import { withGuarantee } from '../../../../../protocol/fit/isolation.ts'
 
 /** Returns how messages call a flag: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
@@ -25,7 +26,9 @@ export function readPart<P extends Part>(part: P, flags: object, label: LabelOf)
 
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
-  const needs = withSync(readPart('needs', flags, label))
+  const typed = withSync(readPart('needs', flags, label))
+  // Who spells out the default counts on it.
+  const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
   if (needs.sync !== undefined && flags.perNode === false)
     throw new UsageError(
       `${label('sync')} runs the program on every provider`,

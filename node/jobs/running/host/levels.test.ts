@@ -1,0 +1,54 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { SANDBOX_SETTINGS } from '../../../core/offering/sandbox.ts'
+import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { type Level, Levels } from './levels.ts'
+
+/** A machine on which these implementations work. Each one's sweep returns its name. */
+function machine(working: string[], isRoot: boolean, stateDir = '/nonexistent'): Levels {
+  const level = (sandbox: Level['sandbox']): Level => ({
+    sandbox,
+    load:
+      async () =>
+      ({ device }) => {
+        const name = device === 'none' ? 'streams' : sandbox
+        const capabilities = async () => ({ missing: working.includes(name) ? [] : [`${name}: mend it`] })
+        return { capabilities, sweep: async () => [name] } as unknown as Privileged
+      }
+  })
+  return new Levels(
+    { owner: 'a', stateDir },
+    [level('full'), { ...level('full'), device: 'none' }, level('userns'), level('process')],
+    isRoot
+  )
+}
+
+test('a machine gets the best sandbox that works, and none that its owner has not allowed', async (t) => {
+  const bySetting = async (levels: Levels): Promise<string> => {
+    const names = SANDBOX_SETTINGS.map(
+      async (setting) => (await (await levels.choose(setting)).chosen?.privileged.sweep([])) ?? '-'
+    )
+    return (await Promise.all(names)).join(' ')
+  }
+  const all = ['full', 'streams', 'userns', 'process']
+  t.is(await bySetting(machine(all, true)), 'full full userns process')
+  t.is(await bySetting(machine(all.slice(1), true)), '- streams userns process')
+  t.is(await bySetting(machine(all, false)), '- userns userns process')
+  t.is(await bySetting(machine(['process'], true)), '- process - process')
+  t.is(await bySetting(machine([], false)), '- - - -')
+})
+
+test('a fallback names what the next better sandbox needs', async (t) => {
+  const { rejected } = await machine(['process'], false).choose('auto')
+  t.deepEqual(rejected.at(-1), { sandbox: 'userns', missing: ['userns: mend it'] })
+})
+
+test('leftovers are swept at every level that was used, even if it no longer works', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-levels-'))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  t.deepEqual(await machine([], false, dir).sweep(), [])
+  mkdirSync(join(dir, 'process'))
+  t.deepEqual(await machine(['full'], true, dir).sweep(), ['full', 'process'])
+})

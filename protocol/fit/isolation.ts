@@ -1,0 +1,46 @@
+/** What the full sandbox guarantees, which a provider without root may lack and a job may require. */
+import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { type Mismatch, mismatch } from './mismatch.ts'
+
+export const GUARANTEES = ['network', 'memory', 'paths', 'user', 'files'] as const
+export type Guarantee = (typeof GUARANTEES)[number]
+
+/** Values of `needs.isolation` besides a list of guarantees. */
+export const ANY_SANDBOX = 'any'
+export const FULL_SANDBOX = 'full'
+
+type Asked = Pick<Requirements, 'isolation'>
+
+export function lacks(versions: Pick<Versions, 'lacks'>, what: Guarantee | 'wireguard'): boolean {
+  return versions.lacks?.split(',').includes(what) === true
+}
+
+export function withGuarantee<N extends Asked>(needs: N, guarantee: Guarantee): N {
+  const { isolation = ANY_SANDBOX } = needs
+  if (isolation === FULL_SANDBOX || isolation.split(',').includes(guarantee)) return needs
+  return { ...needs, isolation: isolation === ANY_SANDBOX ? guarantee : `${isolation},${guarantee}` }
+}
+
+/** Why a provider's sandbox is too weak for a job. Only the full sandbox meets a guarantee that this version does not know. */
+export function isolationMismatch(
+  { isolation = ANY_SANDBOX }: Asked,
+  versions: Pick<Versions, 'sandbox' | 'lacks'>
+): Mismatch | undefined {
+  const { sandbox = FULL_SANDBOX } = versions
+  if (isolation === ANY_SANDBOX || sandbox === FULL_SANDBOX) return undefined
+  const given: string[] = GUARANTEES.filter((guarantee) => !lacks(versions, guarantee))
+  const unmet = isolation.split(',').filter((word) => !given.includes(word))
+  return unmet.length === 0
+    ? undefined
+    : mismatch(RefusalCode.isolation, 'isolation', unmet.join(' and '), `the ${sandbox} sandbox`)
+}
+
+/** Requesters up to 0.3.0 send no `isolation`. They count on the full sandbox with WireGuard, and cannot warn of less. */
+export function olderRequesterMismatch(
+  { isolation }: Asked,
+  { sandbox }: Pick<Versions, 'sandbox'>
+): Mismatch | undefined {
+  if (isolation !== undefined || sandbox === undefined) return undefined
+  const have = 'less, which only newer versions of Swarm can use: run `swarm update`'
+  return mismatch(RefusalCode.isolation, 'sandbox', 'root and WireGuard', have)
+}
