@@ -12,6 +12,9 @@ from typing import Any
 
 import tomllib
 
+sys.path.append(os.path.dirname(__file__))
+from _swarm_root import ROOT
+
 UV, PYTHON = sys.argv[1:]
 # A conda environment takes the place of the venv.
 PYTHON = os.environ.get("SWARM_PYTHON", PYTHON)
@@ -50,7 +53,7 @@ def install() -> None:
     requires = system.get("requires", ["setuptools"])
     # This backend builds again at each import, so its tools have to stay.
     if system.get("build-backend") == "mesonpy":
-        return install_without_isolation([*requires, "ninja"], "--config-setting=build-dir=/ray/.meson-build")
+        return install_without_isolation([*requires, "ninja"], f"--config-setting=build-dir={ROOT}/ray/.meson-build")
     try:
         uv_pip("install", "--quiet", *EDITABLE)
     except subprocess.CalledProcessError as error:
@@ -65,7 +68,7 @@ def install() -> None:
 os.environ.pop("PYTHONPATH", None)
 try:
     # On disk, since /tmp is a small part of the job's memory.
-    with tempfile.TemporaryDirectory(prefix=".build-", dir="/ray", ignore_cleanup_errors=True) as scratch:
+    with tempfile.TemporaryDirectory(prefix=".build-", dir=f"{ROOT}/ray", ignore_cleanup_errors=True) as scratch:
         os.environ["TMPDIR"] = scratch
         install()
 except subprocess.CalledProcessError as failure:

@@ -17,4 +17,5 @@ if "swarm-managed-only" not in sys._xoptions:
     __import__("_swarm_hooks")
     if sys.prefix == os.path.join(ROOT, "runtime"):
         # Ray's agents run in the unchanged environment, but the workers that they set up belong in the job's venv.
-        sys.executable = os.path.join(os.readlink(os.path.join(ROOT, "env")), "bin", "python")
+        venv = os.path.join(ROOT, "env")
+        sys.executable = os.path.join(os.readlink(venv) if os.path.islink(venv) else venv, "bin", "python")

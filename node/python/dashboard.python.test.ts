@@ -21,6 +21,7 @@ http.server.HTTPServer((flags["host"], int(flags["port"])), Page).serve_forever(
 /** Sends each request to a dashboard with this source. Prints the answers, and whether the dashboard ran afterwards. */
 const PROGRAM = `
 import http.client, importlib.util, json, os, socket, sys, tempfile, threading
+sys.path.append(os.path.dirname(os.path.dirname(sys.argv[1])))
 spec = importlib.util.spec_from_file_location("dashboard", sys.argv[1])
 module = importlib.util.module_from_spec(spec)
 spec.loader.exec_module(module)

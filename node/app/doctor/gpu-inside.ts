@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { type GpuSandboxes, withSandbox } from '../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { COMPILE_PROGRAM, type CompilerReport, readCompilerReport } from '../../lease/sandbox/compiler.ts'
-import { sandboxEnvironment } from '../../lease/sandbox/spec.ts'
+import { Inside, rootOf, sandboxEnvironment } from '../../lease/sandbox/spec.ts'
 
 /** How long a program may take. `nvidia-smi` needs up to 3 s for each GPU if the driver has to wake it. */
 const LIMIT_MS = 60_000
@@ -17,11 +17,12 @@ export interface InsideView {
 /** Rejects with the reason if there can be no sandbox. */
 export async function lookInside(sandboxes: GpuSandboxes, gpus: GpuDevice[]): Promise<InsideView> {
   const { privileged, environment } = sandboxes
-  const env = sandboxEnvironment(environment)
   // The first program ends with the sandbox, since nothing writes to it.
   return await withSandbox(sandboxes, gpus, ['-c', 'input()'], async ({ name }) => {
+    const root = rootOf({ privileged, name })
+    const env = sandboxEnvironment(environment, root)
     const output = async (argv: string[]): Promise<{ code: number | null; printed: string }> => {
-      const program = await privileged.exec(name, { argv, env, cwd: '/ray', stdout: 'pipe' })
+      const program = await privileged.exec(name, { argv, env, cwd: root + Inside.ray, stdout: 'pipe' })
       program.stdin.end()
       const timer = setTimeout(() => program.kill('SIGKILL'), LIMIT_MS)
       const printed = program.stdout === undefined ? '' : await text(program.stdout)

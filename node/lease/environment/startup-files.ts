@@ -19,13 +19,18 @@ export async function addStartupFiles(
   // Python reads these files by name. Those of packages may import modules, so the path has to be right by then.
   await ensureFile(
     join(path, 'lib', `python${pythonMinor}`, 'site-packages', '00-swarm.pth'),
-    `import os, sys; "_swarm_site" in sys.modules or os.path.isfile("${swarm}/_swarm_site.py") and (sys.path.append("${swarm}"), __import__("_swarm_site"))\n`,
+    [`"${swarm}"`, 'os.path.dirname(sys.prefix) + "/swarm"'].map(importFrom).join(''),
     0o644
   )
   // A venv lacks these, so a job would find those of the host's Python. Through a link they would name the venv's folders.
   const config = join(basePrefix, 'bin', `python${pythonMinor}-config`).replaceAll("'", "'\\''")
   for (const version of ['', '3', pythonMinor])
     await ensureFile(join(path, 'bin', `python${version}-config`), `#!/bin/sh\nexec '${config}' "$@"\n`, 0o755)
+}
+
+/** @param folder in Python. A sandbox without a mount namespace has it beside the venv. */
+function importFrom(folder: string): string {
+  return `import os, sys; "_swarm_site" in sys.modules or os.path.isfile(${folder} + "/_swarm_site.py") and (sys.path.append(${folder}), __import__("_swarm_site"))\n`
 }
 
 async function ensureFile(path: string, text: string, mode: number): Promise<void> {

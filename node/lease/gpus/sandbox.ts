@@ -7,7 +7,7 @@ import type { PythonEnvironment } from '../environment/python.ts'
 import type { GpuDevice, Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
-import { gpuEnvironment, readOnlyPaths, sandboxEnvironment } from '../sandbox/spec.ts'
+import { gpuEnvironment, readOnlyPaths, rootOf, sandboxEnvironment } from '../sandbox/spec.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 
@@ -53,7 +53,11 @@ export async function withSandbox<T>(
       readOnly: readOnlyPaths(environment),
       workDir: folder,
       argv: [environment.python, ...program],
-      env: { ...sandboxEnvironment(environment), OPENBLAS_NUM_THREADS: '1', ...gpuEnvironment(gpus, gpus.length) },
+      env: {
+        ...sandboxEnvironment(environment, rootOf({ privileged, name })),
+        OPENBLAS_NUM_THREADS: '1',
+        ...gpuEnvironment(gpus, gpus.length)
+      },
       logFile
     })
     return await check({ name, program: first, logFile })

@@ -22,6 +22,7 @@ const WRITE_FILES =
 export interface LeaseMpiOptions {
   self: PeerId
   name: JobName
+  root: string
   info: () => { isPerNode?: boolean; driver: PeerId | undefined } | undefined
   effect: { units: readonly UnitOffer[] }
   /** Aborted when no program of the lease runs any more. */
@@ -54,26 +55,28 @@ export class LeaseMpi {
 
   /** @param env the job's own variables */
   async open(env: Record<string, string>): Promise<void> {
-    const { self, info, effect, network } = this.#options
+    const { self, info, effect, network, root } = this.#options
     const { members } = network
     const first = info()?.isPerNode === true ? members[0] : members.find(({ peer }) => peer === info()?.driver)
     const own = members.find(({ peer }) => peer === self)
     if (members.length < 2 || isMpiLocal(env) || first === undefined || own === undefined) return
     const cpus = Math.floor(effect.units.reduce((sum, unit) => sum + unit.cpus, 0))
     const place = {
+      root,
       addresses: [first, ...members.filter((member) => member !== first)].map(({ address }) => address),
       slots: effect.units.filter(isGpu).length || Math.max(1, cpus),
       hasGpus: effect.units.some(isGpu)
     }
-    await Promise.all([this.#write(mpiFiles(place)), this.#listen(own.address, first.address)])
+    // Open MPI would not find the launcher's working directory here, and silently run in the home folder.
+    await Promise.all([this.#write(mpiFiles(place)), root === '' && this.#listen(own.address, first.address)])
     this.#isFollower = own !== first
     this.#variables = mpiVariables(place)
   }
 
   /** Written by the job's user, because the folder is the job's. */
   async #write(files: Record<string, string>): Promise<void> {
-    const { privileged, name } = this.#options
-    const argv = ['/bin/sh', '-ec', WRITE_FILES, MPI_FOLDER, ...Object.entries(files).flat()]
+    const { privileged, name, root } = this.#options
+    const argv = ['/bin/sh', '-ec', WRITE_FILES, root + MPI_FOLDER, ...Object.entries(files).flat()]
     const env = { PATH: '/usr/bin:/bin' }
     const writer = await privileged.exec(name, { argv, env, cwd: '/', stdin: 'ignore', stdout: 'pipe' })
     writer.stdout?.resume()

@@ -6,7 +6,6 @@ import { Inside } from '../sandbox/spec.ts'
 export const MPI_LAUNCH_PORT = 20_082
 /** In Ray's temporary folder, which an image sees too and which is not checkpointed. */
 export const MPI_FOLDER = `${Inside.temp}/mpi`
-const AGENT = `${MPI_FOLDER}/agent`
 
 export interface MpiPlace {
   /** The members' mesh addresses. The first one runs `mpirun`, and gets MPI's rank 0. */
@@ -14,17 +13,19 @@ export interface MpiPlace {
   /** How many processes Open MPI starts on each member if the command has no `-n`. */
   slots: number
   hasGpus: boolean
+  /** See `rootOf`. */
+  root: string
 }
 
 /** The contents of `MPI_FOLDER`, by file name. */
-export function mpiFiles({ addresses, slots }: MpiPlace): Record<string, string> {
-  const run = `-I -S ${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
+export function mpiFiles({ addresses, slots, root }: MpiPlace): Record<string, string> {
+  const run = `-I -S ${root}${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
   return {
     'openmpi-hosts': addresses.map((address) => `${address} slots=${slots}\n`).join(''),
     // With slots, Hydra would fill the first member before it uses the second.
     'hydra-hosts': addresses.map((address) => `${address}\n`).join(''),
     agent: `#!/bin/sh
-for python in ${Inside.runtime}/bin/python python3; do
+for python in ${root}${Inside.runtime}/bin/python python3; do
   "$python" -I -S -c '' 2> /dev/null && exec "$python" ${run}
 done
 echo 'swarm: MPI on several providers needs python3. Install it in the image' >&2
@@ -35,19 +36,20 @@ exit 255
 }
 
 /** Defaults only: the launcher's flags and the job's own variables take precedence. */
-export function mpiVariables({ addresses, hasGpus }: MpiPlace): Record<string, string> {
-  const hostfile = `${MPI_FOLDER}/openmpi-hosts`
+export function mpiVariables({ addresses, hasGpus, root }: MpiPlace): Record<string, string> {
+  const agent = `${root}${MPI_FOLDER}/agent`
+  const hostfile = `${root}${MPI_FOLDER}/openmpi-hosts`
   return {
     SWARM_MPI_HOSTS: addresses.join(','),
     // Without GPUs a sandbox has no CPU topology, and each process would print an error about that.
     ...(hasGpus ? {} : { HWLOC_COMPONENTS: '-linux' }),
     // MPICH
-    HYDRA_HOST_FILE: `${MPI_FOLDER}/hydra-hosts`,
+    HYDRA_HOST_FILE: `${root}${MPI_FOLDER}/hydra-hosts`,
     HYDRA_LAUNCHER: 'rsh',
-    HYDRA_LAUNCHER_EXEC: AGENT,
+    HYDRA_LAUNCHER_EXEC: agent,
     // Open MPI 5
     PRTE_MCA_prte_default_hostfile: hostfile,
-    PRTE_MCA_plm_ssh_agent: AGENT,
+    PRTE_MCA_plm_ssh_agent: agent,
     PRTE_MCA_plm_ssh_no_tree_spawn: '1',
     PRTE_MCA_prte_leave_session_attached: '1',
     PRTE_MCA_rmaps_default_mapping_policy: 'node:OVERSUBSCRIBE',
@@ -58,7 +60,7 @@ export function mpiVariables({ addresses, hasGpus }: MpiPlace): Record<string, s
     PRTE_MCA_ras: '^slurm',
     // Open MPI 4
     OMPI_MCA_orte_default_hostfile: hostfile,
-    OMPI_MCA_plm_rsh_agent: AGENT,
+    OMPI_MCA_plm_rsh_agent: agent,
     OMPI_MCA_plm_rsh_no_tree_spawn: '1',
     OMPI_MCA_orte_leave_session_attached: '1',
     // A Slurm script has Slurm's variables, but there is no Slurm.

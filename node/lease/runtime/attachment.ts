@@ -21,9 +21,10 @@ export interface AttachmentOptions extends Pick<DriverOptions, 'env' | 'own' | '
 /** A shell starts where the job's program runs, and SSH in the home folder, as `scp` and `rsync` expect it. */
 export function attachmentProgram(
   program: AttachmentOptions['program'],
-  { python }: Pick<PythonEnvironment, 'python'>
+  { python }: Pick<PythonEnvironment, 'python'>,
+  root = ''
 ): Pick<DriverOptions, 'argv' | 'logFile' | 'cwd'> {
-  const script = `${Inside.swarm}/_swarm_attach/${program}.py`
+  const script = `${root}${Inside.swarm}/_swarm_attach/${program}.py`
   // Without the packages of the environment, Python starts in half the time. SSH needs one of them.
   const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY
   const cwd = program === 'shell' ? Inside.work : Inside.ray
@@ -51,14 +52,14 @@ export function imageAttachmentSpec(
  * The program that saves what a job writes, in case a provider is lost. It is in `node/python/_swarm_saving`, runs as
  * the job's user, and takes its orders from standard input.
  */
-export function saverSpec(python: string, logFile: string): ExecSpec {
+export function saverSpec(python: string, logFile: string, root = ''): ExecSpec {
   return {
     // Without the packages of the environment, Python starts in half the time.
-    argv: [python, '-I', '-S', `${Inside.swarm}/_swarm_saving/main.py`],
+    argv: [python, '-I', '-S', `${root}${Inside.swarm}/_swarm_saving/main.py`],
     env: {
       LANG: 'C.UTF-8',
       PATH: '/usr/bin:/bin',
-      SWARM_OUTPUT: Inside.output,
+      SWARM_OUTPUT: root + Inside.output,
       SWARM_STORAGE: `${JOB_API_URL}${SAVED_ROOM.path}`
     },
     cwd: '/',

@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs'
 import { lastWords } from '../../core/text/last-words.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { Inside, SERVICES } from '../sandbox/spec.ts'
+import { Inside, serviceVariables } from '../sandbox/spec.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { withoutMarks } from '../../files/transfer/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
@@ -29,7 +29,7 @@ export interface DriverOptions {
   logFile: string
   /** Host file through which stderr goes, to be marked in the log. Default: it goes straight to `logFile`. */
   stderrFile?: string
-  /** The working directory, by default `/work`. */
+  /** The working directory below the sandbox's root, by default `/work`. */
   cwd?: string
   /** Metadata for Ray's own list of jobs. It costs nothing. */
   metadata?: Record<string, string>
@@ -92,6 +92,7 @@ const RAY_MESSAGE_LINES = 20
 const RAY_OUT_OF_MEMORY = /\bray\.exceptions\.OutOfMemoryError\b|`RAY_memory_usage_threshold`/
 /** Ray names the member whose memory ran out in a hint at the end of that message. */
 const RAY_STARVED_MEMBER = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
+const IN_SANDBOX = /^\/(work|data|ray|env|swarm)(\/|$)/
 const HELD_SCRIPT = `${Inside.swarm}/swarm/_held.py`
 /** Has what Python runs first in the program alone, so that `ray.init` also works as on a machine of its own. */
 const PROGRAM_MODULES = `${Inside.swarm}/_swarm_ray/program`
@@ -125,13 +126,15 @@ export function canWaitForRay([program = '', ...words]: readonly string[], env: 
 export function driverSpec(
   options: DriverOptions,
   base: Record<string, string>,
-  ambient: Record<string, string>
+  ambient: Record<string, string>,
+  root = ''
 ): ExecSpec {
-  const own = withPythonPath(options.env, base)
+  const own = withPythonPath(options.env, base, root)
   const missing = Object.fromEntries(Object.entries(own).filter(([key, value]) => ambient[key] !== value))
+  const argv = options.argv.map((word) => placed(word, root))
   const { metadata = {} } = options
   // A job may set SWARM_DATA and SWARM_DATA_URL itself.
-  const { SWARM_API, SWARM_OUTPUT, SWARM_STORAGE } = SERVICES
+  const { SWARM_API, SWARM_OUTPUT, SWARM_STORAGE } = serviceVariables(root)
   // Ray's workers run in the Python of the job's conda environment too.
   const python = own['SWARM_PYTHON'] === undefined ? {} : { py_executable: own['SWARM_PYTHON'] }
   const config = {
@@ -139,8 +142,8 @@ export function driverSpec(
     ...(Object.keys(metadata).length === 0 ? {} : { metadata })
   }
   return {
-    argv: options.held === true ? ['python', HELD_SCRIPT, ...options.argv] : options.argv,
-    cwd: options.cwd ?? Inside.work,
+    argv: options.held === true ? ['python', root + HELD_SCRIPT, ...argv] : argv,
+    cwd: root + (options.cwd ?? Inside.work),
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
@@ -150,10 +153,10 @@ export function driverSpec(
       ...options.own,
       ...own,
       ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
-      PYTHONPATH: [own['PYTHONPATH'] ?? base['PYTHONPATH'] ?? [], PROGRAM_MODULES].flat().join(':'),
+      PYTHONPATH: [own['PYTHONPATH'] ?? base['PYTHONPATH'] ?? [], root + PROGRAM_MODULES].flat().join(':'),
       RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
       RAY_AUTH_MODE: 'token',
-      RAY_AUTH_TOKEN_PATH: Inside.token,
+      RAY_AUTH_TOKEN_PATH: root + Inside.token,
       SWARM_API,
       SWARM_OUTPUT,
       SWARM_STORAGE
@@ -179,9 +182,19 @@ export function threadVariables(
 }
 
 /** Puts the job's own PYTHONPATH before the one that Swarm sets. */
-function withPythonPath(env: Record<string, string>, base: Record<string, string>): Record<string, string> {
+function withPythonPath(
+  env: Record<string, string>,
+  base: Record<string, string>,
+  root: string
+): Record<string, string> {
   const [{ PYTHONPATH: own }, { PYTHONPATH: ours }] = [env, base]
-  return own === undefined || ours === undefined ? env : { ...env, PYTHONPATH: `${own}:${ours}` }
+  if (own === undefined || ours === undefined) return env
+  return { ...env, PYTHONPATH: [...own.split(':').map((path) => placed(path, root)), ours].join(':') }
+}
+
+/** The requester writes paths such as `/work/src` and `/data/model` without knowing the root. */
+function placed(word: string, root: string): string {
+  return IN_SANDBOX.test(word) && !word.startsWith(`${root}/`) ? root + word : word
 }
 
 /**

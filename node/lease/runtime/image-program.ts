@@ -3,7 +3,7 @@ import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { DRIVER_FOLDER } from '../../machine/privileged/image.ts'
 import { isMapWorker, workerStart } from '../image/map-worker.ts'
 import type { ImageSettings } from '../image/settings.ts'
-import { Inside, SERVICES } from '../sandbox/spec.ts'
+import { Inside, serviceVariables } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
 import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
 
@@ -30,7 +30,7 @@ function variablesOf(
     ...all,
     ...joined('PYTHONPATH', modules),
     ...(hasGpus ? joined('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
-    ...SERVICES
+    ...serviceVariables('')
   }
 }
 

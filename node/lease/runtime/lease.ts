@@ -14,6 +14,7 @@ import {
   RANKS_ENVIRONMENT,
   RUNTIME_PYTHON,
   gpuEnvironment,
+  rootOf,
   sandboxEnvironment,
   sandboxSpec
 } from '../sandbox/spec.ts'
@@ -66,6 +67,7 @@ export class RayLease {
   /** What all of its programs depend on. Set by `prepare`, before anything else. */
   #options!: Omit<RayHost, 'lastStartWorked'> & PrepareOptions
   #logFile = ''
+  #root = ''
   readonly #started = Promise.withResolvers<void>()
   readonly #drivers = new Set<Driver>()
   #prepared: Promise<void> | undefined
@@ -99,6 +101,7 @@ export class RayLease {
     if (this.#stopped) throw this.#stoppedError()
     const { privileged, environment } = this.#host
     this.#options = { ...place, privileged, environment }
+    this.#root = rootOf(this.#options)
     this.#logFile = join(place.logDir, 'ray.log')
     this.#prepared ??= this.#createSandbox()
     await this.#prepared
@@ -157,7 +160,7 @@ export class RayLease {
       const spec = this.#programSpec({
         ...surroundings,
         image,
-        ...attachmentProgram(program, { python: RUNTIME_PYTHON })
+        ...attachmentProgram(program, { python: this.#root + RUNTIME_PYTHON }, this.#root)
       })
       return image === undefined ? spec : imageAttachmentSpec(image, program, environment, spec.env)
     })
@@ -165,7 +168,7 @@ export class RayLease {
 
   /** Starts the program that saves what the job writes. Its standard output is a pipe. */
   async startSaver(): Promise<SandboxProcess> {
-    return await this.#exec(() => saverSpec(RUNTIME_PYTHON, this.#logFile))
+    return await this.#exec(() => saverSpec(this.#root + RUNTIME_PYTHON, this.#logFile, this.#root))
   }
 
   /**
@@ -173,7 +176,7 @@ export class RayLease {
    * after the program has failed.
    */
   async packOutput(options: PackOutputOptions): Promise<PackedOutput> {
-    const packer = await this.#exec(() => packerSpec(RUNTIME_PYTHON, options))
+    const packer = await this.#exec(() => packerSpec(this.#root + RUNTIME_PYTHON, options, this.#root))
     return await receiveOutput(packer, options)
   }
 
@@ -214,7 +217,7 @@ export class RayLease {
     // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.
     await addStartupFiles(environment, Inside.swarm).catch(() => {})
     const source = programSource(this.#usesRay && !isRayInImage ? LAUNCHER : 'plain.py')
-    const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source })
+    const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source }, this.#root)
     this.#sandbox = await privileged.createSandbox(spec)
     this.#sandbox.stdin.on('error', () => {})
     void this.#sandbox.exited.then((exit) => this.#onSandboxEnd(exit))
@@ -262,7 +265,8 @@ export class RayLease {
     const { image, argv, own } = given
     const { cpus, slot } = this.#options.limits
     const options = { ...given, own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own } }
-    if (image === undefined) return driverSpec(options, { ...this.#environment(), ...this.#elastic }, this.#ambient)
+    if (image === undefined)
+      return driverSpec(options, { ...this.#environment(), ...this.#elastic }, this.#ambient, this.#root)
     const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
     // Where there is no cluster, a program can start a Ray of its own.
     if (!this.#usesRay) return alone
@@ -290,12 +294,12 @@ export class RayLease {
 
   #nodeOptions(start: StartOptions, nodeIp: string): RayNodeOptions {
     const { limits, gpuCount: gpus } = this.#options
-    return { nodeIp, limits, gpus, provider: start.provider, labels: start.labels }
+    return { nodeIp, limits, gpus, provider: start.provider, labels: start.labels, root: this.#root }
   }
 
   #environment(): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
-    return { ...sandboxEnvironment(environment), ...gpuEnvironment(gpus, gpuCount) }
+    return { ...sandboxEnvironment(environment, this.#root), ...gpuEnvironment(gpus, gpuCount) }
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */

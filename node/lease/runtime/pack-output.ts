@@ -57,9 +57,10 @@ export interface PackOutputOptions {
 }
 
 /** How to start the packer in the sandbox. It runs as the job's user. */
-export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>): ExecSpec {
+export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>, root = ''): ExecSpec {
   const { maxBytes, withoutWork = '', workdir = '' } = options
-  const { output, work, swarm, sent, changes: layer } = Inside
+  const folders = [Inside.output, Inside.work, Inside.swarm, Inside.sent, Inside.changes]
+  const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
   const given = { package: swarm, output, work, sent, layer, workdir, withoutWork, maxBytes, maxEntries: MAX_ENTRIES }
   return {
     argv: [python, '-I', '-S', '-c', programSource('pack.py'), JSON.stringify(given)],

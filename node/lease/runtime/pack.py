@@ -15,7 +15,7 @@ import sys
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, image, volumes  # noqa: E402
+from _swarm_files import changes, image, strays, volumes  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, Notes, own_name, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
@@ -184,9 +184,14 @@ def find_work():
         tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
         for path in changes.deleted(WORK, given["sent"]):
             notes.add(DELETED, shown(path))
-        return [(WORK, "work", tops), *([find_in_image()] if WORKDIR else [])], ""
+        return [(WORK, "work", tops), *([find_in_image()] if WORKDIR else []), *find_strays()], ""
     except Exception as error:
         return [], str(error) or repr(error)
+
+
+def find_strays():
+    for folder in strays.folders():
+        yield folder, "other", find_changes(folder, lambda folder=folder, **handlers: strays.written(folder, **handlers))
 
 
 def find_in_image():

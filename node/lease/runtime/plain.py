@@ -10,6 +10,8 @@ import os
 import signal
 import sys
 
+ROOT = os.environ.get("SWARM_ROOT", "")
+
 
 def report(event):
     os.write(1, ('swarm-launcher {"event": "%s"}\n' % event).encode())
@@ -20,7 +22,7 @@ line = sys.stdin.buffer.readline()
 if not line.endswith(b"\n"):
     sys.exit()
 os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
-os.makedirs("/ray/output", exist_ok=True)
+os.makedirs(f"{ROOT}/ray/output", exist_ok=True)
 if "announce" in json.loads(line):
     report("listening")
 report("started")

@@ -8,11 +8,13 @@ import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
 const MAX_ANSWER_BYTES = 1 << 20
 
-export const RECORDER: ExecSpec = {
-  argv: [RUNTIME_PYTHON, '-I', '-S', '-B', `${Inside.swarm}/_swarm_setup/main.py`],
-  env: { LANG: 'C.UTF-8' },
-  cwd: '/',
-  stdout: 'pipe'
+export function recorderSpec(root: string): ExecSpec {
+  return {
+    argv: [root + RUNTIME_PYTHON, '-I', '-S', '-B', `${root}${Inside.swarm}/_swarm_setup/main.py`],
+    env: { LANG: 'C.UTF-8' },
+    cwd: '/',
+    stdout: 'pipe'
+  }
 }
 
 /** Call the methods in their order. `restore` and `snapshot` can be left out. */

@@ -24,16 +24,16 @@ export class LeaseSourceBuilds {
   lines: readonly string[] = []
   readonly #opened = Promise.withResolvers<unknown>()
 
-  constructor(preparation: Preparation, signal: AbortSignal) {
+  constructor(preparation: Preparation, signal: AbortSignal, root = '') {
     this.#opened.promise.catch(() => {})
     signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
-      workDir: Inside.work,
+      workDir: root + Inside.work,
       // On disk, since /tmp is a small part of the job's memory.
-      scratchDir: `${Inside.ray}/.swarm-builds`,
+      scratchDir: `${root}${Inside.ray}/.swarm-builds`,
       run: async (doing, script, args) => {
         await this.#opened.promise
-        const argv = ['/bin/sh', '-c', script, `${Inside.runtime}/bin/python`, ...args]
+        const argv = ['/bin/sh', '-c', script, `${root}${Inside.runtime}/bin/python`, ...args]
         const { code, summary, lastLines, logFile } = await preparation.tryRun({ doing, argv, env: indexVariables() })
         const isLong = (await stat(logFile)).size > MAX_OUTPUT_BYTES
         const output = isLong ? lastLines.join('\n') : await readFile(logFile, 'utf8')
@@ -42,7 +42,7 @@ export class LeaseSourceBuilds {
     })
     preparation.add('sources', {
       isWanted: () => this.lines.length > 0,
-      run: async () => await this.builder.install(this.lines, `${Inside.environment}/bin/python`)
+      run: async () => await this.builder.install(this.lines, `${root}${Inside.environment}/bin/python`)
     })
   }
 

@@ -5,9 +5,17 @@ import { sitePackages } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
 import { MANAGED_ONLY } from '../environment/startup-files.ts'
 import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
-import type { GpuDevice, Limits, SandboxSpec } from '../../machine/privileged/verbs.ts'
+import type { GpuDevice, Limits, Privileged, SandboxSpec } from '../../machine/privileged/verbs.ts'
 
-/** Where a job's files are inside its sandboxes. They are the same on every member. */
+/**
+ * What comes before each path of `Inside` in this sandbox: nothing if it has a mount namespace, and otherwise a folder that
+ * differs for each member. Programs have it as `$SWARM_ROOT`, and Swarm's Python modules in `_swarm_root.py`.
+ */
+export function rootOf({ privileged, name }: { privileged: Pick<Privileged, 'sandboxRoot'>; name: JobName }): string {
+  return privileged.sandboxRoot?.(name) ?? ''
+}
+
+/** Where a job's files are, below the root of its sandbox. */
 export const Inside = {
   /**
    * The job's own folder, which begins with the files of the working directory. Every process of the lease can change,
@@ -61,13 +69,17 @@ const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 export const JOB_API_URL = 'http://127.0.0.1:20080'
 
 /** Variables by which all programs of a job find what Swarm offers them. */
-export const SERVICES = {
-  SWARM_API: JOB_API_URL,
-  SWARM_DATA: Inside.data,
-  SWARM_DATA_URL: `${JOB_API_URL}/data`,
-  SWARM_OUTPUT: Inside.output,
-  SWARM_STORAGE: `${JOB_API_URL}/storage`
-} as const
+export function serviceVariables(
+  root: string
+): Record<`SWARM_${'API' | 'DATA' | 'DATA_URL' | 'OUTPUT' | 'STORAGE'}`, string> {
+  return {
+    SWARM_API: JOB_API_URL,
+    SWARM_DATA: root + Inside.data,
+    SWARM_DATA_URL: `${JOB_API_URL}/data`,
+    SWARM_OUTPUT: root + Inside.output,
+    SWARM_STORAGE: `${JOB_API_URL}/storage`
+  }
+}
 
 /** Threads for the messages of one worker. As many as gRPC starts on a machine of this many cores. */
 const MAX_GRPC_THREADS = 4
@@ -95,7 +107,7 @@ export interface SandboxParts {
  * The sandbox of a lease. Its first program is passed as `python -I -c SOURCE`, so there is no file of it that a job
  * could replace, and `-I` keeps the job's files out of its module path.
  */
-export function sandboxSpec(parts: SandboxParts): SandboxSpec {
+export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
   const { name, environment, limits, gpus, gpuCount, workDir, dataDir, logFile, source } = parts
   return {
     name,
@@ -109,8 +121,12 @@ export function sandboxSpec(parts: SandboxParts): SandboxSpec {
       ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
     ],
     workDir,
-    argv: [RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source],
-    env: { ...sandboxEnvironment(environment), ...launcherEnvironment(limits), ...gpuEnvironment(gpus, gpuCount) },
+    argv: [root + RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source],
+    env: {
+      ...sandboxEnvironment(environment, root),
+      ...launcherEnvironment(limits),
+      ...gpuEnvironment(gpus, gpuCount)
+    },
     logFile
   }
 }
@@ -132,21 +148,23 @@ export function readOnlyPaths(environment: PythonEnvironment): string[] {
 }
 
 /** The environment of every program that Swarm starts in a sandbox. It has no secrets: Ray's token is in a file. */
-export function sandboxEnvironment(environment: PythonEnvironment): Record<string, string> {
+export function sandboxEnvironment(environment: PythonEnvironment, root = ''): Record<string, string> {
+  // Only a mount can put the job's venv at the path of the managed environment.
+  const mounted = root === '' ? `${environment.path}/bin:` : ''
   return {
-    HOME: Inside.ray,
+    HOME: root + Inside.ray,
     USER: 'job',
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
-    TMPDIR: '/tmp',
-    PATH: `${environment.path}/bin:${Inside.environment}/bin:/usr/local/bin:/usr/bin:/bin`,
+    TMPDIR: `${root}/tmp`,
+    PATH: `${mounted}${root}${Inside.environment}/bin:/usr/local/bin:/usr/bin:/bin`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.
     UV_LINK_MODE: 'copy',
     // Always set, because its default differs between Ray 2.58 and 2.61.
     RAY_AUTH_MODE: 'token',
     // A file, because a variable would show up in every job's environment.
-    RAY_AUTH_TOKEN_PATH: Inside.token,
+    RAY_AUTH_TOKEN_PATH: root + Inside.token,
     // Ray makes no call to the outside.
     RAY_USAGE_STATS_ENABLED: '0',
     // Members may differ in the patch version of Python.
@@ -184,8 +202,10 @@ export function sandboxEnvironment(environment: PythonEnvironment): Record<strin
     NCCL_SOCKET_IFNAME: TUNNEL_LINK,
     // For the job's other Pythons. Its venv needs neither folder here, see `_swarm_site.py`.
     // `_swarm_startup` keeps the packages out of the job's own venvs.
-    PYTHONPATH: `${Inside.swarm}/_swarm_startup:${Inside.layer}/${sitePackages(environment)}:${Inside.swarm}`,
-    ...SERVICES
+    PYTHONPATH: [`${Inside.swarm}/_swarm_startup`, `${Inside.layer}/${sitePackages(environment)}`, Inside.swarm]
+      .map((path) => root + path)
+      .join(':'),
+    ...serviceVariables(root)
   }
 }
 

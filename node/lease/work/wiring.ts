@@ -33,6 +33,7 @@ import { LeaseResults } from './parts/results.ts'
 import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
+import { rootOf } from '../sandbox/spec.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseSignals, LeaseWorkOptions } from './parts/parts.ts'
 import { breakpointRoute } from './breakpoint-route.ts'
@@ -53,6 +54,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const { emit, timeStep } = reports
   const context = {
     ...{ ...options, ...signals, lease, epoch, job, attempt, requester, emit, timeStep, folder: join(dir, name) },
+    root: rootOf(options),
     onPreparing: (line: string) => reports.send({ type: 'preparing', line })
   }
   const files = new LeaseFiles(context)
@@ -138,7 +140,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   )
   door.own.add(stepTimes.route)
   door.mesh.add(stepTimes.meshRoute)
-  const sources = new LeaseSourceBuilds(preparation, signals.signal)
+  const sources = new LeaseSourceBuilds(preparation, signals.signal, context.root)
   addHub(context, { door, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))

@@ -230,6 +230,8 @@ def receive(path, name):
             sys.exit(f"{named} is not a directory; create it first; nothing was changed")
         check(received, target)
         move(received, target)
+    if "_SWARM_PRINTS_ROOT" in os.environ:
+        print(os.environ.get("SWARM_ROOT", ""), end="")
 
 
 def check(source, target):

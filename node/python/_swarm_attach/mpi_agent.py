@@ -59,6 +59,9 @@ def stop_launcher(pid: int) -> None:
 
 
 def main(launcher: str, port: str, host: str, *words: str) -> int:
+    # MPI gives the other members this one's working directory and variables.
+    if os.environ.get("SWARM_ROOT"):
+        return fail("MPI on several providers needs the same paths on all. Add `--isolation paths`, or use `--nodes 1`")
     with socket.socket() as connection:
         try:
             connection.bind((launcher, 0))
@@ -70,7 +73,10 @@ def main(launcher: str, port: str, host: str, *words: str) -> int:
             connection.settimeout(None)
             return run(connection, portable(" ".join(words)))
         except ConnectionRefusedError:
-            return fail(f"the provider at {host} cannot start MPI processes. It needs a Swarm release newer than 0.3.0")
+            return fail(
+                f"the provider at {host} cannot start MPI processes. It needs a Swarm release newer than 0.3.0, "
+                "and more than a process sandbox"
+            )
         except socket.gaierror:
             return fail(f"{host} is not a member of this job. Remove the host list from mpirun, or use rank0, rank1, ...")
         except OSError as error:

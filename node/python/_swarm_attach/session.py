@@ -90,6 +90,9 @@ def start(argv, variables, size=None):
     """Starts a program, or a shell if `argv` is empty. `size` are the rows and columns of its terminal, if it has one."""
     argv = argv or [next(filter(os.path.exists, SHELLS))]
     variables = {**os.environ, **variables}
+    if os.environ.get("SWARM_ROOT"):
+        # See `_swarm_dev/activity.py`.
+        variables["_SWARM_SHELL"] = os.environ["SWARM_ROOT"]
     if size is None:
         terminal = None
         theirs, ours = zip(os.pipe(), os.pipe()[::-1], os.pipe()[::-1])

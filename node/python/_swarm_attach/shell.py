@@ -11,8 +11,10 @@ import struct
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(1, os.path.dirname(sys.path[0]))
 
 import session
+from _swarm_root import placed
 
 HEAD = struct.Struct(">cI")
 BYTES = 65536
@@ -101,7 +103,7 @@ class Shell:
     def take(self, letter, content):
         if letter == b"s" and self.program is None:
             wanted = json.loads(content)
-            self.program = session.start(wanted["argv"], wanted["variables"], wanted.get("size"))
+            self.program = session.start(own_paths(wanted["argv"]), wanted["variables"], wanted.get("size"))
         elif letter == b"i":
             self.typed += content
         elif letter == b"z":
@@ -158,6 +160,11 @@ class Shell:
             del self.sending[: os.write(1, self.sending)]
         except BlockingIOError:
             pass
+
+
+def own_paths(argv):
+    """The requester starts Swarm's programs for copying, syncing and debugging without knowing this sandbox's root."""
+    return list(map(placed, argv)) if any(word.startswith("/swarm/_swarm_") for word in argv) else argv
 
 
 def main():

@@ -16,7 +16,7 @@ import signal
 import sys
 import warnings
 
-sys.path[:0] = [os.path.dirname(os.path.abspath(__file__)), "/ssh"]
+sys.path[:0] = [os.path.dirname(os.path.abspath(__file__)), os.path.abspath(f"{__file__}/../../../ssh")]
 # cryptography warns of old kinds of keys, which asyncssh knows too.
 warnings.simplefilter("ignore")
 

@@ -28,8 +28,9 @@ from typing import Any, NamedTuple
 from . import classes, exceptions, library, reducers, state
 from .library import cloudpickle
 
-# Where the working directory is in a job.
-WORK = "/work"
+# Where a call has its working directory, and where this job has it. Older providers have no `_swarm_root`.
+_SENT_WORK = "/work"
+WORK = os.environ.get("SWARM_ROOT", "") + _SENT_WORK
 _MAGIC = importlib.util.MAGIC_NUMBER
 _FUTURES = functools.reduce(
     lambda flags, name: flags | getattr(__future__, name).compiler_flag, __future__.all_feature_names, 0
@@ -174,7 +175,8 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
                 slots["__globals__"] = {}
         used = slots["__globals__"]
         if isinstance(used.get("__file__"), str):
-            used["__file__"] = moved(used["__file__"], self._folder, WORK)
+            file = moved(used["__file__"], self._folder, _SENT_WORK)
+            used["__file__"] = file if file == used["__file__"] else _MovedFile(file)
         self.texts |= {key: each for key, each in used.items() if type(each) is str and key != "__file__"}
         return _function, (make, code, variables, *arguments, closure), (attributes, slots), *rest
 
@@ -189,7 +191,7 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if self._is_result:
             return path, (_moved_from.get(text, text),)
         self.paths.add(text)
-        return _moved_path, (moved(text, self._folder, WORK), text)
+        return _moved_path, (moved(text, self._folder, _SENT_WORK), text)
 
 
 @contextlib.contextmanager
@@ -273,8 +275,18 @@ def input_file(text: str, original: str) -> pathlib.Path:
     return pathlib.Path(original) if os.path.abspath(original) == text else _moved_path(text, original)
 
 
+class _MovedFile(str):
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _in_job, (str(self),)
+
+
+def _in_job(text: str) -> str:
+    return moved(text, _SENT_WORK, WORK)
+
+
 def _moved_path(text: str, original: str) -> pathlib.Path:
     if text != original:
+        text = _in_job(text)
         _moved_from[text] = original
     return pathlib.Path(text)
 

@@ -4,10 +4,12 @@ import sys
 from pathlib import Path
 from typing import Any, Literal
 
-PREFIX = Path("/ray/conda")
+from _swarm_root import ROOT
+
+PREFIX = Path(f"{ROOT}/ray/conda")
 PYTHON = PREFIX / "bin/python"
 # On the file system of the prefix, so that packages are linked and not copied.
-SCRATCH = Path("/ray/.conda-scratch")
+SCRATCH = Path(f"{ROOT}/ray/.conda-scratch")
 # This program runs in the same Python as the job's Ray.
 RAY_PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
 

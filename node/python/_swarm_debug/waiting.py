@@ -11,8 +11,10 @@ import sys
 import time
 from typing import NoReturn
 
+from _swarm_root import ROOT
+
 # `node/app/cli/debug/link.ts` starts the relay from here.
-FOLDER = "/tmp/.swarm-debug"
+FOLDER = f"{ROOT}/tmp/.swarm-debug"
 # See `node/files/transfer/log-notes.ts`.
 NOTE = "swarm: debugger: "
 WAIT_VARIABLE = "SWARM_DEBUG_WAIT"

@@ -9,6 +9,8 @@ import signal
 import time
 from collections.abc import Iterator
 
+from _swarm_root import ROOT
+
 # These wait for a person. Everything else counts as work, even without CPU use: it may wait for a GPU or for data.
 SHELLS = {"sh", "bash", "dash", "zsh", "fish"}
 PASSIVE = re.compile(r"tmux.*|screen|SCREEN|n?vim?|nano|emacs|less|more|man|tail|watch|(h|b|nv)?top|nvidia-smi|(ssh|gpg)-agent")
@@ -29,8 +31,21 @@ def _processes() -> Iterator[tuple[int, list[str]]]:
             with open(f"/proc/{pid}/cmdline", "rb") as cmdline:
                 argv = os.fsdecode(cmdline.read()).rstrip("\0").split("\0")
             is_own = any(word.startswith(OWN) for word in argv)
-            if parent != 0 and session not in (0, 1, os.getsid(0)) and argv[0] and not is_own:
+            if parent != 0 and session not in (0, 1, os.getsid(0)) and argv[0] and not is_own and _is_from_shell(pid):
                 yield int(pid), argv
+
+
+def _is_from_shell(pid: str) -> bool:
+    """A sandbox with a root has no PID namespace, so /proc also lists the programs of the machine's owner."""
+    if not ROOT:
+        return True
+    # A program may have cleared its variables, so its ancestors count too.
+    while int(pid) > 1:
+        with open(f"/proc/{pid}/environ", "rb") as variables, open(f"/proc/{pid}/stat", "rb") as stat:
+            if os.fsencode(f"_SWARM_SHELL={ROOT}") in variables.read().split(b"\0"):
+                return True
+            pid = stat.read().rpartition(b")")[2].split()[1].decode()
+    return False
 
 
 def is_work(argv: list[str]) -> bool:

@@ -77,7 +77,7 @@ def status(use: bool) -> dict[str, Any]:
         state.touch(state.USED)
     shells = [int(name[len(state.SHELL) :]) for name in os.listdir(state.FOLDER) if name.startswith(state.SHELL)]
     programs = [line[:200] for line in activity.programs().values()]
-    return {"isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
+    return {"work": WORK, "isReady": state.touched_at(state.READY) > 0, "shells": sorted(shells), "programs": programs}
 
 
 def read(path: str, offset: int) -> str:

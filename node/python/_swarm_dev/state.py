@@ -2,8 +2,10 @@
 
 import os
 
+from _swarm_root import ROOT
+
 # Not in /tmp or the home directory, which people clean up.
-FOLDER = os.environ.get("SWARM_DEV_STATE", "/dev/shm/.swarm-dev")
+FOLDER = os.environ.get("SWARM_DEV_STATE", f"{ROOT}/dev/shm/.swarm-dev")
 READY, USED, HEARTBEAT, SYNCED, WRITER, SHELL = "ready", "used", "heartbeat", "synced", "writer", "shell-"
 
 

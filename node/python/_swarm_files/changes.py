@@ -9,9 +9,10 @@ import os
 import stat
 
 from _swarm_files import prepared, volumes
+from _swarm_root import ROOT
 
 # Where the working directory is in every sandbox, what was sent, and the upper layer.
-WORK, SENT, LAYER = "/work", "/sent", "/changes"
+WORK, SENT, LAYER = f"{ROOT}/work", f"{ROOT}/sent", f"{ROOT}/changes"
 
 # Worth nothing elsewhere. Their programs make them again.
 CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))

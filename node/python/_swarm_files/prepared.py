@@ -7,9 +7,11 @@ import json
 import os
 import stat
 
+from _swarm_root import ROOT
+
 # Every image shares this directory with the sandbox.
-_LIST = "/dev/shm/.swarm-prepared"
-_WORK, _IMAGE = "/work", "/image"
+_LIST = f"{ROOT}/dev/shm/.swarm-prepared"
+_WORK, _IMAGE = f"{ROOT}/work", "/image"
 
 
 def record(changed: dict[str, tuple[int, ...]], deleted: list[str]) -> int:

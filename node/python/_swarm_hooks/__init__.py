@@ -34,6 +34,8 @@ class _Finder:
             hooks, function = "_swarm_debug.hooks", DEBUGGERS[name]
         elif name in LOGGERS and _shows_scalars():
             hooks, function = "_swarm_scalars.hooks", LOGGERS[name]
+        elif name == "ray._private.runtime_env.context" and "RAY_RAYLET_PID" in os.environ:
+            hooks, function = "_swarm_ray.roots", "install"
         else:
             return None
         later = sys.meta_path[sys.meta_path.index(self) + 1 :] if self in sys.meta_path else []

@@ -11,10 +11,12 @@ import subprocess
 import threading
 import time
 
+from _swarm_root import ROOT
+
 # Ray would start a dashboard with most parts switched off. Without these two arguments it has them all.
 REMOVED = ("--modules-to-load=UsageStatsHead", "--disable-frontend")
 # If this file exists, the head's dashboard agent starts at once (see `swarm/_agent.py`). Submitted jobs need it.
-WANTED_FILE = "/ray/dashboard-wanted"
+WANTED_FILE = f"{ROOT}/ray/dashboard-wanted"
 # Ray's agents send events here. They are for people who look at the dashboard, so they do not start it.
 EVENTS = b"POST /report_events "
 LOOPBACK = "127.0.0.1"

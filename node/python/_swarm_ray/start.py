@@ -4,13 +4,15 @@ import json
 import os
 import time
 
+from _swarm_root import ROOT
+
 # `launch.py` makes this file once Ray is up. If Ray fails, the node ends the program.
-UP_FILE = "/ray/.ray-is-up"
+UP_FILE = f"{ROOT}/ray/.ray-is-up"
 # Ray's helpers start later than Ray, unless this file exists. One of them makes runtime environments.
-HELPERS_FILE = "/ray/.needs-helpers"
+HELPERS_FILE = f"{ROOT}/ray/.needs-helpers"
 # The process that brings the output of tasks to the program writes its first line here when it begins to work. A short
 # program could end before that. The process starts before the first worker, so this wait delays no task.
-LOG_FILE = "/ray/t/session_latest/logs/log_monitor.log"
+LOG_FILE = f"{ROOT}/ray/t/session_latest/logs/log_monitor.log"
 MAX_LOG_WAIT_S = 10
 LOOK_EVERY_S = 0.01
 

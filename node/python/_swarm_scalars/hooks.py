@@ -13,10 +13,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from _swarm_root import ROOT
+
 from .events import EventFile, scalars_in
 from .sender import Sender
 
-_WORK = "/work/"
+_WORK = f"{ROOT}/work/"
 _sender = Sender()
 _thread = threading.local()
 

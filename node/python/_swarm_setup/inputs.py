@@ -10,6 +10,7 @@ import stat
 from collections.abc import Iterator
 
 from _swarm_files.changes import SENT, WORK
+from _swarm_root import ROOT
 from _swarm_setup.state import Mark
 
 
@@ -65,9 +66,9 @@ def _below(paths: list[str]) -> set[str]:
 
 def _installed(marks: dict[str, Mark]) -> Iterator[tuple[str, Mark]]:
     """The lock does not cover conda's packages or source builds. Their times and records differ with each job."""
-    venv = os.path.realpath("/env") + "/"
+    venv = os.path.realpath(f"{ROOT}/env") + "/"
     for path, mark in marks.items():
-        if "/conda-meta/" in path or (path.startswith("/ray/conda/") and path.endswith(".dist-info/METADATA")):
+        if "/conda-meta/" in path or (path.startswith(f"{ROOT}/ray/conda/") and path.endswith(".dist-info/METADATA")):
             yield path, ()
         elif path.startswith(venv) and "/__pycache__" not in path and ".dist-info/" not in path:
             yield path, mark[:2]

@@ -9,10 +9,11 @@ import re
 import stat
 
 from _swarm_files import image, volumes
+from _swarm_root import ROOT
 
 # Ray and Swarm write these meanwhile.
-OWN = frozenset(f"/ray/{name}" for name in ("t", "token", ".ray-is-up", ".needs-helpers", "dashboard-wanted"))
-VENV_LAYER = "/env-changes"
+OWN = frozenset(f"{ROOT}/ray/{name}" for name in ("t", "token", ".ray-is-up", ".needs-helpers", "dashboard-wanted"))
+VENV_LAYER = f"{ROOT}/env-changes"
 
 # Mode, size, mtime, ctime and inode. A directory has only its mode.
 Mark = tuple[int, ...]
@@ -26,7 +27,7 @@ def scan() -> dict[str, Mark]:
     folders = [
         path
         for path, is_writable in mounts.items()
-        if is_writable and path not in ("/proc", "/sys", "/dev") and (path == "/dev/shm" or not path.startswith(ignored))
+        if is_writable and path not in ("/proc", "/sys", "/dev") and (path in ("/dev/shm", f"{ROOT}/work") or not path.startswith(ignored))
     ]
     marks: dict[str, Mark] = {}
     while folders:
@@ -42,7 +43,7 @@ def scan() -> dict[str, Mark]:
 
 
 def changed(before: dict[str, Mark], after: dict[str, Mark]) -> dict[str, Mark]:
-    venv, has_layer = os.path.realpath("/env") + "/", os.path.ismount(VENV_LAYER)
+    venv, has_layer = os.path.realpath(f"{ROOT}/env") + "/", os.path.ismount(VENV_LAYER)
 
     def is_hosts(path: str) -> bool:
         """A hard link on the host, as backups make them, changes the ctime of a shared file."""
@@ -59,6 +60,9 @@ def mark_of(info: os.stat_result) -> Mark:
 
 
 def _mounts() -> dict[str, bool]:
+    if ROOT:
+        # The mounts are the host's. No snapshot is made here, so only what could become a result matters.
+        return {f"{ROOT}/work": True}
     with open("/proc/self/mountinfo", errors="surrogateescape") as file:
         rows = [line.split(" ") for line in file]
     return {re.sub(r"\\(\d{3})", lambda code: chr(int(code[1], 8)), row[4]): row[5].startswith("rw") for row in rows}
@@ -76,4 +80,4 @@ def orphans() -> set[str]:
 
 
 def ray_drivers() -> set[str]:
-    return set(glob.glob("/ray/t/session_latest/logs/python-core-driver-*"))
+    return set(glob.glob(f"{ROOT}/ray/t/session_latest/logs/python-core-driver-*"))

@@ -11,6 +11,8 @@ from multiprocessing.connection import Connection
 from threading import Event, Thread
 from typing import Any
 
+from _swarm_root import localized
+
 from .allocation import ADDRESSES, STATE
 from .processes import follow, stop
 from .sync import listing, receive_changes, send_changes
@@ -66,7 +68,8 @@ class Agent:
 
     def _run(self, peer: Connection, argv: list[str], cwd: str, changes: dict[str, Any], gpus: list[int]) -> None:
         """Only the script's changes to the environment are applied, because devices differ from node to node."""
-        env = {name: value for name, value in {**os.environ, **changes}.items() if value is not None}
+        argv, cwd = list(map(localized, argv)), localized(cwd)
+        env = {name: localized(value) for name, value in {**os.environ, **changes}.items() if value is not None}
         env["PATH"] = f"{os.environ[STATE]}/bin:{env.get('PATH', os.defpath)}"
         if gpus:
             visible = [name for name in os.environ.get("CUDA_VISIBLE_DEVICES", "").split(",") if name]

@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from itertools import groupby
 from pathlib import Path
 
+from _swarm_root import ROOT
+
 ADDRESSES = os.environ.get("SWARM_NODE_IPS", "127.0.0.1").split(",")
 HOSTS = [f"rank{rank}" for rank in range(len(ADDRESSES))] if len(ADDRESSES) > 1 else ["localhost"]
 # Names the directory with the commands, locks and failures of the running script.
@@ -73,7 +75,7 @@ def job_variables() -> dict[str, str]:
         "SUBMIT_HOST": HOSTS[0],
         "JOB_USER": env.get("USER", ""),
         "CLUSTER_NAME JOB_PARTITION": "swarm",
-        "TMPDIR": "/tmp",
+        "TMPDIR": f"{ROOT}/tmp",
     }
     if "SLURM_NTASKS" in env or "SLURM_NTASKS_PER_NODE" in env:
         values["NTASKS NPROCS"] = tasks

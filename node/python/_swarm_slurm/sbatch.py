@@ -15,6 +15,8 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+from _swarm_root import ROOT
+
 from .agent import CONNECT_S, Agent, connect
 from .allocation import HOSTS, STATE, Unsupported, fail_job, file_name, job_variables
 from .processes import follow, later, send_signal, stop
@@ -32,7 +34,7 @@ def sbatch(words: list[str]) -> int:
     parser.add_argument("script", nargs=argparse.REMAINDER)
     options = parser.parse_args(words)
     node = int(os.environ.get("SWARM_NODE_RANK", 0))
-    with tempfile.TemporaryDirectory(prefix="slurm-", dir="/tmp") as state:
+    with tempfile.TemporaryDirectory(prefix="slurm-", dir=f"{ROOT}/tmp") as state:
         os.environ.update({**job_variables(), STATE: state})
         for name in [name for name in os.environ if re.fullmatch(MPI_PLACEMENT, name)]:
             del os.environ[name]

@@ -13,9 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 
+ROOT = os.environ.get("SWARM_ROOT", "")
+
 PORT_FLAG = "--grpc-port="
 # The head has this file if somebody wants the dashboard (see `_swarm_ray/dashboard.py`).
-WANTED_FILE = "/ray/dashboard-wanted"
+WANTED_FILE = f"{ROOT}/ray/dashboard-wanted"
 LOOK_EVERY_S = 0.5
 
 

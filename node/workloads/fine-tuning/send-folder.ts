@@ -36,7 +36,7 @@ export async function sendFolder(
     ended.catch(() => {})
     addAbortSignal(AbortSignal.any([left, silent.signal]), connection)
     const argv = ['python', '-I', PROGRAM, 'receive', Inside.ray, name]
-    connection.write(frame(Sent.start, JSON.stringify({ argv, variables: {} })))
+    connection.write(frame(Sent.start, JSON.stringify({ argv, variables: { _SWARM_PRINTS_ROOT: '1' } })))
     const sent = pipeline(
       framesOf(dir, () => void timer.refresh()),
       connection,
@@ -44,8 +44,8 @@ export async function sendFolder(
     )
     // If the program ends early, its reason says more than the broken pipe.
     await Promise.race([sent, ended])
-    await ended
-    return `${Inside.ray}/${name}`
+    // Roots differ between the members of a replica, whose engine gets one path for all.
+    return `${(await ended) ? '..' : ''}${Inside.ray}/${name}`
   } finally {
     clearTimeout(timer)
     connection.destroy()
@@ -68,18 +68,20 @@ async function* framesOf(dir: string, onPiece: () => void): AsyncGenerator<Buffe
   yield frame(Sent.inputEnd)
 }
 
-/** Resolves when the program has ended well. */
-async function endOf(connection: Duplex): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>()
+/** Resolves when the program has ended well, with whether its sandbox has a root. */
+async function endOf(connection: Duplex): Promise<boolean> {
+  const { promise, resolve, reject } = Promise.withResolvers<boolean>()
+  let hasRoot = false
   let errors = ''
   const reader = new FrameReader((letter, content) => {
     if (letter === Received.errors) errors = (errors + content.toString()).slice(0, MAX_ERROR_CHARS)
+    hasRoot ||= letter === Received.output
     if (letter !== Received.exit) return
-    if (content.toString() === '0') resolve()
+    if (content.toString() === '0') resolve(hasRoot)
     else reject(new Error(errors.trim() === '' ? 'the copy failed in the job' : errors.trim()))
   })
   connection.on('data', (bytes: Buffer) => reader.push(bytes))
   for (const event of ['end', 'close', 'error'] as const)
     connection.on(event, () => reject(new Error('the connection to the replica was lost')))
-  await promise
+  return await promise
 }

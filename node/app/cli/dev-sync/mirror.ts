@@ -11,7 +11,16 @@ const ANSWERS = {
     kept: z.array(z.tuple([z.string(), z.string()])),
     problem: z.string().optional()
   }),
-  status: z.object({ isReady: z.boolean(), shells: z.array(z.int().min(1).max(1000)), programs: z.array(z.string()) }),
+  status: z.object({
+    isReady: z.boolean(),
+    shells: z.array(z.int().min(1).max(1000)),
+    programs: z.array(z.string()),
+    work: z
+      .string()
+      .regex(/^\/[\w./-]+$/)
+      .optional()
+      .catch(undefined)
+  }),
   read: z.string(),
   tell: z.null(),
   uploaded: z.array(z.tuple([z.string(), z.string()])),

@@ -36,6 +36,8 @@ export interface SyncStatus {
   shells: number[]
   /** What keeps it from being idle. */
   programs: string[]
+  /** The remote working directory. */
+  work?: string | undefined
   /** Local paths that were changed or deleted in the session. */
   diverged?: string[]
 }

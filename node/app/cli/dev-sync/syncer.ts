@@ -156,8 +156,8 @@ export class Syncer {
       this.#tree.needsScan = true
     }
     if (this.#isReady && isUse === undefined) return this.#mirror
-    const { isReady, shells, programs } = await this.#mirror.ask('status', isUse === true)
-    this.#status = { ...this.#status, shells, programs }
+    const { isReady, shells, programs, work } = await this.#mirror.ask('status', isUse === true)
+    this.#status = { ...this.#status, shells, programs, work }
     if (isReady) await this.#baseline.connect(this.#mirror, view.attempt)
     else this.#enter('starting', settingUp)
     this.#isReady = isReady

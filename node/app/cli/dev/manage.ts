@@ -114,11 +114,11 @@ export async function printSession(
   sink: Sink
 ): Promise<void> {
   const { job, name, dir } = session
-  const { state, detail, programs } = status
+  const { state, detail, programs, work = Inside.work } = status
   const view = await viewOf(apiClient(place.socket), job)
   const provider = view?.members[0]?.name
   const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)
-  const [ssh, vscode] = [`ssh ${host}`, `code --remote ssh-remote+${host} ${Inside.work}`]
+  const [ssh, vscode] = [`ssh ${host}`, `code --remote ssh-remote+${host} ${work}`]
   const warnings = await printWarnings(place, session, status, output.err)
   if (output.json)
     return printJson(output, {
@@ -138,7 +138,7 @@ export async function printSession(
   if (state === 'ended') return sink.line(endText(view))
   const row = (label: string, text: string): void => sink.line(`  ${sink.colors.dim(label.padEnd(8))} ${plain(text)}`)
   sink.line(`session ${sink.colors.bold(name)}${provider === undefined ? '' : ` on ${plain(provider)}`} (${job})`)
-  row('sync', `${dir} → ${Inside.work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`)
+  row('sync', `${dir} → ${work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`)
   if (programs.length > 0) row('running', names(programs))
   row('ssh', `${ssh}   (once before: swarm ssh-config${placeFlags(flags)} >> ~/.ssh/config)`)
   row('VS Code', vscode)

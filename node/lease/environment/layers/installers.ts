@@ -42,7 +42,7 @@ function makePrefix(prefix: string): string {
 }
 
 /** Gets a package's directory and further flags. After the exit code 255, xargs starts no more. */
-const INSTALL_ONE = `at=/build/$1; shift
+const INSTALL_ONE = `at=$BUILD/$1; shift
 ${makePrefix('$at.prefix')} && ${UV} pip install --python "$0" ${WHEELS} --prefix $at.prefix -r $at.txt "$@" || exit 255
 rm -f $at.prefix/lib64 $at.prefix/.lock; echo ${INSTALLED}`
 
@@ -60,8 +60,8 @@ export async function installEach(host: PipHost, want: WheelWant, flags: string)
     return `${name}${links === '' ? flags : ` --quiet --no-index${links}`}\n`
   })
   const files = Object.fromEntries(packages.map(({ entry, name }) => [`${name}.txt`, formatLock([entry])]))
-  const script = `xargs -L 1 -P ${PARALLEL} sh -c ${quoted(INSTALL_ONE)} "$0" < /build/tasks || exit $?
-${compile('/build/*.prefix')}`
+  const script = `xargs -L 1 -P ${PARALLEL} sh -c ${quoted(INSTALL_ONE)} "$0" < $BUILD/tasks || exit $?
+${compile('$BUILD/*.prefix')}`
   const folder = await makeFolder(want.folder, 'uv')
   const { code, output } = await runPip(
     { ...host, readOnly: [...host.readOnly, ...wheels.map((wheel) => wheel.folder)] },
@@ -74,8 +74,8 @@ ${compile('/build/*.prefix')}`
 /** Installs all packages into one prefix, since pip takes a second to start. */
 export async function installTogether(host: PipHost, want: WheelWant): Promise<PipEnd & { prefix: string }> {
   const folder = await makeFolder(want.folder, 'pip')
-  const script = `${makePrefix('/build/layer')} && ${PIP} install --ignore-installed --no-warn-script-location --no-compile --progress-bar off ${WHEELS} --prefix /build/layer -r /build/lock.txt || exit $?
-${compile('/build/layer')}`
+  const script = `${makePrefix('$BUILD/layer')} && ${PIP} install --ignore-installed --no-warn-script-location --no-compile --progress-bar off ${WHEELS} --prefix $BUILD/layer -r $BUILD/lock.txt || exit $?
+${compile('$BUILD/layer')}`
   const files = { 'lock.txt': formatLock(want.lock) }
   const end = await runPip(host, { folder, signal: want.signal, script, files, onLine: reporter(want) })
   return { ...end, prefix: join(folder, 'layer') }

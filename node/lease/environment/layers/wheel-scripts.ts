@@ -34,13 +34,14 @@ print(json.dumps(lock, default=str))
 `
 
 /**
- * Downloads the files in /build/wheels.json, a list of address and size, as 0.whl, 1.whl and so on. A download that
+ * Downloads the files in $BUILD/wheels.json, a list of address and size, as 0.whl, 1.whl and so on. A download that
  * breaks off is continued. One for which a file such as 0.skip appears is ended.
  */
 export const DOWNLOAD_WHEELS: string = `import json, os, time
+BUILD = os.environ["BUILD"]
 ${SESSION}
 def download(session, number, url, size):
-    file, skip = f"/build/{number}.whl", f"/build/{number}.skip"
+    file, skip = f"{BUILD}/{number}.whl", f"{BUILD}/{number}.skip"
     for pause in (1, 2, 4, 8, 16):
         if os.path.exists(skip): return
         try:
@@ -56,6 +57,6 @@ def download(session, number, url, size):
         if os.path.exists(file) and os.path.getsize(file) >= size: return
         time.sleep(pause)
 
-with open("/build/wheels.json") as wheels:
+with open(f"{BUILD}/wheels.json") as wheels:
     run(download, [(number, url, size) for number, (url, size) in enumerate(json.load(wheels))])
 `

@@ -62,7 +62,7 @@ async function largeWheels(host: PipHost, { lock, folder, maxBytes, signal }: Wh
   const settings = await host.settings()
   const { env, files: pages } = await listLocalWheels(settings.env)
   const own = await makeFolder(folder, 'list')
-  const script = `cd "$TMPDIR" && ${UV} pip compile --quiet --no-deps --no-header --python "$0" --only-binary=:all: -o pylock.toml /build/lock.txt${uvFlags(env)} && exec "$0" -I -c '${LIST_WHEELS}' > /build/${LIST}`
+  const script = `cd "$TMPDIR" && ${UV} pip compile --quiet --no-deps --no-header --python "$0" --only-binary=:all: -o pylock.toml $BUILD/lock.txt${uvFlags(env)} && exec "$0" -I -c '${LIST_WHEELS}' > $BUILD/${LIST}`
   const files = { ...pages, 'lock.txt': formatLock(lock) }
   const listing = { ...host, settings: async () => ({ ...settings, env }) }
   const { code } = await runPip(listing, { folder: own, signal, files, script })

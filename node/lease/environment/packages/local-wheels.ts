@@ -17,7 +17,7 @@ const hashed = new Map<string, { placeholder: Digest; sha256: Digest }>()
 export interface LocalWheels {
   /** pip's variables, with the pages. */
   env: Record<string, string>
-  /** The pages, for `/build`. */
+  /** The pages, for `$BUILD`. */
   files: Record<string, string>
   /** Replaces the placeholders in what uv has resolved. */
   withHashes: (lock: readonly LockEntry[]) => Promise<LockEntry[]>
@@ -31,7 +31,7 @@ export async function listLocalWheels(pip: Readonly<Record<string, string>>): Pr
     const page = await pageOf(place, paths).catch(() => undefined)
     if (page === undefined) continue
     files[`links-${at}.html`] = page
-    places[at] = `/build/links-${at}.html`
+    places[at] = `$BUILD/links-${at}.html`
   }
   const hashOf = async (placeholder: Digest): Promise<Digest> => {
     const path = paths.get(placeholder)

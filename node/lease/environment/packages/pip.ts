@@ -9,6 +9,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { join } from 'node:path'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { rootOf } from '../../sandbox/spec.ts'
 import type { PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { PipSettings } from './pip-settings.ts'
@@ -24,7 +25,7 @@ const MAX_OUTPUT_CHARS = 256 * 1024
 
 /** What every run of pip needs. */
 export interface PipHost {
-  privileged: Pick<Privileged, 'build' | 'destroy'>
+  privileged: Pick<Privileged, 'build' | 'destroy' | 'sandboxRoot'>
   environment: PythonEnvironment
   /** Host paths that pip has to see, such as the managed environment. */
   readOnly: string[]
@@ -33,7 +34,7 @@ export interface PipHost {
 
 /** A run of pip. */
 export interface PipRun {
-  /** Its own folder, which is `/build` inside. */
+  /** Its own folder, which is `$BUILD` inside, in the script and in pip's `find-links`. */
   folder: string
   /** A shell script. `$0` is the environment's Python. */
   script: string
@@ -66,6 +67,9 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
   signal.throwIfAborted()
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o644 })
   const name = randomBytes(5).toString('hex')
+  const inside = `${rootOf({ privileged, name })}/build`
+  const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', inside)
+  const env = { ...settings.env, ...(links === undefined ? {} : { PIP_FIND_LINKS: links }) }
   try {
     // Each run has a user of its own, who cannot write to what an earlier one left in the folder.
     const child = await build.call(privileged, {
@@ -76,10 +80,10 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
       argv: [
         '/bin/sh',
         '-c',
-        `exec 2>&1; umask 022; export TMPDIR="$(mktemp -d /build/tmp.XXXXXX)"; export UV_CACHE_DIR="$TMPDIR/uv"; ${script}`,
+        `exec 2>&1; umask 022; export TMPDIR="$(mktemp -d $BUILD/tmp.XXXXXX)"; export UV_CACHE_DIR="$TMPDIR/uv"; ${script}`,
         environment.python
       ],
-      env: { ...settings.env, ...uvEnvironment(settings.env), ...basicEnvironment(environment) },
+      env: { ...env, ...uvEnvironment(env), ...basicEnvironment(environment), HOME: inside, BUILD: inside },
       logFile: join(folder, 'build.log')
     })
     using _ = addAbortListener(signal, () => child.kill('SIGKILL'))
@@ -97,7 +101,6 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
 
 function basicEnvironment(environment: PythonEnvironment): Record<string, string> {
   return {
-    HOME: '/build',
     LANG: 'C.UTF-8',
     PATH: `${environment.path}/bin:/usr/bin:/bin`,
     PYTHONUNBUFFERED: '1',

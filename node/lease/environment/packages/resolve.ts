@@ -24,13 +24,13 @@ import { type FoundWish, resolveWish } from './wished.ts'
 
 /** Ends a change that building source packages would avoid. */
 export const NO_WHEEL = 'without a wheel'
-const FILES = '/build/requirements.txt -c /build/constraints.txt'
+const FILES = '$BUILD/requirements.txt -c $BUILD/constraints.txt'
 
 /**
  * If the index does not answer, pip tries three times and not six. With its timeout of 15 s, the failure is then
  * reported within the time that members have to get ready. The owner's own setting is kept.
  */
-const PIP_RESOLVE = `export PIP_RETRIES="\${PIP_RETRIES:-2}"; exec ${PIP} install --dry-run --report /build/${REPORT} ${ONLY_WHEELS} --progress-bar off -r ${FILES}`
+const PIP_RESOLVE = `export PIP_RETRIES="\${PIP_RETRIES:-2}"; exec ${PIP} install --dry-run --report $BUILD/${REPORT} ${ONLY_WHEELS} --progress-bar off -r ${FILES}`
 
 type Run = Pick<PipRun, 'folder' | 'signal'> & {
   onProgress: (line: string) => void
@@ -191,8 +191,8 @@ class Resolver {
       ...(pinning === undefined ? {} : { 'pyproject.toml': pinning })
     }
     const inputs = [
-      pinning === undefined ? '' : ' /build/pyproject.toml',
-      files['overrides.txt'] === '' ? '' : ' --overrides /build/overrides.txt'
+      pinning === undefined ? '' : ' $BUILD/pyproject.toml',
+      files['overrides.txt'] === '' ? '' : ' --overrides $BUILD/overrides.txt'
     ]
     const script = resolveWheels(
       [...inputs, flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''),

@@ -53,7 +53,7 @@ for name, versions in found.items(): print(*(f"{name}=={each}" for each in versi
  * @param indexFlags those of `flags` that choose indexes
  */
 export function resolveWheels(flags: string, indexFlags: string, withoutRay: boolean): string {
-  return `cd "$TMPDIR"; BUILD=/build
+  return `cd "$TMPDIR"
 export UV_HTTP_RETRIES="\${UV_HTTP_RETRIES:-1}" UV_HTTP_TIMEOUT="\${UV_HTTP_TIMEOUT:-15}"
 resolve() {
   RUST_LOG=uv_resolver::candidate_selector=trace ${COMPILE} ${ONLY_WHEELS} -o pylock.toml "$@"${flags} 2> trace.log
@@ -62,12 +62,12 @@ resolve() {
   if grep -q 'Returning incompatible' trace.log; then
     for pin in $("$0" -I -c '${PASSED_OVER}'); do
       echo "$pin" | ${COMPILE} ${ONLY_WHEELS} --no-deps -${indexFlags} 2>&1 | grep -qE 'no usable wheels|no wheels with' && echo "$pin"
-    done >> /build/${UNBUILT}
+    done >> $BUILD/${UNBUILT}
   fi
   return $code
 }
 ${withoutRay ? WITHOUT_RAY : WITH_RAY}
-exec "$0" -I -c '${PYLOCK_TO_JSON}' > /build/${REPORT}`
+exec "$0" -I -c '${PYLOCK_TO_JSON}' > $BUILD/${REPORT}`
 }
 
 /** Runs the code of source packages, so it is for a job's own sandbox. Prints the lock as its last line. */

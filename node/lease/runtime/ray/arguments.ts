@@ -15,6 +15,8 @@ export interface RayNodeOptions {
   provider: string
   /** Further labels, such as `{'swarm/region': 'eu'}`. */
   labels?: Record<string, string> | undefined
+  /** See `rootOf`. */
+  root?: string
 }
 
 /**
@@ -48,12 +50,12 @@ export function workerArguments(headAddress: string, options: RayNodeOptions): s
 }
 
 function nodeArguments(options: RayNodeOptions, resources: Record<string, number>): string[] {
-  const { nodeIp, limits, gpus, provider } = options
+  const { nodeIp, limits, gpus, provider, root = '' } = options
   const labels = { 'swarm/provider': provider, ...options.labels }
   return [
     '--block',
     `--node-ip-address=${nodeIp}`,
-    `--temp-dir=${Inside.temp}`,
+    `--temp-dir=${root}${Inside.temp}`,
     '--disable-usage-stats',
     '--log-style=record',
     '--log-color=false',

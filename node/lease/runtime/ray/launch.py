@@ -36,9 +36,11 @@ import threading
 import time
 import types
 
+# As in `_swarm_root.py`, which is not on this program's path.
+ROOT = os.environ.get("SWARM_ROOT", "")
 PREFIX = "swarm-launcher "
 # Starts a worker in the job's folder, so that a relative path means the same in the driver and in every actor.
-IN_WORK = ["/bin/sh", "-c", 'cd /work && exec "$@"', "sh"]
+IN_WORK = ["/bin/sh", "-c", f'cd {ROOT}/work && exec "$@"', "sh"]
 # How often the launcher tries to connect to a port, and how long a try may take. A peer that is not up yet drops the
 # first packet.
 CONNECT_EVERY_S = 0.02
@@ -67,7 +69,7 @@ AGENT_PORT_FLAG = "--dashboard-agent-listen-port="
 LOOK_EVERY_S = 0.25
 DELAY_SCRIPT = f"""looks=$0
 while [ "$looks" -gt 0 ]; do
-  for file in /ray/.needs-helpers /ray/t/session_latest/logs/python-core-driver-*; do [ -e "$file" ] && break 2; done
+  for file in {ROOT}/ray/.needs-helpers {ROOT}/ray/t/session_latest/logs/python-core-driver-*; do [ -e "$file" ] && break 2; done
   sleep {LOOK_EVERY_S}
   looks=$((looks - 1))
 done
@@ -76,9 +78,10 @@ NICE = ["nice", "-n", "10"]
 # A short job is over by then, and a long one has started to work.
 DASHBOARD_AGENT_AFTER_S = 30
 MANAGED_ONLY = ["-I", "-X", "swarm-managed-only"]
+VENV = os.readlink(f"{ROOT}/env") if os.path.islink(f"{ROOT}/env") else f"{ROOT}/env"
 # Ray's own processes run in the unchanged managed environment. An image has only its own Python.
-JOB_PYTHON = f"{os.readlink('/env')}/bin/python" if sys.prefix == "/runtime" and os.path.islink("/env") else sys.executable
-AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, "/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
+JOB_PYTHON = f"{VENV}/bin/python" if sys.prefix == f"{ROOT}/runtime" else sys.executable
+AGENT_STAND_IN = [sys.executable, *MANAGED_ONLY, f"{ROOT}/swarm/swarm/_agent.py", str(DASHBOARD_AGENT_AFTER_S)]
 # The flags of the raylet that contain the commands of its agents, and what is put before each command.
 AGENT_PREFIXES = {"--runtime_env_agent_command": NICE, "--dashboard_agent_command": [*NICE, *AGENT_STAND_IN]}
 # With `MAX_RAY_SLEEP_S` between two tries, this is a minute.
@@ -88,7 +91,7 @@ SESSION_NAME_RETRIES = 1200
 UNUSED_COMMANDS = ("ray.util.state.state_cli", "ray.dashboard.modules.job.cli", "ray.serve.scripts")
 # Exists once drivers can connect to this node. A program that was started earlier looks for it in `ray.init`, see
 # `_swarm_ray/start.py`.
-UP_FILE = "/ray/.ray-is-up"
+UP_FILE = f"{ROOT}/ray/.ray-is-up"
 
 
 def report(**event):
@@ -96,7 +99,7 @@ def report(**event):
 
 
 def write_token(token):
-    fd = os.open("/ray/token", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
+    fd = os.open(f"{ROOT}/ray/token", os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
     os.write(fd, token.encode())
     os.close(fd)
 
@@ -131,7 +134,7 @@ def log_tail(name):
     tail = []
     for ending in ("out", "err"):
         try:
-            with open(f"/ray/t/session_latest/logs/{name}.{ending}", "rb") as file:
+            with open(f"{ROOT}/ray/t/session_latest/logs/{name}.{ending}", "rb") as file:
                 file.seek(max(0, os.fstat(file.fileno()).st_size - LOG_TAIL_BYTES))
                 text = file.read().decode(errors="replace")
         except OSError:
@@ -174,7 +177,7 @@ class DashboardSkipped(BaseException):
 
 def has_work():
     """Whether the job's files are here. Until then the folder has the sticky bit, see `privileged/sandbox/work-folder.ts`."""
-    return not os.stat("/work").st_mode & stat.S_ISVTX
+    return not os.stat(f"{ROOT}/work").st_mode & stat.S_ISVTX
 
 
 def raylet_argument(arg, delay):
@@ -245,7 +248,7 @@ def offer_dashboard(node, command, dashboard_port, constants):
     def serve():
         select.select([server], [], [])
         # Imported only now, because that takes 8 ms for which the raylet would wait.
-        sys.path.append("/swarm")
+        sys.path.append(f"{ROOT}/swarm")
         from _swarm_ray import dashboard
 
         dashboard.accept_all(server, dashboard.Dashboard(command, dashboard_port, lambda: log_tail("dashboard")))
@@ -278,7 +281,7 @@ def wait_for_node_entry(services):
 
 def skip_wait_for_head(node):
     """Lets workers start at the same time as the head. A worker's `ray start` waits until the head's raylet is
-    registered, only to learn its folders. Here these are the same on every member, and the GCS knows the session's name
+    registered, only to learn its folders. Here each member has its own, and the GCS knows the session's name
     as soon as it answers."""
 
     def head_info(gcs_client, **_):
@@ -306,11 +309,23 @@ def import_ray_start(utils):
 
 
 def fork_log_monitor():
-    sys.path.append("/swarm")
+    sys.path.append(f"{ROOT}/swarm")
     from _swarm_ray.log_monitor import LogMonitor
 
-    sys.path.remove("/swarm")
+    sys.path.remove(f"{ROOT}/swarm")
     return LogMonitor()
+
+
+def store_arguments(args):
+    """Puts Ray's object store on disk if /dev/shm is the host's and is too small, as in most containers."""
+    if not ROOT:
+        return []
+    size = next(int(arg.partition("=")[2]) for arg in args if arg.startswith("--object-store-memory="))
+    with contextlib.suppress(OSError):
+        space = os.statvfs(f"{ROOT}/dev/shm")
+        if space.f_bavail * space.f_frsize >= size:
+            return [f"--plasma-directory={ROOT}/dev/shm"]
+    return [f"--plasma-directory={ROOT}/ray/t"]
 
 
 def run_ray(messages):
@@ -348,7 +363,7 @@ def run_ray(messages):
     if "announce" in message:
         address = (message["announce"]["host"], message["announce"]["port"])
         threading.Thread(target=report_listening, args=address, daemon=True).start()
-    sys.argv = ["ray", *message["args"]]
+    sys.argv = ["ray", *message["args"], *store_arguments(message["args"])]
     scripts.main()
 
 
@@ -364,7 +379,7 @@ def pass_on_message(child, pipe):
         if not line.endswith(b"\n"):
             return
         message = json.loads(line)
-        os.makedirs("/ray/output", exist_ok=True)
+        os.makedirs(f"{ROOT}/ray/output", exist_ok=True)
         write_token(message.pop("token"))
         report(event="open")
         file.write(json.dumps(message).encode())

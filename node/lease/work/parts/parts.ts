@@ -86,6 +86,8 @@ export interface LeaseContext
     Pick<LeaseReports, 'emit' | 'timeStep'> {
   /** The lease's own folder on this host. */
   folder: string
+  /** See `rootOf`. */
+  root: string
   /** Called every few seconds while something is prepared, so that the attempt waits. @param line for people */
   onPreparing: (line: string) => void
 }

@@ -34,7 +34,7 @@ from _swarm_map_files import Workspace
 from _swarm_map_runner import Runner
 
 # The working directory of the job, and the same as it was sent.
-WORK, SENT = os.getcwd(), "/sent"
+WORK, SENT = os.getcwd(), os.environ.get("SWARM_ROOT", "") + "/sent"
 # Everything of pieces that is not a result yet. The sign of a cache keeps it out of the results of the job.
 ROOT = os.path.join(WORK, ".swarm-map")
 PORT = int(os.environ["PORT"])

@@ -14,7 +14,8 @@ import {
   noteDifferences,
   remotePath,
   setWorkingDir,
-  unsetLauncherDefaults
+  unsetLauncherDefaults,
+  WORK
 } from './script.ts'
 
 const Text = z.string('text').nullish()
@@ -98,7 +99,7 @@ export function convertDstack(task: Conversion): void {
       DSTACK_RUN_NAME: shellWord(typed.flags.name ?? value.name ?? String(job.name)),
       DSTACK_RUN_ID: '$SWARM_JOB',
       DSTACK_JOB_ID: '$SWARM_JOB-$SWARM_NODE_RANK',
-      DSTACK_REPO_DIR: '/work',
+      DSTACK_REPO_DIR: WORK,
       DSTACK_WORKING_DIR: '"$PWD"',
       DSTACK_NODE_RANK: '$SWARM_NODE_RANK',
       DSTACK_NODES_NUM: '$SWARM_NUM_NODES',
@@ -166,7 +167,7 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
   setWorkingDir(task, at('repos'), uploaded === undefined ? 'none' : localPath(uploaded, folder))
   const lines: string[] = []
   if (path !== '.' && start?.startsWith(`${path}/`))
-    lines.push(`cd ${shellWord(`/work${start.slice(path.length)}`)} || exit`)
+    lines.push(`cd ${WORK}${shellWord(start.slice(path.length))} || exit`)
   else if (path !== '.' && path !== start)
     task.refuse(at('repos'), 'the repo must contain the working directory; remove its path')
   else if (isSet(start) && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined)))

@@ -34,6 +34,9 @@ export function localPath(written: string, folder = '.'): string {
   return path === '' ? '.' : /^\.\.(\/|$)/.test(path) ? resolve(path) : `./${path}`
 }
 
+/** The working directory of a job, for its shell. */
+export const WORK = `\${SWARM_ROOT-}/work`
+
 export function remotePath(path: string): string {
   return /^~(\/|$)/.test(path) ? `~/${shellWord(path.slice(2) || '.')}` : shellWord(path.replace(/^-/, './-'))
 }

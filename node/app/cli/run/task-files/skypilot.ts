@@ -14,7 +14,8 @@ import {
   NODE_IPS,
   noteDifferences,
   setWorkingDir,
-  unsetLauncherDefaults
+  unsetLauncherDefaults,
+  WORK
 } from './script.ts'
 
 const Text = z.string('text').nullish()
@@ -64,12 +65,12 @@ export function convertSkyPilot(task: Conversion): void {
   const script = typed.args.length > 0 ? typed.args.map(shellWord).join(' ') : run
   if (!script) task.refuse(file, 'it has no run section; add one, or put a command after --')
   const before = [
-    '[ -e ~/sky_workdir ] || ln -s /work ~/sky_workdir',
+    `[ -e ~/sky_workdir ] || ln -s ${WORK} ~/sky_workdir`,
     ...Object.entries(file_mounts ?? {}).flatMap(([target, from]) =>
       mount(task, target, from, at(['file_mounts', target]))
     ),
     '[ ! -f ~/.bashrc ] || . ~/.bashrc',
-    'cd /work'
+    `cd ${WORK}`
   ]
   const variables = exportLines({
     SKYPILOT_NUM_NODES: '$SWARM_NUM_NODES',

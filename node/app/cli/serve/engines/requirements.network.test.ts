@@ -91,11 +91,7 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
     const build = async ({ folder, argv: [file = '', ...args], env: variables }: BuildSpec) => {
       // pip would download everything, only to say in other words what uv has said.
       if (problem !== '') throw new Error(problem)
-      const child = spawn(
-        file,
-        args.map((word) => word.replaceAll('/build', folder)),
-        { env: variables }
-      )
+      const child = spawn(file, args, { env: { ...variables, BUILD: folder } })
       const exited = once(child, 'close').then(async ([code]) => {
         report = await readFile(join(folder, 'report.json'), 'utf8').catch(() => '')
         return { code: code as number | null, signal: null, oomKilled: false }

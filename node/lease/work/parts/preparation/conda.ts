@@ -38,7 +38,7 @@ const Lines = z.array(z.string().max(1000)).max(10)
 const Activation = z.object({ variables: z.record(z.string(), z.string()), changes: Lines, notes: Lines })
 
 export interface LeaseCondaOptions
-  extends Pick<LeaseContext, 'self' | 'folder' | 'info' | 'effect' | 'signal'>,
+  extends Pick<LeaseContext, 'self' | 'folder' | 'root' | 'info' | 'effect' | 'signal'>,
     Pick<LeaseWorkOptions, 'conda'>,
     Pick<LeaseParts, 'program' | 'door' | 'network'> {
   preparation: LeasePreparation
@@ -111,7 +111,7 @@ export class LeaseConda {
 
   /** The program gets its input from the job API and puts its result there, since both are too large for a variable. */
   async #run(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
-    const { door, preparation } = this.#options
+    const { door, preparation, root } = this.#options
     let result: unknown
     door.own.add({
       prefix: `/conda/${phase}`,
@@ -122,7 +122,12 @@ export class LeaseConda {
       }
     })
     const doing = PHASES[phase]
-    const argv = [`${Inside.runtime}/bin/python`, ...MANAGED_ONLY, `${Inside.swarm}/_swarm_conda/main.py`, phase]
+    const argv = [
+      `${root}${Inside.runtime}/bin/python`,
+      ...MANAGED_ONLY,
+      `${root}${Inside.swarm}/_swarm_conda/main.py`,
+      phase
+    ]
     const env = phase === 'activate' ? {} : indexVariables()
     const say = (): void => {
       if (channel !== undefined)

@@ -22,12 +22,12 @@ export type PreparationStage = (typeof STAGES)[number]
 const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
 
 /** Keeps what builds have written to the working directory out of the results. */
-const MARK_BUILT = [
-  RUNTIME_PYTHON,
+const markBuilt = (root: string): string[] => [
+  root + RUNTIME_PYTHON,
   '-I',
   '-S',
   '-c',
-  `import sys; sys.path.append('${Inside.swarm}'); from _swarm_files import changes; changes.mark_built()`
+  `import sys; sys.path.append('${root}${Inside.swarm}'); from _swarm_files import changes; changes.mark_built()`
 ]
 
 type Variables = Readonly<Record<string, string>>
@@ -58,7 +58,7 @@ export interface CommandResult extends Pick<DriverExit, 'code' | 'summary' | 'la
   logFile: string
 }
 
-export interface LeasePreparationOptions extends Pick<LeaseContext, 'signal' | 'timeStep' | 'onPreparing'> {
+export interface LeasePreparationOptions extends Pick<LeaseContext, 'root' | 'signal' | 'timeStep' | 'onPreparing'> {
   ray: Pick<RayNode, 'startDriver'>
   program: Pick<LeaseProgram, 'surroundings'>
   files: Pick<LeaseFiles, 'logDir' | 'notes'>
@@ -84,14 +84,14 @@ export class LeasePreparation {
   }
 
   async runSteps(env: Variables): Promise<void> {
-    const { signal, timeStep } = this.#options
+    const { root, signal, timeStep } = this.#options
     const say = (): void => this.progress(this.#doing)
     for (const stage of STAGES) {
       const step = this.#steps.get(stage)
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
       await timeStep(stage, async () => await whileSaying(say, async () => await step.run(env)))
-      if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: MARK_BUILT })
+      if (stage === 'sources' || stage === 'project') await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
     }
   }
 

@@ -11,13 +11,13 @@ import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext, LeaseParts } from '../parts.ts'
 import type { LeasePreparation, PreparationStep } from './preparation.ts'
 
-const INSTALL = [
-  RUNTIME_PYTHON,
+const installCommand = (root: string): string[] => [
+  root + RUNTIME_PYTHON,
   '-I',
   '-S',
-  `${Inside.swarm}/_swarm_project.py`,
-  `${Inside.runtime}/bin/uv`,
-  `${Inside.environment}/bin/python`
+  `${root}${Inside.swarm}/_swarm_project.py`,
+  `${root}${Inside.runtime}/bin/uv`,
+  `${root}${Inside.environment}/bin/python`
 ]
 
 /** Leaves the attempt time to go on without the project. */
@@ -38,7 +38,7 @@ const Build = z.object({ failure: z.object({ summary: z.string(), lastLines: z.a
 type Build = z.infer<typeof Build>
 
 export interface LeaseProjectOptions
-  extends Pick<LeaseContext, 'self' | 'info' | 'signal'>,
+  extends Pick<LeaseContext, 'self' | 'root' | 'info' | 'signal'>,
     Pick<LeaseParts, 'door' | 'network'> {
   preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
 }
@@ -62,7 +62,7 @@ export class LeaseProject implements PreparationStep {
     const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
     const { code, summary, logFile } = await this.#options.preparation.tryRun({
       doing: 'installing the project',
-      argv: INSTALL,
+      argv: installCommand(this.#options.root),
       env: { ...versions, ...indexVariables(), ...own },
       timeoutMs: TIMEOUT_MS
     })

@@ -6,7 +6,7 @@ import { MARKS_VARIABLE } from '../../../../files/transfer/log-marks.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { DriverExit, DriverOptions } from '../../../runtime/driver.ts'
 import { Feature } from '../../../../../protocol/fit/features.ts'
-import { RECORDER, SetupRecorder } from '../../../runtime/setup-recorder.ts'
+import { recorderSpec, SetupRecorder } from '../../../runtime/setup-recorder.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
 import { Inside } from '../../../sandbox/spec.ts'
 import type { Setup } from '../../setup-variables.ts'
@@ -15,10 +15,10 @@ import type { LeaseContext, LeaseParts, LeaseWorkOptions } from '../parts.ts'
 /** pip and uv unpack in `$TMPDIR`. This one is on disk, since /tmp is a small part of the job's memory. */
 const SCRATCH = `${Inside.ray}/.setup-tmp`
 /** Many images have no bash. The links let the program find in its own `$TMPDIR` what the script left there. */
-const SHELL = `mkdir -p ${SCRATCH}
+const shellScript = (root: string): string => `mkdir -p ${root}${SCRATCH}
 if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin/sh -ec "$1" setup; fi || exit
-for path in ${SCRATCH}/* ${SCRATCH}/.[!.]*; do
-  [ ! -e "$path" ] || [ -e "/tmp/\${path##*/}" ] || ln -s "$path" /tmp/
+for path in ${root}${SCRATCH}/* ${root}${SCRATCH}/.[!.]*; do
+  [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
 /** These differ between jobs, so a script that could read them could never be reused. */
 const OF_ONE_JOB = ['SWARM_JOB', 'SWARM_TRACE', 'SWARM_NOTE', 'SWARM_NOTEBOOK_TOKEN', MARKS_VARIABLE]
@@ -30,7 +30,7 @@ const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>
 
 export interface SetupScriptOptions
-  extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'info' | 'effect' | 'signal' | 'emit'>,
+  extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'ray' | 'privileged' | 'layers'>,
     Pick<LeaseParts, 'program' | 'network' | 'door'> {
   lock: () => Promise<string>
@@ -50,8 +50,8 @@ export class SetupScript {
 
   /** Rejects if this host has a problem, or the lease stops. */
   async run(): Promise<SetupFailure | undefined> {
-    const { privileged, name, signal, door, emit } = this.#options
-    using recorder = new SetupRecorder(await privileged.exec(name, RECORDER))
+    const { privileged, name, root, signal, door, emit } = this.#options
+    using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
     const { digest, missing } = await recorder.begin(this.#setup)
     if (missing.length > 0) {
@@ -81,20 +81,20 @@ export class SetupScript {
   }
 
   async #command(): Promise<DriverOptions> {
-    const { program, network, self, logFile } = this.#options
+    const { program, network, self, root, logFile } = this.#options
     const { script, inputs } = this.#setup
     const { image, env, own, headAddress } = await program.surroundings()
     const hidden = [...OF_ONE_JOB, ...(inputs.length > 0 ? ['SWARM_TRIAL'] : [])].filter(
       (name) => !script.includes(name)
     )
     return {
-      ...{ argv: ['/bin/sh', '-c', SHELL, 'setup', script], cwd: Inside.work, logFile, headAddress },
+      ...{ argv: ['/bin/sh', '-c', shellScript(root), 'setup', script], cwd: Inside.work, logFile, headAddress },
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !hidden.includes(name))),
       own: {
         ...indexVariables(),
         // Their caches would double the size of the result.
         ...{ PIP_NO_CACHE_DIR: '1', UV_NO_CACHE: '1' },
-        TMPDIR: SCRATCH,
+        TMPDIR: root + SCRATCH,
         SWARM_NODE_RANK: String(network.members.find(({ peer }) => peer === self)?.rank ?? 0),
         SWARM_NUM_NODES: String(network.members.length),
         ...own
@@ -115,7 +115,9 @@ export class SetupScript {
 
   /** The cache, or why this job does without it. */
   #cache(): SetupResults | string {
-    const { info, effect, layers } = this.#options
+    const { info, effect, layers, root } = this.#options
+    // What a script installs often contains its own absolute path.
+    if (root !== '') return 'each job has other paths on this provider'
     if (info()?.forgets === true) return 'the job has --forget'
     if (info()?.features?.includes(Feature.volumes) === true) return 'the script can use a --volume, whose files change'
     if (effect.egress === 'internet' && this.#setup.inputs.length === 0)

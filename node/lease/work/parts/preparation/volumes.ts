@@ -109,6 +109,7 @@ export class LeaseVolumes {
   }
 
   async #default(): Promise<JobVolume | undefined> {
+    if (this.#options.privileged.attachVolume === undefined) return undefined
     return (await this.#options.program.volumes()).find(({ defaultFor }) => defaultFor !== undefined)
   }
 

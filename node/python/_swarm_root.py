@@ -1,0 +1,26 @@
+"""Where a job's folders are. Any Python of a job may import this, including an old one.
+
+A sandbox with a mount namespace has `/work`, `/ray` and so on. Any other has them below its root, which differs for each
+member of a job. `node/lease/sandbox/spec.ts` is the node's side.
+"""
+
+import os
+
+_parent, _name = os.path.split(os.path.dirname(__file__))
+# This file's own place comes first, since programs clear their variables, or copy those of another member.
+ROOT = _parent.rstrip("/") if _name == "swarm" else os.environ.get("SWARM_ROOT", "")
+ANY_ROOT = r"(?:/[\w.-]+)+/swarm-[0-9a-f]{10}"
+FOLDERS = ("work", "sent", "changes", "ray", "env", "layer", "runtime", "data", "swarm", "tmp")
+
+
+def placed(path: str) -> str:
+    """Where this sandbox has a path such as `/work/a`. Any other text stays as it is."""
+    is_inside = path.startswith("/") and path.split("/")[1] in FOLDERS
+    return ROOT + path if is_inside and not (path + "/").startswith(ROOT + "/") else path
+
+
+def localized(text: str) -> str:
+    """Replaces the root of any other member in a text by this sandbox's."""
+    import re
+
+    return re.sub(ANY_ROOT + "(?=/(" + "|".join(FOLDERS) + r")\b)", ROOT, text)
