@@ -8,13 +8,13 @@ import { hostsText } from './hosts.ts'
 import type { Names } from './names.ts'
 
 /** Files and folders of the host's /etc that a sandbox sees if they exist. None of them is secret. */
-const ETC_ENTRIES = [
+export const ETC_ENTRIES = [
   ...['ld.so.cache', 'ld.so.conf', 'ld.so.conf.d', 'alternatives', 'localtime', 'mime.types', 'protocols', 'services'],
   ...['ssl/certs', 'ssl/openssl.cnf', 'ca-certificates', 'pki', 'crypto-policies', 'fonts']
 ]
 
 /** Folders below the root that are links into /usr on most systems, and real folders on older ones. */
-const SYSTEM_FOLDERS = ['bin', 'sbin', 'lib', 'lib32', 'lib64', 'libx32']
+export const SYSTEM_FOLDERS = ['bin', 'sbin', 'lib', 'lib32', 'lib64', 'libx32']
 
 /** Folders that a sandbox has anyway. `bindArguments` makes every other parent of a path. */
 const EXISTING_FOLDERS = ['/', '/usr', '/etc', '/var', '/run', '/proc', '/dev', '/tmp', '/dev/shm', '/ray', '/work']

@@ -404,6 +404,10 @@ export interface Privileged {
   attachVolume?(name: JobName, hostDir: string, path: string): Promise<void>
   /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
   adopt?(folder: string): Promise<void>
+  /** Where `binds` can be copies: adds the files that the host folder has gained since. */
+  refreshBind?(name: JobName, inside: string): Promise<void>
+  /** Where folders of running builds that belong below this one are. Until `destroy`, links take their places. */
+  movedFolders?(below: string): string[]
   /** Starts a build. Unlike `exec` it needs no network and no sandbox. */
   build?(spec: BuildSpec): Promise<SandboxProcess>
 

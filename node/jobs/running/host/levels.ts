@@ -19,9 +19,13 @@ const loadFull: Level['load'] = async () => (await import('../../../machine/priv
 const LEVELS: readonly Level[] = [
   // As root.
   { sandbox: 'full', load: loadFull },
-  { sandbox: 'full', load: loadFull, device: 'none' }
+  { sandbox: 'full', load: loadFull, device: 'none' },
   // With user namespaces.
   // Anywhere.
+  {
+    sandbox: 'process',
+    load: async () => (await import('../../../machine/privileged/process/process.ts')).createProcessSandboxes
+  }
 ]
 
 /** A level that does not work here. Each line of `missing` names the administrator's fix. */

@@ -56,11 +56,13 @@ export async function installEach(host: PipHost, want: WheelWant, flags: string)
   const tasks = packages.map(({ entry, name }) => {
     const stored = wheels.filter(({ sha256 }) => entry.hashes.includes(sha256))
     // uv would rather take a wheel from the index than from a folder. Here it is not asked.
-    const links = stored.map(({ folder }) => ` --find-links ${quoted(folder)}`).join('')
+    const links = stored.map(({ sha256 }) => ` --find-links ./${sha256}`).join('')
     return `${name}${links === '' ? flags : ` --quiet --no-index${links}`}\n`
   })
   const files = Object.fromEntries(packages.map(({ entry, name }) => [`${name}.txt`, formatLock([entry])]))
-  const script = `xargs -L 1 -P ${PARALLEL} sh -c ${quoted(INSTALL_ONE)} "$0" < $BUILD/tasks || exit $?
+  // A sandbox may show host folders elsewhere, and adapts their paths only in the script.
+  const linkWheels = wheels.map(({ folder, sha256 }) => `ln -sfn ${quoted(folder)} ${sha256}\n`).join('')
+  const script = `${linkWheels}xargs -L 1 -P ${PARALLEL} sh -c ${quoted(INSTALL_ONE)} "$0" < $BUILD/tasks || exit $?
 ${compile('$BUILD/*.prefix')}`
   const folder = await makeFolder(want.folder, 'uv')
   const { code, output } = await runPip(

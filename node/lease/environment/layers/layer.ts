@@ -76,7 +76,7 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<Buil
   const lock = await entriesBeyondBase(entries, build.base, host.environment, build)
   return await withFolder(folder, async () => {
     const tooLargeOrDone = new AbortController()
-    const watching = watchSize(folder, maxBytes, tooLargeOrDone)
+    const watching = watchSize(host, folder, maxBytes, tooLargeOrDone)
     let draft: Draft
     try {
       draft = await install(host, { ...build, lock, signal: AbortSignal.any([build.signal, tooLargeOrDone.signal]) })
@@ -151,12 +151,12 @@ async function withIndex<T>(host: PipHost, want: WheelWant, work: (want: WheelWa
 }
 
 /** Aborts a build that becomes too large or stands still, and stops when the build is done. */
-async function watchSize(folder: string, maxBytes: number, build: AbortController): Promise<void> {
+async function watchSize(host: PipHost, folder: string, maxBytes: number, build: AbortController): Promise<void> {
   let last = { sizeBytes: 0, at: performance.now() }
   while (!build.signal.aborted) {
     await delay(MEASURE_MS, undefined, { signal: build.signal, ref: false }).catch(() => {})
     if (build.signal.aborted) return
-    const sizeBytes = await diskUsageBytes(folder).catch((error: unknown) => {
+    const sizeBytes = await buildBytes(host, folder).catch((error: unknown) => {
       build.abort(error)
       return undefined
     })
@@ -167,6 +167,13 @@ async function watchSize(folder: string, maxBytes: number, build: AbortControlle
     // While pip unpacks and moves files, they can be there twice.
     if (sizeBytes > 2 * maxBytes) build.abort(tooLarge(sizeBytes / 2, maxBytes))
   }
+}
+
+async function buildBytes({ privileged }: PipHost, folder: string): Promise<number> {
+  let bytes = await diskUsageBytes(folder)
+  // Such a folder can move back while it is measured.
+  for (const moved of privileged.movedFolders?.(folder) ?? []) bytes += await diskUsageBytes(moved, 0).catch(() => 0)
+  return bytes
 }
 
 function tooLarge(sizeBytes: number, maxBytes: number): LayerError {

@@ -25,7 +25,7 @@ const MAX_OUTPUT_CHARS = 256 * 1024
 
 /** What every run of pip needs. */
 export interface PipHost {
-  privileged: Pick<Privileged, 'build' | 'destroy' | 'sandboxRoot'>
+  privileged: Pick<Privileged, 'build' | 'destroy' | 'movedFolders' | 'sandboxRoot'>
   environment: PythonEnvironment
   /** Host paths that pip has to see, such as the managed environment. */
   readOnly: string[]

@@ -40,7 +40,7 @@ export interface LeaseDataOptions
     LeaseContext,
     'lease' | 'job' | 'attempt' | 'requester' | 'folder' | 'name' | 'sandbox' | 'clock' | 'emit'
   > {
-  privileged: Pick<Privileged, 'connect' | 'makeGate'>
+  privileged: Pick<Privileged, 'connect' | 'makeGate' | 'refreshBind'>
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
@@ -202,7 +202,18 @@ export class LeaseData {
   async ready(say: (line: string) => void): Promise<void> {
     const sets = this.#sets.filter((set) => set !== this.#image)
     const tell = (): void => say(sets.map(arrivedText).join(', '))
-    await whileSaying(tell, async () => await Promise.all(sets.map(async (set) => await set.whenReady())))
+    await whileSaying(tell, async () => {
+      await Promise.all(sets.map(async (set) => await set.whenReady()))
+      await this.#refresh()
+    })
+  }
+
+  /** A sandbox without mounts may have only a copy of the folder. */
+  async #refresh(): Promise<void> {
+    const { privileged, name, sandbox } = this.#options
+    if (privileged.refreshBind === undefined || this.sets.length === 0) return
+    await Promise.all([sandbox(), ...this.sets.map(async (set) => await set.whenComplete())])
+    await privileged.refreshBind(name, '/data')
   }
 
   /** The progress of each data set. */

@@ -235,7 +235,7 @@ const ENDS = /^SIG(HUP|INT|QUIT|ILL|ABRT|BUS|FPE|KILL|SEGV|PIPE|ALRM|TERM)$/
  * Reads an exit code. That of a shell is 128 and the number of the signal if one ended its program. A program that itself
  * exits with such a code looks the same.
  */
-function endingOf(code: number | null): Ending {
+export function endingOf(code: number | null): Ending {
   const [signal] = Object.entries(constants.signals).find(([name, at]) => ENDS.test(name) && code === 128 + at) ?? []
   return signal === undefined ? { code, signal: null } : { code: null, signal: signal as NodeJS.Signals }
 }

@@ -33,7 +33,7 @@ export async function openLogPipe(logFile: string, folder: string, uid: number):
     chownSync(path, uid, uid)
     const log = keep(openLog(logFile))
     const output = keep(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
-    return { input: keep(openSync(path, constants.O_WRONLY)), flush: copy(output, log) }
+    return { input: keep(openSync(path, constants.O_WRONLY)), flush: copyToLog(output, log) }
   } catch (error) {
     opened.forEach(closeSync)
     throw error
@@ -43,7 +43,7 @@ export async function openLogPipe(logFile: string, folder: string, uid: number):
 }
 
 /** Copies until the pipe ends, and closes both descriptors. Nothing waits in memory, so `flush` keeps the order. */
-function copy(pipe: number, log: number): LogPipe['flush'] {
+export function copyToLog(pipe: number, log: number): LogPipe['flush'] {
   const buffer = Buffer.allocUnsafe(READ_BYTES)
   let isWhole = true
   const append = (bytes: number): boolean => {

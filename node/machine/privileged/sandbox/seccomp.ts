@@ -101,22 +101,22 @@ const ALLOWED_FAMILIES = [1, 2, 10, 16]
 const TERMINAL_IOCTLS = [0x5412, 0x541c]
 
 /** Offsets of the call's number, architecture and first two arguments in struct seccomp_data. */
-const NR = 0
+export const NR = 0
 const ARCH = 4
-const ARG0 = 16
+export const ARG0 = 16
 const ARG1 = 24
 
 /** Opcodes of classic BPF: load word, jump if equal, jump if greater or equal, jump if any bit, return. */
-const LOAD = 0x20
-const JEQ = 0x15
+export const LOAD = 0x20
+export const JEQ = 0x15
 const JGE = 0x35
-const JSET = 0x45
-const RETURN = 0x06
+export const JSET = 0x45
+export const RETURN = 0x06
 
-const ALLOW = 0x7fff0000
-const errno = (value: number): number => 0x00050000 | value
+export const ALLOW = 0x7fff0000
+export const errno = (value: number): number => 0x00050000 | value
 
-type Instruction = [code: number, jumpTrue: number, jumpFalse: number, k: number]
+export type Instruction = [code: number, jumpTrue: number, jumpFalse: number, k: number]
 
 /** The filter for a machine. Undefined on an architecture without a table, where bwrap runs without a filter. */
 export function seccompProgram(machine: string = process.arch): Buffer | undefined {
@@ -158,7 +158,7 @@ function failIf(comparison: number, k: number, error: number): Instruction[] {
   ]
 }
 
-function encode(program: Instruction[]): Buffer {
+export function encode(program: Instruction[]): Buffer {
   const bytes = Buffer.alloc(program.length * 8)
   for (const [index, [code, jumpTrue, jumpFalse, k]] of program.entries()) {
     bytes.writeUInt16LE(code, index * 8)

@@ -1,0 +1,86 @@
+/**
+ * A job with a user of its own cannot get to files below a private folder such as /root, and nothing can be mounted. So it
+ * gets a mirror of them. The owner's folders keep their modes.
+ */
+import { execFile } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { chmodSync, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { PrivilegedError } from '../error.ts'
+import { lastLines } from '../host/command.ts'
+import { isPublic, SUPERVISOR } from './host.ts'
+import type { Traces } from './traces.ts'
+import { pythonParts } from './rules.ts'
+
+/** A dataset may have to be copied to another disk. */
+const MIRROR_MS = 6 * 3600_000
+
+/** Calls a function of `mirror.py`. */
+export async function runMirror(python: string, args: string[], signal?: AbortSignal): Promise<void> {
+  const options = { env: {}, cwd: '/', timeout: MIRROR_MS, signal }
+  await promisify(execFile)(python, [...SUPERVISOR, ...args], options).catch((error: Error & { stderr?: string }) => {
+    const reason = lastLines(error.stderr || error.message)
+    throw new PrivilegedError('attach-failed', `cannot copy files into the sandbox: ${reason}`, error)
+  })
+}
+
+/** Mirrors of Pythons and managed environments. They have no secrets, and all jobs of a node share them. */
+export class PythonMirrors {
+  readonly #traces: Traces
+  readonly #made = new Map<string, Promise<string>>()
+  /** Their names among the traces. */
+  readonly names = new Set<string>()
+
+  constructor(traces: Traces) {
+    this.#traces = traces
+  }
+
+  /** Where any user finds this Python or venv. Undefined if it is neither. */
+  async find(python: string, path: string): Promise<string | undefined> {
+    const parts = pythonParts(path)
+    if (parts.length > 0) return isPublic(path) ? path : await this.#once(python, 'mirror_python', path, parts)
+    if (!existsSync(join(path, 'pyvenv.cfg'))) return undefined
+    const interpreter = join(path, 'bin', 'python')
+    if (isPublic(interpreter)) return path
+    const base = dirname(dirname(realpathSync(interpreter)))
+    return await this.#once(python, 'mirror_venv', path, [base, (await this.find(python, base)) ?? base])
+  }
+
+  async clear(): Promise<void> {
+    const [making, names] = [[...this.#made.values()], [...this.names]]
+    this.#made.clear()
+    this.names.clear()
+    await Promise.allSettled(making)
+    await Promise.all(names.map((name) => this.#traces.remove(name)))
+  }
+
+  async #once(python: string, task: string, path: string, args: string[]): Promise<string> {
+    const source = realpathSync(path)
+    // An environment can be set up anew while the node runs.
+    const key = [source, statSync(join(source, 'bin')).ctimeMs, ...args].join('\0')
+    const made = this.#made.get(key) ?? this.#make(python, task, source, args)
+    this.#made.set(key, made)
+    made.catch(() => this.#made.delete(key))
+    const root = await made
+    if (existsSync(root)) return root
+    this.#made.delete(key)
+    return await this.#once(python, task, path, args)
+  }
+
+  async #make(python: string, task: string, source: string, args: string[]): Promise<string> {
+    const name = `w${randomBytes(5).toString('hex').slice(1)}`
+    const root = this.#traces.rootOf(name)
+    this.names.add(name)
+    this.#traces.write(name, { root })
+    try {
+      mkdirSync(root, 0o700)
+      await runMirror(python, [task, source, root, ...args])
+      chmodSync(root, 0o755)
+      return root
+    } catch (error) {
+      await this.#traces.remove(name)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * Implements the verbs of `verbs.ts` without namespaces or cgroups. A job is a tree of processes with another uid where the
+ * node can change it, under Landlock where the kernel has it, and always under seccomp.
+ */
+import { checkCidr, checkHost, checkPort } from '../check.ts'
+import { PrivilegedError } from '../error.ts'
+import { MemoryGuard } from '../eviction.ts'
+import { gpuProblem } from '../gpu/gpu.ts'
+import { checkOwner, type JobName } from '../names.ts'
+import { SharedNetwork } from '../shared-network/shared-network.ts'
+import { Turns } from '../turns.ts'
+import type { Privileged } from '../verbs.ts'
+import { processCapabilities } from './capabilities.ts'
+import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
+import { adopt } from './layout.ts'
+import { PythonMirrors } from './mirrors.ts'
+import { ProcessSandbox } from './sandbox.ts'
+import { Traces } from './traces.ts'
+
+/** Makes the verbs of one node. They change nothing on the host before the first call. */
+export function createProcessSandboxes(options: ProcessOptions): Privileged {
+  checkOwner(options.owner)
+  const all = new ProcessSandboxes(options)
+  const verbs: Privileged = {
+    capabilities: () => processCapabilities(verbs, all.host(), all.traces.scratch, options.stateDir),
+    keepReady: (count) => all.keepReady(count),
+
+    createNetwork: ({ name }) => all.createNetwork(name),
+    async assignAddresses(name, cidrs) {
+      cidrs.forEach(checkCidr)
+      await all.network(name).assignAddresses(cidrs)
+    },
+    async setPeers(_, peers) {
+      if (peers.length > 0) throw new PrivilegedError('bad-argument', 'a process sandbox has no WireGuard')
+    },
+    peerStats: async () => [],
+    routeStreams: async (name, addresses, open) => await all.network(name).routeStreams(addresses, open),
+    nameHosts: async (name, hosts) => await all.network(name).nameHosts(hosts),
+    async connect(name, port, host = '127.0.0.1', from) {
+      checkPort(port)
+      checkHost(host)
+      return await all.network(name).connect(port, host, from)
+    },
+    async listen(name, host, port) {
+      checkPort(port)
+      checkHost(host)
+      return await all.network(name).listen(host, port)
+    },
+
+    prepareGpu: gpuProblem,
+    powerProblem: async () => 'a power limit needs the full sandbox',
+    sandboxRoot: (name) => all.traces.rootOf(name),
+    createSandbox: (spec) => all.inTurn(spec.name, (sandbox) => sandbox.create(spec)),
+    exec: async (name, spec) => await all.get(name).exec(spec),
+    attach: (name, hostDir, inside) => all.inTurn(name, (sandbox) => sandbox.attach(hostDir, inside)),
+    attachVenv: (name, layer) => all.inTurn(name, (sandbox) => sandbox.attachVenv(layer)),
+    attachWork: (name) => all.inTurn(name, (sandbox) => sandbox.attachWork()),
+    refreshBind: (name, inside) => all.inTurn(name, ({ layout }) => layout.refresh(inside.slice(1))),
+    build: (spec) => all.add(spec.name, (sandbox) => sandbox.build(spec)),
+    movedFolders: (below) => all.movedFolders(below),
+    adopt,
+
+    oomKills: async (name) => all.get(name).supervisor.oomKills,
+    guardMemory: (name, reservation) => all.guard.watch(name, name, reservation),
+    usage: async (name) => await all.get(name).usage(),
+    diskUsageMib: async (name) => await all.get(name).layout.diskUsageMib(),
+    destroy: (name) => all.destroy(name),
+    sweep: (keep) => all.sweep(keep)
+  }
+  return verbs
+}
+
+class ProcessSandboxes {
+  readonly traces: Traces
+  readonly guard = new MemoryGuard({
+    usedMib: (name) => this.#sandboxes.get(name)?.recentMemoryMib() ?? 0,
+    killLargest: (name) => this.#sandboxes.get(name)?.killLargest()
+  })
+  readonly #options: ProcessOptions
+  readonly #pythons: PythonMirrors
+  readonly #sandboxes = new Map<JobName, ProcessSandbox>()
+  readonly #turns = new Turns()
+  #host: ProcessHost | undefined
+  #keepsMirrors = false
+
+  constructor(options: ProcessOptions) {
+    this.#options = options
+    this.traces = new Traces(options.stateDir)
+    this.#pythons = new PythonMirrors(this.traces)
+  }
+
+  async host(): Promise<ProcessHost> {
+    this.#host ??= await probeProcessHost(this.#options)
+    return this.#host
+  }
+
+  get(name: JobName): ProcessSandbox {
+    return this.#sandboxes.get(name) ?? noNetwork(name)
+  }
+
+  network(name: JobName): SharedNetwork {
+    return this.get(name).network ?? noNetwork(name)
+  }
+
+  inTurn<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
+    return this.#turns.take(name, async () => await work(this.get(name)).catch(rethrow))
+  }
+
+  /** Like `inTurn`, but makes the sandbox's folder first, and removes it if `work` fails. */
+  add<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
+    return this.#turns.take(name, async () => {
+      const shared = { ...(await this.host()), traces: this.traces, pythons: this.#pythons }
+      try {
+        if (!this.#sandboxes.has(name)) this.#sandboxes.set(name, new ProcessSandbox(shared, name))
+        return await work(this.get(name))
+      } catch (error) {
+        await this.#remove(name)
+        return rethrow(error)
+      }
+    })
+  }
+
+  async createNetwork(name: JobName): Promise<void> {
+    await this.add(name, async (sandbox) => {
+      const [folder, uid] = [sandbox.layout.root, sandbox.layout.uid ?? process.getuid?.() ?? 0]
+      sandbox.network ??= await SharedNetwork.open({ name, folder, uid, stateDir: this.#options.stateDir })
+    })
+  }
+
+  movedFolders(below: string): string[] {
+    return [...this.#sandboxes.values()].flatMap(({ layout }) =>
+      layout.borrowed !== undefined && isBelow(layout.borrowed, below) ? [layout.path('build')] : []
+    )
+  }
+
+  async keepReady(count: number): Promise<void> {
+    this.#keepsMirrors = count > 0
+    await this.#dropMirrors()
+  }
+
+  async destroy(name: JobName): Promise<void> {
+    this.guard.forget(name)
+    this.#sandboxes.get(name)?.abort()
+    await this.#turns.take(name, () => this.#remove(name))
+    await this.#dropMirrors()
+  }
+
+  async sweep(keep: readonly JobName[]): Promise<JobName[]> {
+    const names = this.traces.names().filter((name) => !keep.includes(name) && !this.#pythons.names.has(name))
+    const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+    return names
+  }
+
+  async #remove(name: JobName): Promise<void> {
+    const sandbox = this.#sandboxes.get(name)
+    this.#sandboxes.delete(name)
+    try {
+      await sandbox?.close()
+    } finally {
+      await this.traces.remove(name)
+    }
+  }
+
+  async #dropMirrors(): Promise<void> {
+    if (!this.#keepsMirrors && this.#sandboxes.size === 0) await this.#pythons.clear()
+  }
+}
+
+function noNetwork(name: JobName): never {
+  throw new PrivilegedError('no-network', `job ${name} has no network here: it was not made, or is destroyed`)
+}
+
+function rethrow(error: unknown): never {
+  throw error instanceof PrivilegedError
+    ? error
+    : new PrivilegedError('sandbox-failed', (error as Error).message, error)
+}

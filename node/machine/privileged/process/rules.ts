@@ -1,0 +1,55 @@
+/** What Landlock lets a job open. Everything else is denied. */
+import { accessSync, constants, existsSync, globSync } from 'node:fs'
+import { join } from 'node:path'
+import { ETC_ENTRIES, SYSTEM_FOLDERS } from '../system-files.ts'
+import { isBelow } from './host.ts'
+
+/** Paths by their kind of access, see `ACCESS` in `confine.py`. */
+export type Rules = Record<'read' | 'list' | 'use' | 'unlisted' | 'shared' | 'own', string[]>
+
+/** Not all of /etc, since containers get their secrets there. */
+const ETC = [
+  ...ETC_ENTRIES,
+  ...['passwd', 'group', 'hosts', 'hostname', 'host.conf', 'nsswitch.conf', 'resolv.conf', 'gai.conf', 'timezone'],
+  ...['os-release', 'debian_version', 'lsb-release', 'inputrc', 'terminfo', 'bash.bashrc', 'profile', 'gitconfig'],
+  ...['python3*', 'java*', 'perl', 'openmpi', 'OpenCL', 'vulkan', 'libibverbs.d', 'nccl.conf', 'magic']
+]
+
+export const SYSTEM_PATHS = ['usr', ...SYSTEM_FOLDERS, 'opt/rocm', 'opt/amdgpu', 'opt/cuda'].map((name) => `/${name}`)
+
+const DEVICES = ['null', 'zero', 'full', 'random', 'urandom', 'tty', 'ptmx'].map((name) => `/dev/${name}`)
+
+/** What a job needs of an installation of Python, which can be a whole conda or `~/.local`. Empty for other paths. */
+export function pythonParts(prefix: string): string[] {
+  if (!existsSync(join(prefix, 'bin')) || globSync('lib*/python3*/os.py', { cwd: prefix }).length === 0) return []
+  const parts = ['bin/python*', 'lib', 'lib64', 'include', 'ssl', 'compiler_compat', 'share/{terminfo,zoneinfo}']
+  return globSync(parts, { cwd: prefix })
+}
+
+export function rulesFor(root: string, paths: Pick<Rules, 'read' | 'use' | 'own'>, hasOwnUser: boolean): Rules {
+  const read = paths.read.flatMap((path) => {
+    const parts = pythonParts(path)
+    return parts.length === 0 ? [path] : parts.map((part) => join(path, part))
+  })
+  // CUDA names its threads through /proc. But uid 0 needs no capability to change the kernel's settings there.
+  const proc = hasOwnUser || !isWritable('/proc/sys/kernel/core_pattern') ? ['/proc'] : []
+  return {
+    ...paths,
+    read: [...SYSTEM_PATHS, ...globSync(ETC.map((name) => `/etc/${name}`)), '/proc', '/sys', ...read],
+    list: ['/etc', '/dev/dri', ...(hasOwnUser ? ['/dev'] : [])],
+    use: [...DEVICES, ...proc, ...(hasOwnUser ? ['/dev/pts'] : []), ...paths.use],
+    // Semaphores and shared memory have no other place. Their names are random, so the owner's stay hidden.
+    unlisted: ['/dev/shm'],
+    // A path into the folder of another member has to fail, and not be made here.
+    shared: hasOwnUser ? ['/tmp', '/dev/shm'].filter((path) => !isBelow(root, path)) : []
+  }
+}
+
+export function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
+}

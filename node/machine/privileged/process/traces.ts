@@ -1,0 +1,113 @@
+/** Records what a process sandbox has on the host before it is made, and removes it, also after a crash. */
+import { lstatSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { PrivilegedError } from '../error.ts'
+import { runAny } from '../host/command.ts'
+import { allPids, childrenOf, identifyAll, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { namesIn, readText } from '../host/read.ts'
+import { until } from '../host/wait.ts'
+import { type JobName, NAME_PATTERN } from '../names.ts'
+import { findScratch } from './host.ts'
+import { findFilesOf, userOf } from './users.ts'
+
+const END_MS = 30_000
+const REMOVE = ['-rf', '--one-file-system', '--']
+
+export interface Trace {
+  root: string
+  /** Absent if the job runs as the node's user. */
+  uid?: number | undefined
+  supervisor?: ProcessId | undefined
+}
+
+/** A sandbox's own folder in shared memory. */
+export function shmOf(root: string): string {
+  return join('/dev/shm', basename(root))
+}
+
+export class Traces {
+  readonly scratch = findScratch()
+  readonly #folder: string
+
+  constructor(stateDir: string) {
+    this.#folder = join(stateDir, 'sandboxes')
+  }
+
+  rootOf(name: JobName): string {
+    return join(this.scratch ?? '/var/tmp', `swarm-${checked(name)}`)
+  }
+
+  /** The node's private folder for a sandbox. */
+  folderOf(name: JobName): string {
+    return join(this.#folder, checked(name))
+  }
+
+  names(): JobName[] {
+    return namesIn(this.#folder).filter((name) => NAME_PATTERN.test(name))
+  }
+
+  write(name: JobName, trace: Trace): void {
+    const file = join(this.folderOf(name), 'trace.json')
+    mkdirSync(this.folderOf(name), { recursive: true, mode: 0o700 })
+    writeFileSync(`${file}.new`, JSON.stringify(trace))
+    renameSync(`${file}.new`, file)
+  }
+
+  #read(name: JobName): Trace {
+    try {
+      return JSON.parse(readText(join(this.folderOf(name), 'trace.json'))) as Trace
+    } catch {
+      return { root: this.rootOf(name) }
+    }
+  }
+
+  /** Ends the processes that a supervisor has left because it was stopped or killed. */
+  async endProcesses(name: JobName): Promise<void> {
+    const { root, uid, supervisor } = this.#read(name)
+    if (supervisor === undefined) return
+    const isOfJob = (pid: number): boolean =>
+      holdsUid(root, uid)
+        ? userOf(pid) === uid
+        : `\0${readText(`/proc/${pid}/environ`)}`.includes(`\0SWARM_ROOT=${root}\0`)
+    const isOver = (): boolean => {
+      const children = signalProcess(supervisor, 'SIGCONT') ? childrenOf(supervisor.pid) : []
+      const left = [...children, ...identifyAll(allPids().filter(isOfJob))]
+      for (const id of left) signalProcess(id, 'SIGKILL')
+      return left.length === 0 && !isAlive(supervisor)
+    }
+    if (!(await until(isOver, END_MS, 20)))
+      throw new PrivilegedError('destroy-incomplete', `processes of job ${name} cannot be killed`)
+  }
+
+  async remove(name: JobName): Promise<void> {
+    const { root, uid } = this.#read(name)
+    await this.endProcesses(name)
+    if (holdsUid(root, uid)) await runAny([...findFilesOf(uid), '-exec', 'rm', ...REMOVE, '{}', '+'])
+    // Another user may have taken these names.
+    await removeAll([root, shmOf(root)].filter(isOwn))
+    await removeAll([this.folderOf(name)])
+  }
+}
+
+function checked(name: JobName): JobName {
+  if (NAME_PATTERN.test(name)) return name
+  throw new PrivilegedError('bad-argument', `job name ${JSON.stringify(name)} is not 10 lower-case hex characters`)
+}
+
+/** Once the folder is gone, the uid may be another job's. */
+function holdsUid(root: string, uid: number | undefined): uid is number {
+  return uid !== undefined && lstatSync(root, { throwIfNoEntry: false })?.gid === uid
+}
+
+function isOwn(folder: string): boolean {
+  const stats = lstatSync(folder, { throwIfNoEntry: false })
+  return stats?.isDirectory() === true && stats.uid === process.getuid?.()
+}
+
+async function removeAll(folders: string[]): Promise<void> {
+  if (folders.length === 0 || (await runAny(['rm', ...REMOVE, ...folders])).code === 0) return
+  // Only folders, since files can be hard links into the node's caches.
+  await runAny(['find', ...folders, '-type', 'd', '!', '-perm', '-700', '-execdir', 'chmod', 'u+rwx', '{}', ';'])
+  if ((await runAny(['rm', ...REMOVE, ...folders])).code !== 0)
+    throw new PrivilegedError('destroy-incomplete', `cannot remove ${folders.join(' and ')}`)
+}
