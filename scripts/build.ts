@@ -11,6 +11,7 @@ import { sourceOf } from '../node/core/installation.ts'
 import { bundle, bundleClient } from './bundle.ts'
 import { importsOf } from './imports.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
+import { prebuildNative } from './native.ts'
 import { ROOT } from './suite.ts'
 
 const DIST = join(ROOT, 'dist')
@@ -22,6 +23,7 @@ const DIST = join(ROOT, 'dist')
 const COPIED_FILES = [
   'proto/gen/swarm.js',
   'node/**/*.{py,json,mjs}',
+  'node/machine/privileged/shared-network/native/*.{c,h}',
   'node/lease/environment/python-lock.txt',
   'node/workloads/fine-tuning/program/requirements.txt',
   'node/app/cli/serve/engine/**/*.txt',
@@ -101,6 +103,7 @@ for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__
   mkdirSync(dirname(join(DIST, file)), { recursive: true })
   cpSync(join(ROOT, file), join(DIST, file))
 }
+await prebuildNative(DIST)
 await bundle(DIST, 'node/app/cli/entry.js')
 await bundleClient(DIST, 'node/app/client/index.js')
 writeClientTypes()

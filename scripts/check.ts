@@ -10,6 +10,7 @@ import { staleSchemas } from './schemas.ts'
 import { pythonProblems } from './python-checks.ts'
 import { packagesInstalled } from './setup/packages.mjs'
 import { checkLockfile, readLockfile } from './lockfile.ts'
+import { nativeProblems } from './native.ts'
 import { ROOT } from './suite.ts'
 
 /** A check. `run` returns a text for each problem. */
@@ -28,6 +29,7 @@ const CHECKS: Check[] = [
   { name: 'lint', run: () => tool('oxlint', ['--type-aware', '--deny-warnings']) },
   { name: 'types', run: () => tool('tsc', ['--project', '.']) },
   { name: 'Python: lint and types', run: pythonProblems },
+  { name: 'C: warnings', run: nativeProblems },
   { name: 'format', run: () => tool('biome', ['format', '--reporter=summary', '.']) },
   {
     name: 'generated code',

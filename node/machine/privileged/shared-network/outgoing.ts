@@ -7,6 +7,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { constants } from 'node:os'
 import type { Duplex } from 'node:stream'
 import { AwakeTimer } from '../host/awake.ts'
+import { splice } from '../network/splice.ts'
 import type { OpenStream } from '../verbs.ts'
 import { ipNumber, ipText, Kind, realAddress } from './addresses.ts'
 import { type JobSockets, systemError } from './sockets.ts'
@@ -72,7 +73,7 @@ export class OutgoingStreams {
         unused.clear()
         server.close()
         this.#sockets.resetUnlessEnded(socket)
-        opening.then((stream) => this.#join(socket, stream)).catch(() => this.#sockets.cut(socket))
+        opening.then((stream) => splice(socket, stream)).catch(() => this.#sockets.cut(socket))
       })
       return server.address() as AddressInfo
     } catch (error) {
@@ -115,19 +116,6 @@ export class OutgoingStreams {
     if (stream !== undefined) return stream
     opening.then((late) => this.#sockets.cut(late)).catch(() => {})
     throw systemError('ETIMEDOUT')
-  }
-
-  /** Either side can end its direction and still receive. If one breaks, the other is cut. */
-  #join(socket: Socket, stream: Duplex): void {
-    const follow = (side: Duplex, next: Duplex): void => {
-      side.allowHalfOpen = true
-      side.pipe(next)
-      whenClosed(side, () => {
-        if (!side.readableEnded || !side.writableFinished) this.#sockets.cut(next)
-      })
-    }
-    follow(socket, stream)
-    follow(stream, socket)
   }
 }
 
