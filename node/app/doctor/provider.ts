@@ -91,8 +91,10 @@ export const python = checkOf('python-environment', 'Python with Ray', 'provider
 
 export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status }) => {
   const { detectGpus } = await import('../../machine/gpu/detect.ts')
-  const { gpus: nvidia, amdGpus, problems, remarks } = await detectGpus()
-  const gpus = [...nvidia, ...amdGpus]
+  const { gpusWith, visibleGpus } = await import('../../machine/gpu/visible.ts')
+  const { problems, remarks, ...all } = await detectGpus()
+  const visible = visibleGpus(all, process.env)
+  const gpus = gpusWith(visible.units, all)
   const claimed = config.claimGpus === '' ? '' : `; ${config.claimGpus} claimed for tests`
   const names = `${gpus.length}: ${gpus.map(({ name }) => name).join(', ')}${claimed}`
   const others = remarks.map((remark) => `; ${remark}`).join('')
@@ -100,6 +102,7 @@ export const gpus = checkOf('gpus', 'GPUs', 'provider', async ({ config, status 
   return [
     ...(gpus.length > 0 || problems.length === 0 ? fine(found) : []),
     ...problems.flatMap((problem) => warn(problem, "nvidia-smi   (shows the driver's status)")),
+    ...visible.problems.flatMap((problem) => warn(problem, 'correct or unset the variable, then restart the node')),
     // A GPU that its owner uses needs no repair.
     ...(status?.provider.settings.withheld ?? [])
       .filter(({ ownUse }) => ownUse === undefined)

@@ -4,7 +4,7 @@ import { parseMigDevices, parseMigIds, parseMigMinors } from './mig.ts'
 import { minorOf, type NvidiaGpu } from './nvidia.ts'
 import { parseGpuRows } from './nvidia-rows.ts'
 import { isGpu } from '../../../protocol/fit/units.ts'
-import { detectResources, freeMib, gpuNotes, memoryMibOf } from './resources.ts'
+import { detectResources, freeMib, gpuNotes } from './resources.ts'
 import { offeredMemoryMib } from './shares.ts'
 import { makeUnits } from './units.ts'
 
@@ -193,13 +193,6 @@ test('a GPU in MIG mode without slices is not offered, and a message says why', 
 
 test('a machine offers 80 % of its memory by default, and never more than 90 %', (t) => {
   t.deepEqual([offeredMemoryMib(1000), offeredMemoryMib(1000, 500), offeredMemoryMib(1000, 5000)], [800, 500, 900])
-})
-
-test('a container has the memory that its cgroup allows, and never more than the machine', (t) => {
-  const gib = 1024 ** 3
-  t.is(memoryMibOf(256 * gib, 16 * gib), 16_384)
-  t.is(memoryMibOf(256 * gib, 0), 262_144)
-  t.is(memoryMibOf(256 * gib, 2 ** 63), 262_144)
 })
 
 test('the free space at a path is that of its nearest existing folder', async (t) => {

@@ -21,6 +21,8 @@ export interface Gpu {
 export interface MachineGpus {
   gpus: readonly NvidiaGpu[]
   amdGpus?: readonly AmdGpu[]
+  /** The units that were assigned to this process. By default all. */
+  visible?: readonly UnitId[]
 }
 
 /** A card with the names by which its owner can choose it. */
@@ -31,7 +33,7 @@ interface NamedCard {
 
 /** The cards that the owner offers, and a sentence for each that cannot be offered. */
 export function selectGpus(
-  { gpus, amdGpus = [] }: MachineGpus,
+  { gpus, amdGpus = [], visible }: MachineGpus,
   gpuIds: readonly string[] | undefined
 ): { cards: Gpu[]; problems: string[] } {
   const all: NamedCard[] = [
@@ -40,12 +42,18 @@ export function selectGpus(
   ]
   const { wanted, unknown } = gpuIds === undefined ? { wanted: all, unknown: [] } : choose(all, gpus, gpuIds)
   const there = [...gpus, ...amdGpus].map((gpu) => `${gpu.index} (${gpu.name})`).join(', ') || 'none'
-  const { cards, hidden } = shareable(wanted.map(({ card }) => card))
+  const assigned = visible?.flatMap((unit) => wanted.filter(({ card }) => card.unit === unit)) ?? wanted
+  const foreign = gpuIds === undefined ? [] : wanted.filter((each) => !assigned.includes(each))
+  const { cards, hidden } = shareable(assigned.map(({ card }) => card))
   return {
     cards,
     problems: [
       ...gpus.filter(({ migEnabled, mig }) => migEnabled && mig.length === 0).map(withoutSlice),
       ...unknown.map((id) => `GPU ${id} is not on this machine; it has ${there}`),
+      ...foreign.map(
+        ({ card, names }) =>
+          `GPU ${names[0]} (${card.unit}) is not offered: CUDA_VISIBLE_DEVICES or a similar variable hides it, and --gpu-ids numbers all GPUs of the machine`
+      ),
       ...hidden
     ]
   }

@@ -1,11 +1,13 @@
 /** Finds out what this machine can offer: GPUs, cores, memory and disk. */
 import { statfs } from 'node:fs/promises'
-import { availableParallelism, cpus, totalmem } from 'node:os'
+import { cpus } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import { allocationProblems, readAllocation } from './allocation.ts'
 import type { AmdGpu } from './amd.ts'
 import { detectGpus } from './detect.ts'
 import type { NvidiaGpu } from './nvidia.ts'
 import { makeUnits, type Units, type UnitSettings } from './units.ts'
+import { gpusWith, visibleGpus } from './visible.ts'
 
 const MIB = 1024 * 1024
 
@@ -34,28 +36,26 @@ export async function detectResources(
   dataDir: string,
   { leaveFreeGib = 0, ...settings }: UnitSettings & { leaveFreeGib?: number } = {}
 ): Promise<Resources> {
-  const cores = availableParallelism()
-  const memoryMib = memoryMibOf(totalmem(), process.constrainedMemory())
+  const allocation = readAllocation()
+  const { cores, memoryMib } = allocation
   const [found, diskMib] = await Promise.all([detectGpus({ machineMib: memoryMib }), freeMib(resolve(dataDir))])
-  const { units, devices, problems } = makeUnits({ cores, memoryMib, ...found }, settings)
+  const visible = visibleGpus(found, process.env)
+  const { units, devices, problems } = makeUnits({ cores, memoryMib, ...found, visible: visible.units }, settings)
   return {
     units,
     devices,
-    problems: [...found.problems, ...problems],
+    problems: [
+      ...found.problems,
+      ...visible.problems,
+      ...problems,
+      ...allocationProblems({ ...allocation, cores: Math.min(cores, settings.cpus ?? cores) })
+    ],
     cores,
     memoryMib,
     diskMib: Math.max(0, diskMib - leaveFreeGib * 1024),
     gpus: found.gpus,
-    notes: { cpu: cpus()[0]?.model.trim() ?? '', ...gpuNotes([...found.gpus, ...found.amdGpus]) }
+    notes: { cpu: cpus()[0]?.model.trim() ?? '', ...gpuNotes(gpusWith(visible.units, found)) }
   }
-}
-
-/**
- * The memory that this process may use, in MiB. Its cgroup has no limit if `cgroupBytes` is 0 or more than the machine
- * has.
- */
-export function memoryMibOf(machineBytes: number, cgroupBytes: number): number {
-  return Math.floor(Math.min(machineBytes, cgroupBytes || machineBytes) / MIB)
 }
 
 /**

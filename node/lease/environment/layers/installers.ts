@@ -1,6 +1,5 @@
 /** Runs uv or pip, which install the wheels that the hashes name and run none of their code. All is byte-compiled. */
 import { randomUUID } from 'node:crypto'
-import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { buildPhase, PIP, type PipEnd, type PipHost, quoted, runPip } from '../packages/pip.ts'
 import { formatLock } from '../packages/requirements.ts'
@@ -8,6 +7,7 @@ import { UV, type UvEnd } from '../packages/uv.ts'
 import type { InstalledPackage } from './package-store.ts'
 import { makeFolder } from './wheel-gathering.ts'
 import { gatherWheels, type WheelWant } from './wheels.ts'
+import { readAllocation } from '../../../machine/gpu/allocation.ts'
 
 const WHEELS = '--require-hashes --only-binary=:all: --no-deps'
 /** How many packages are downloaded and unpacked at once. */
@@ -30,7 +30,7 @@ if len(tasks) < 32:
     for task in tasks: work(*task)
 else:
     from concurrent.futures import ProcessPoolExecutor
-    with ProcessPoolExecutor(${cpus().length}) as pool: list(pool.map(work, *zip(*tasks), chunksize=8))`
+    with ProcessPoolExecutor(${Math.ceil(readAllocation().cores)}) as pool: list(pool.map(work, *zip(*tasks), chunksize=8))`
 
 function compile(prefixes: string): string {
   return `echo ${COMPILING}\n"$0" -I -c '${COMPILE}' "\${0%/bin/*}" ${prefixes} >/dev/null\nexit 0`

@@ -4,7 +4,6 @@
  */
 import { randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
-import { cpus } from 'node:os'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { join } from 'node:path'
@@ -14,6 +13,7 @@ import type { PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { PipSettings } from './pip-settings.ts'
 import { uvEnvironment } from './uv.ts'
+import { readAllocation } from '../../../machine/gpu/allocation.ts'
 
 /** Memory for pip and its files. With the pip of Debian 12, torch's wheel of 900 MB needs about 2 GiB. */
 const MEMORY_MIB = 4096
@@ -74,7 +74,7 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
     // Each run has a user of its own, who cannot write to what an earlier one left in the folder.
     const child = await build.call(privileged, {
       name,
-      limits: { memoryMib: MEMORY_MIB, cpus: cpus().length, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
+      limits: { memoryMib: MEMORY_MIB, cpus: readAllocation().cores, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
       readOnly: [...host.readOnly, ...settings.readOnly],
       folder,
       argv: [
