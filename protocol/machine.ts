@@ -215,6 +215,8 @@ export interface ProviderSettings {
   relays?: number
   /** When leases have to be over, because the machine is offered only in some hours (wall clock). Default: no such time. */
   leasesEndAt?: number
+  /** When the node exits, if it runs only for a set time. */
+  exitsAt?: number
   /** Whether jobs should go elsewhere if they can, because the owner has paused or drained the machine. Default: false. */
   leaving?: boolean
   /** When a machine that is not offered now will be offered again (wall clock). Default: not known. */

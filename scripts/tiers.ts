@@ -42,6 +42,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/elastic.system.test.ts',
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
+  'testnet/local/leaving.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
   'testnet/local/uploads.system.test.ts',

@@ -244,6 +244,8 @@ export interface Provider {
   endJobs(which: JobsToEnd): LeaseView[]
   /** Ends the leases of this provider at once, as a second Ctrl+C does. Resolves when their outputs are packed. */
   endLeases(): Promise<void>
+  /** Shortens grace periods and downloads so that a node which stops now has closed within this time. */
+  limitShutdown(withinMs: number): void
 }
 
 /** A running node, made by `createNode`. Once it closes, its methods reject with ERR_NODE_STOPPING. */

@@ -74,3 +74,16 @@ test('heartbeats tell the requester that its job should leave: in the last hour,
   t.true(leavingMs({ leasesEndAt: wall + 2 * HOUR_MS }).every((ms) => ms === undefined))
   t.true(leavingMs({ leasesEndAt: wall + HOUR_MS / 2 }).every((ms) => ms! > 0 && ms! <= HOUR_MS / 2))
 })
+
+test('a node that will exit takes only jobs that can finish or move', (t) => {
+  const isTaken = (leftMs: number, needs: Partial<JobOffer['needs']>): boolean => {
+    const leasesEndAt = new Bench().wall + leftMs
+    const bench = new Bench(alice, { ...SETTINGS, leasesEndAt, exitsAt: leasesEndAt + 1000 })
+    return bench.hear(REQUESTER, { ...offerOf(0), needs: { ...NEEDS, ...needs } }).sent('bid').length === 1
+  }
+  t.true(isTaken(HOUR_MS, { termMs: HOUR_MS }))
+  t.false(isTaken(HOUR_MS, { termMs: 2 * HOUR_MS }))
+  t.true(isTaken(HOUR_MS, { termMs: 2 * HOUR_MS, minNodes: 1 }))
+  t.false(isTaken(60_000, { termMs: 2 * HOUR_MS, minNodes: 1 }))
+  t.false(isTaken(HOUR_MS, { termMs: 24 * HOUR_MS, durationMs: 2 * HOUR_MS }))
+})

@@ -14,15 +14,24 @@ export function fitsIn({ termMs }: Pick<Requirements, 'termMs'>, leftMs: number)
   return termMs <= leftMs || (termMs === DEFAULT_TERM_MS && leftMs >= LEAST_LEFT_MS)
 }
 
+/** With less time, a job would move on before it has done any work. */
+const LEAST_STAY_MS = 10 * MINUTE_MS
+
+/** A node that will exit takes a job that can finish before then, or that can resume elsewhere. */
+function finishesOrMoves(needs: Requirements, leftMs: number): boolean {
+  if (needs.minNodes > 0 && leftMs >= LEAST_STAY_MS) return true
+  return fitsIn(needs, leftMs) && Math.min(needs.durationMs, needs.termMs) <= leftMs
+}
+
 /** A lease must not promise more time than the machine is offered. Both times are written as `--max-time` takes them. */
 export function hoursProblem(
-  { leasesEndAt }: ProviderSettings,
+  { leasesEndAt, exitsAt }: ProviderSettings,
   needs: Requirements,
   wallMs: number
 ): RefusalReason | undefined {
   if (leasesEndAt === undefined) return undefined
   const leftMs = leasesEndAt - wallMs
-  if (fitsIn(needs, leftMs)) return undefined
+  if ((exitsAt === undefined ? fitsIn : finishesOrMoves)(needs, leftMs)) return undefined
   const asked = `${Math.ceil(needs.termMs / MINUTE_MS)}m`
   const have = `${Math.max(0, Math.floor(leftMs / MINUTE_MS))}m`
   return { code: RefusalCode.term, field: 'termMs', asked, have }

@@ -820,6 +820,7 @@ export interface ProviderState {
     buildMs?: number | undefined
     relays?: number | undefined
     leasesEndAt?: number | undefined
+    exitsAt?: number | undefined
     offeredAgainAt?: number | undefined
     versions: {
       swarm: string

@@ -351,6 +351,7 @@ export function createNodeDouble(): NodeDouble {
         node.calls.push(['endJobs', which])
         return []
       },
+      limitShutdown() {},
       async endLeases() {
         node.calls.push(['endLeases'])
         node.state.status.provider.leases = []

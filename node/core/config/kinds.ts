@@ -108,12 +108,12 @@ export const boolean: Kind<boolean> = {
 }
 
 /** Milliseconds, written with a unit: `90s`, `10m`, `24h`, `7d`. A bare number is milliseconds. */
-export function duration(minMs: number): Kind<number> {
+export function duration(minMs: number, maxMs: number = MAX_DURATION_MS): Kind<number> {
   const read = (text: string): number => parseDuration(/\d$/.test(text) ? `${text}ms` : text)
   const parsed = z.union([z.number(), z.string().trim().transform(read)])
   return {
-    schema: parsed.pipe(z.number().int().min(minMs).max(MAX_DURATION_MS)),
-    accepted: `a duration from ${formatDuration(minMs)} to ${formatDuration(MAX_DURATION_MS)}, like 90s, 10m, 24h or 7d`,
+    schema: parsed.pipe(z.number().int().min(minMs).max(maxMs)),
+    accepted: `a duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}, like 90s, 10m${maxMs < MAX_DURATION_MS ? ' or 1h' : ', 24h or 7d'}`,
     placeholder: 'DURATION',
     write: formatDuration
   }

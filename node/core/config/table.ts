@@ -266,6 +266,19 @@ const provider = {
     defaultText: 'none',
     description: 'How long jobs may keep running after the end of `--hours`'
   }),
+  for: optional<number>({
+    kind: kinds.duration(10_000),
+    defaultText: 'until it is stopped',
+    topic: 'common',
+    description:
+      'How long the node runs, like 8h; it drains in time, so that checkpoints and results leave before it exits'
+  }),
+  shutdownTimeout: optional<number>({
+    kind: kinds.duration(2000, DAY_MS),
+    defaultText: 'jobs get their full grace period',
+    description:
+      "Time from SIGTERM or SIGUSR1 until the node has exited; set it to the timeout of `docker stop`, Slurm's KillWait or the pod's grace period"
+  }),
   powerLimit: setting<string>({
     kind: kinds.powerLimits,
     default: '',

@@ -23,6 +23,8 @@ export interface OfferTimesOptions {
   hours: string
   /** How long jobs may go on after the end of the hours. */
   overtimeMs: number
+  /** When jobs have to be over because the node exits. Overtime does not extend it. */
+  lastAt?: number | undefined
 }
 
 export class OfferTimes {
@@ -81,10 +83,12 @@ export class OfferTimes {
     return hoursAt(this.#ranges, nowAt).isOpen
   }
 
-  /** When the last job has to be over. Undefined if the hours have no end. */
+  /** When the last job has to be over. Undefined if neither the hours nor the node have an end. */
   jobsEndAt(nowAt: number): number | undefined {
     const { isOpen, untilAt } = hoursAt(this.#ranges, nowAt)
-    return isOpen && untilAt !== undefined ? untilAt + this.#options.overtimeMs : undefined
+    const { overtimeMs, lastAt } = this.#options
+    if (!isOpen) return undefined
+    return untilAt === undefined ? lastAt : Math.min(untilAt + overtimeMs, lastAt ?? Infinity)
   }
 
   /** `closed` in words, with what ends it. */

@@ -4,7 +4,7 @@
  * the provider is lost, a later attempt finds the copy here.
  */
 import { Turns } from '../../core/turns.ts'
-import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
 import { restoreStorage } from './restore.ts'
@@ -22,6 +22,8 @@ const COPY_EVERY_MS = 60_000
 const RETENTION_MS = 7 * 86_400_000
 /** How often a copy that has not changed is opened. Otherwise it would count as unused, and others could take its room. */
 const OPEN_EVERY_MS = 600_000
+/** Requests to a provider that leaves: one to copy, one to confirm, and one in case either fails. */
+const LAST_ROUNDS = 3
 
 export interface RequesterCopiesOptions {
   self: PeerId
@@ -76,6 +78,8 @@ export class RequesterCopies {
     const { job } = event
     if (job === undefined) return
     if (event.event === 'job:ended') this.#onEnded(job)
+    const isWithdrawn = event.event === 'job:lease-ended' && event['cause'] === EndCause.withdrawn
+    if (isWithdrawn && this.#timers.has(job)) this.#onWithdrawn(job, event)
     if (this.#options.onlyProvider(job) === undefined) return
     // This node may have restarted while the program ran.
     const isRunning = event.event === 'job:started' || (event.event === 'job:resumed' && event['state'] === 'running')
@@ -93,6 +97,20 @@ export class RequesterCopies {
     }
     clearInterval(this.#timers.get(job))
     this.#timers.set(job, setInterval(copy, copyEveryMs).unref())
+  }
+
+  /** The provider may be about to exit with its disk. It waits for a request which shows that everything is here. */
+  #onWithdrawn(job: JobId, { attempt = 1, peer = '' }: LogEvent): void {
+    if (peer === this.#options.self) return
+    const state = this.#jobs.get(job) ?? new CopyState()
+    this.#jobs.set(job, state)
+    const copyAndConfirm = async (): Promise<void> => {
+      for (let round = 0; round < LAST_ROUNDS; round++) {
+        const before = state.whole
+        if ((await this.#copyFrom(peer, job, attempt, state)) === 'all' && state.whole === before) return
+      }
+    }
+    this.#work.take(job, copyAndConfirm).catch(() => {})
   }
 
   #onEnded(job: JobId): void {

@@ -53,6 +53,8 @@ export class StorageService implements StorageAccess {
   readonly stores: StoreRegistry
   /** Limit for one storage on this node. */
   readonly maxBytes: number
+  /** Bytes of objects that were sent to other nodes. */
+  sentBytes = 0
   readonly #options: StorageServiceOptions
   readonly #timer: NodeJS.Timeout
   /** What requesters have of the storages that they copy, by job. */
@@ -123,7 +125,9 @@ export class StorageService implements StorageAccess {
     const ticket = new Uint8Array(Buffer.from(request.ticket, 'base64url'))
     if (note === undefined || !this.#options.verify(note.requester, this.#textOf(from, job, attempt), ticket))
       throw new TransferError(TransferErrorCode.refused, `no storage of ${job} is here for this peer`)
-    const serving = serveStorage(stream, request, this.stores, signal)
+    const serving = serveStorage(stream, request, this.stores, signal, (bytes) => {
+      this.sentBytes += bytes
+    })
     await (from === note.requester ? this.#noteCopy(request, serving) : serving)
   }
 
@@ -163,7 +167,8 @@ async function serveStorage(
   stream: Stream,
   { job, sha256, have }: StorageRequest,
   stores: StoreRegistry,
-  signal: AbortSignal
+  signal: AbortSignal,
+  onSent: (bytes: number) => void
 ): Promise<void> {
   const found = await stores.withStore(job, async (store) => {
     if (sha256 === '') {
@@ -175,8 +180,10 @@ async function serveStorage(
     const entry = store.entries().find((each) => each.sha256 === sha256)
     if (entry === undefined || !store.has(sha256)) return undefined
     await sendLine(stream, { ok: true, sizeBytes: entry.sizeBytes })
-    for await (const chunk of createReadStream(store.path(sha256), { highWaterMark: 64 * 1024 }))
+    for await (const chunk of createReadStream(store.path(sha256), { highWaterMark: 64 * 1024 })) {
       await sendBytes(stream, chunk as Buffer, signal)
+      onSent((chunk as Buffer).length)
+    }
     await stream.close()
     return true
   })

@@ -1,6 +1,6 @@
 /** Takes a node down in order: the work of others, unfetched results, last messages, then its parts. Each step has a limit. */
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { handover } from './handover.ts'
+import { handover, type HandoverParts } from './handover.ts'
 import type { NodeParts } from './parts.ts'
 import { within } from '../../core/waiting.ts'
 
@@ -13,18 +13,20 @@ const FLUSH_MS = 2000
 /** How long its parts may take to close. Libp2p alone may take 10 s of it. */
 const TEARDOWN_MS = 25_000
 
-type ClosingParts = Pick<
-  NodeParts,
-  'interpreter' | 'waiters' | 'teardown' | 'failed' | 'events' | 'p2p' | 'bulk' | 'clock'
->
+type ClosingParts = HandoverParts & Pick<NodeParts, 'waiters' | 'teardown' | 'failed'>
 
 /**
  * Waits until the work of this node's leases has ended, lets others fetch what only this node has, and takes it down. If its journal cannot be
  * written, for example because the disk is full, the rest is skipped and it is taken down at once.
  * @param ended resolves when no lease is left
+ * @param deadlineMono see `handover`
  * @throws the first failure, after everything was taken down
  */
-export async function closeInOrder(parts: ClosingParts, ended: Promise<void>): Promise<void> {
+export async function closeInOrder(
+  parts: ClosingParts,
+  ended: Promise<void>,
+  deadlineMono?: () => number | undefined
+): Promise<void> {
   const { interpreter, waiters } = parts
   const failure = new AbortController()
   const failed = parts.failed.catch((error: unknown) => {
@@ -34,7 +36,7 @@ export async function closeInOrder(parts: ClosingParts, ended: Promise<void>): P
   const finish = async (): Promise<void> => {
     // After a failure, the timer must not keep the process up.
     await within(END_LEASES_MS + MAX_SAVING_MS, Promise.race([ended, failed]))
-    await handover(parts, failure.signal)
+    await handover(parts, failure.signal, deadlineMono)
     await within(FLUSH_MS, interpreter.flushed())
   }
   const error = await Promise.race([finish(), failed]).then(

@@ -1,5 +1,7 @@
-/** Keeps a stopping node up until others have fetched the results that exist nowhere else. */
+/** Keeps a stopping node up until others have fetched the results and checkpoints that exist nowhere else. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
+import { mayGoOn } from '../../../protocol/provider/lease/ending.ts'
 import type { Gang, LeaseRow } from '../../../protocol/provider/state.ts'
 import { LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
@@ -10,40 +12,93 @@ import type { NodeParts } from './parts.ts'
  * which takes a busy machine more than 10 s.
  */
 const QUIET_MS = 20_000
-/** The node stops after this time even if somebody is still fetching. */
+/** The same for a node with a deadline. Requesters of 0.3.0 ask for a job's storage only once a minute. */
+const LAST_QUIET_MS = 65_000
+/** A node without a deadline stops after this time even if somebody is still fetching. */
 const MAX_MS = 60_000
 const POLL_MS = 50
 
 /** Phases in which this node has a result that nobody else has. */
 const UNSERVED: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, GangPhase.serving]
 
-type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock'>
+export type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'>
 
-/** Resolves when all results were fetched, or when nobody who may fetch them is connected or does so. Rejects with the signal. */
-export async function handover(parts: HandoverParts, signal: AbortSignal): Promise<void> {
-  const { clock, bulk } = parts
+/** Files of a job that are only here, and who should fetch them. */
+interface Unfetched {
+  job: JobId
+  by: PeerId
+}
+
+/**
+ * Resolves when everything was fetched, or when nobody who may fetch it is connected or does so. Rejects with the signal.
+ * @param deadlineMono returns until when the node may stay, if it has a deadline. Its disk may then be gone afterward, so it
+ * uses that time, and also waits for peers to reconnect
+ */
+export async function handover(
+  parts: HandoverParts,
+  signal: AbortSignal,
+  deadlineMono: () => number | undefined = () => undefined
+): Promise<void> {
+  const { clock, bulk, storages, saved, p2p, events } = parts
   const start = clock.monoMs()
-  let [bytes, lastMono] = [bulk.sentBytes, start]
-  while (hasUnfetchedResults(parts)) {
+  const uncopiedCheckpoints = await watchCheckpoints(parts)
+  let [bytes, lastMono] = [0, start]
+  for (;;) {
+    const [now, deadline] = [clock.monoMs(), deadlineMono()]
+    const left = [...unfetchedResults(parts, deadline === undefined ? MAX_MS : Infinity), ...uncopiedCheckpoints()]
+    if (left.length === 0) return
+    const sent = bulk.sentBytes + storages.sentBytes + saved.sentBytes
+    if (sent !== bytes) [bytes, lastMono] = [sent, now]
+    if (deadline === undefined) {
+      const isAwaited = p2p.peers().some(({ peer, connected }) => connected && left.some(({ by }) => by === peer))
+      if (!isAwaited || now - lastMono > QUIET_MS || now - start > MAX_MS) return
+    } else if (now > deadline || now - lastMono > LAST_QUIET_MS) {
+      for (const job of new Set(left.map(({ job }) => job))) events.emit({ event: 'handover:incomplete', job })
+      return
+    }
     await delay(POLL_MS, undefined, { signal })
-    const now = clock.monoMs()
-    if (bulk.sentBytes !== bytes) [bytes, lastMono] = [bulk.sentBytes, now]
-    if (now - lastMono > QUIET_MS || now - start > MAX_MS) return
   }
 }
 
-function hasUnfetchedResults({ interpreter, p2p, bulk, clock }: HandoverParts): boolean {
+function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs: number): Unfetched[] {
   const { gangs, leases } = interpreter.state.provider.table
-  const connected = new Set(p2p.peers().flatMap(({ peer, connected }) => (connected ? [peer] : [])))
-  const isUnserved = ({ phase, started, acked, requester }: Gang): boolean =>
-    UNSERVED.includes(phase) && started !== undefined && acked.length === 0 && connected.has(requester)
+  const isUnserved = ({ phase, started, acked }: Gang): boolean =>
+    UNSERVED.includes(phase) && started !== undefined && acked.length === 0
   // The lead fetches the outputs of the other members as soon as all of them have ended.
-  const isUnfetched = ({ lease, phase, end, endedAt = 0, commit }: LeaseRow): boolean =>
+  const isUnfetched = ({ lease, phase, end, endedAt = 0 }: LeaseRow): boolean =>
     phase === LeasePhase.ended &&
     end?.output !== undefined &&
     !bulk.wasFetched(end.output) &&
     gangs[lease] === undefined &&
-    connected.has(commit?.driver ?? '') &&
-    clock.wallMs() - endedAt < MAX_MS
-  return Object.values(gangs).some(isUnserved) || Object.values(leases).some(isUnfetched)
+    clock.wallMs() - endedAt < maxAgeMs
+  return [
+    ...Object.values(gangs)
+      .filter(isUnserved)
+      .map(({ commit, requester }) => ({ job: commit.job, by: requester })),
+    ...Object.values(leases)
+      .filter(isUnfetched)
+      .map(({ job, commit }) => ({ job, by: commit?.driver ?? '' }))
+  ]
+}
+
+/** A job on one provider has its second copy at the requester, which lags behind what the program saved at SIGTERM. */
+async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts): Promise<() => Unfetched[]> {
+  const moving = Object.values(interpreter.state.provider.table.leases).filter(
+    ({ commit, end, endedAt = 0, requester }) =>
+      end?.cause === EndCause.withdrawn &&
+      mayGoOn(commit, end.cause) &&
+      commit?.members.length === 1 &&
+      requester !== commit.driver &&
+      // What was copied before a restart of this node is not known any more.
+      endedAt >= performance.timeOrigin
+  )
+  const stores = await Promise.all(
+    moving.flatMap(({ job, requester }) =>
+      [storages, saved].map(async (service) => {
+        const changes = await service.stores.withStore(job, async ({ version }) => version.seq).catch(() => 0)
+        return { job, by: requester, isCopied: () => (service.copied(job)?.changes ?? 0) >= (changes ?? 0) }
+      })
+    )
+  )
+  return () => stores.filter(({ isCopied }) => !isCopied())
 }

@@ -13,6 +13,7 @@ import type { HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, Provide
 import { savedOffer } from '../saved-offer.ts'
 import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { publicName } from '../../core/text/public-name.ts'
+import { lifetimeOf } from '../../core/offering/lifetime.ts'
 import { OfferTimes } from '../../core/offering/times.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -29,8 +30,13 @@ const MAX_TOLD_RELAYS = 3
 /** The free disk is announced anew when it has changed by this share. */
 const DISK_CHANGE_SHARE = 0.1
 
+/** Reserved at the end of a shutdown for the last messages and the journal. */
+const CLOSE_MS = 4000
+
 /** Holds the provider's settings, and gives them to the state machine and the network whenever they change. */
 export class ProviderSide implements Provider {
+  /** Until when others may download from a node that has a deadline for its shutdown. */
+  handoverEndsMono: number | undefined
   #parts: NodeParts
   #settings: ProviderSettings
   #times: OfferTimes
@@ -48,9 +54,10 @@ export class ProviderSide implements Provider {
     this.#parts = parts
     const { dataDir, hours, overtime: overtimeMs, offer } = parts.config
     this.#wanted = offer
-    this.#times = new OfferTimes({ file: join(dataDir, 'pause.json'), hours, overtimeMs })
+    const { jobsEndAt: lastAt, exitsAt } = lifetimeOf(parts.config) ?? {}
+    this.#times = new OfferTimes({ file: join(dataDir, 'pause.json'), hours, overtimeMs, lastAt })
     this.#settings = { ...parts.settings, offering: false }
-    this.#apply(parts.settings)
+    this.#apply({ ...parts.settings, ...given({ exitsAt }) })
   }
 
   view(): ProviderView {
@@ -365,6 +372,13 @@ export class ProviderSide implements Provider {
     const { waiters } = this.#parts
     const isEnding = (phase: LeasePhase): boolean => isLive(phase) || phase === LeasePhase.stopping
     await waiters.until((state) => (hasLease(state, isEnding) ? undefined : true))
+  }
+
+  /** Programs get half of the time. Packing and downloads get the rest, except what the node needs to close. */
+  limitShutdown(withinMs: number): void {
+    const { clock, hosting } = this.#parts
+    this.handoverEndsMono = clock.monoMs() + withinMs - Math.min(CLOSE_MS, withinMs / 5)
+    hosting.work.limitGrace?.(withinMs / 2)
   }
 
   #endLeases(which?: JobsToEnd): void {

@@ -184,7 +184,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     const ended = this.provider.endLeases()
     this.#refuseCalls()
     try {
-      await closeInOrder(this.parts, ended)
+      await closeInOrder(this.parts, ended, () => this.provider.handoverEndsMono)
       this.#closed.resolve()
     } catch (error) {
       this.#closed.reject(error)

@@ -63,6 +63,7 @@ export class LeaseWork {
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
   #isKilled = false
+  #maxFlushMs = Infinity
   /** Variables for every process of the job, by which its output can be assigned to this run. */
   readonly #identity: { SWARM_JOB: string; SWARM_TRACE: string }
 
@@ -236,6 +237,13 @@ export class LeaseWork {
     this.#isKilled = true
   }
 
+  /** Ends the grace period of a stop, which may have begun already, after this time at the latest. */
+  limitGrace(withinMs: number): void {
+    // The snapshot before SIGTERM must leave the program most of the time.
+    this.#maxFlushMs = withinMs / 3
+    setTimeout(() => this.#endSaving(), withinMs).unref()
+  }
+
   #endSaving(): void {
     this.#savingOver.abort()
     void this.parts.program.stop(0)
@@ -257,7 +265,8 @@ export class LeaseWork {
     if (this.parts.ray.isStarting && !this.#start.isAheadOfRay)
       this.parts.reports.emit('work:unready', { lastLines: await lastLines(this.parts.files.rayLog) })
     const outOfMemory = await this.parts.results.outOfMemory()
-    if (saving?.goesOn === true) await this.parts.saving.flush(saving.graceMs, this.#savingOver.signal)
+    if (saving?.goesOn === true)
+      await this.parts.saving.flush(Math.min(saving.graceMs, this.#maxFlushMs), this.#savingOver.signal)
     const over = AbortSignal.any([this.#savingOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
     this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
     await this.parts.program.stop(this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS))

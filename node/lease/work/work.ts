@@ -21,6 +21,8 @@ export interface WorkRuntime extends WorkHandler {
   lease(job: JobId, attempt: number): LocalLease | undefined
   /** Gives the GPUs of running leases the limits that count now. Rejects if one does not take its limit. */
   limitPower(): Promise<void>
+  /** Kills the programs of all leases that are still saving their work after this time. */
+  limitGrace?(withinMs: number): void
   /** Stops the work of all leases without keeping their output. */
   close(): Promise<void>
 }
@@ -63,6 +65,9 @@ export function createWork(options: WorkOptions): WorkRuntime {
     lease: (job, attempt) => works.get(`${job}/${attempt}`)?.parts,
     async limitPower() {
       await Promise.all([...works.values()].map((work) => work.limitPower()))
+    },
+    limitGrace(withinMs) {
+      for (const work of works.values()) work.limitGrace(withinMs)
     },
     async close() {
       await Promise.all([...works.values()].map((work) => work.stop(false).catch(() => {})))

@@ -148,6 +148,7 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
       settings.leasesEndAt === undefined
         ? ''
         : `${momentText(settings.leasesEndAt, Date.now())}; jobs must finish by then`,
+    exits: settings.exitsAt === undefined ? '' : momentText(settings.exitsAt, Date.now()),
     price: `${credits(settings.priceMicroPerGpuHour)} credits per hour${region}`,
     runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
     ...sandboxFields(provider),

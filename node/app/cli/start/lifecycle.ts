@@ -1,7 +1,12 @@
 /**
- * Ends a node on signals. The first Ctrl+C waits for the jobs of others, a second one ends them, and so does SIGTERM. If its
- * terminal is closed, as by a dropped ssh session, a node with an offer or jobs goes on, and so does one that logs to a file.
+ * Ends a node on signals. The first Ctrl+C waits for the jobs of others, a second one ends them, and so do SIGTERM,
+ * SIGUSR1 and the end of `--for`. If its terminal is closed, as by a dropped ssh session, a node with an offer or jobs goes
+ * on, and so does one that logs to a file.
  */
+import { constants } from 'node:os'
+import type { Config } from '../../../core/config/index.ts'
+import { lifetimeOf } from '../../../core/offering/lifetime.ts'
+import { formatDuration } from '../../../core/text/duration.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { JobPhase } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
@@ -17,15 +22,43 @@ import type { Sink } from '../terminal/output.ts'
  */
 const SAME_INTERRUPT_MS = 250
 
+/** Slurm warns with SIGUSR1 before a time limit. */
+const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
+
+/** The end of `--for` is polled, because timers stand still while a machine sleeps. */
+const LIFETIME_POLL_MS = 500
+
+/** A node that is late exits this long before its deadline, so that it can say why. */
+const LAST_WORDS_MS = 200
+
+/** A node whose time ran out while it slept still tells its requesters. */
+const LEAST_SHUTDOWN_MS = 2000
+
+/** Exits on a stop signal until it is disposed. A container's first process ignores signals without a handler. */
+export function exitOnStopSignal(): Disposable {
+  const exit = (signal: (typeof STOP_SIGNALS)[number]): never => process.exit(128 + constants.signals[signal])
+  for (const signal of STOP_SIGNALS) process.on(signal, exit)
+  return {
+    [Symbol.dispose]() {
+      for (const signal of STOP_SIGNALS) process.off(signal, exit)
+    }
+  }
+}
+
 export interface Lifecycle {
-  /** Ends the node as SIGTERM does. Resolves when that is under way. */
+  /** Ends the node and its leases. Resolves when that is under way. */
   shutdown: () => Promise<void>
   /** Resolves with the exit code when the node is closed. Rejects if it failed on its own. */
   ended: Promise<number>
 }
 
 /** Handles signals until the node has ended. @param goOn continues the node without its terminal */
-export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise<void>): Lifecycle {
+export function lifecycle(
+  node: SwarmNode,
+  sink: NodeOutput,
+  goOn: () => Promise<void>,
+  times: Partial<Pick<Config, 'for' | 'shutdownTimeout'>> = {}
+): Lifecycle {
   let interrupts = 0
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= closeNode(node, sink))
@@ -50,6 +83,27 @@ export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise
     else sink.line('the node is stopping; press Ctrl+C again to quit immediately')
   }
   const onTerminate = (): void => void closeAtOnce().catch(fail)
+  let deadline: { mono: number; timer: NodeJS.Timeout | undefined } | undefined
+  const leave = (why: string, withinMs = Infinity): void => {
+    const mono = performance.now() + withinMs
+    // srun delivers SIGTERM twice, so a repeat must neither hurry nor delay the node.
+    if (deadline !== undefined && deadline.mono <= mono) return
+    clearTimeout(deadline?.timer)
+    const isLimited = withinMs < Infinity
+    deadline = { mono, timer: isLimited ? setTimeout(exitLate, withinMs - LAST_WORDS_MS, sink) : undefined }
+    sink.line(`${why}: stopping${isLimited ? ` within ${formatDuration(Math.round(withinMs / 1000) * 1000)}` : ''}`)
+    if (isLimited) node.provider.limitShutdown(withinMs)
+    onTerminate()
+  }
+  const onStopSignal = (signal: string): void => leave(signal, times.shutdownTimeout)
+  const lifetime = lifetimeOf(times)
+  const watch: NodeJS.Timeout | undefined =
+    lifetime &&
+    setInterval(() => {
+      if (Date.now() < lifetime.jobsEndAt) return
+      clearInterval(watch)
+      leave('the time of --for is almost over', Math.max(LEAST_SHUTDOWN_MS, lifetime.exitsAt - Date.now()))
+    }, LIFETIME_POLL_MS)
   const onHangup = (): void => {
     if (sink.isFile) return
     const { settings, leases, closed } = node.provider.view()
@@ -62,12 +116,14 @@ export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise
   // Whatever waits on a node is refused as soon as the node begins to end. How that goes, `closed` tells.
   const fail = (error: unknown): void => (isEnding(error) ? undefined : reject(error as Error))
   process.on('SIGINT', onInterrupt)
-  process.on('SIGTERM', onTerminate)
+  for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
   process.on('SIGHUP', onHangup)
   node.closed.then(() => resolve(ExitCode.ok), reject)
   const ended = promise.finally(() => {
     process.off('SIGINT', onInterrupt)
-    process.off('SIGTERM', onTerminate)
+    for (const signal of STOP_SIGNALS) process.off(signal, onStopSignal)
+    clearInterval(watch)
+    clearTimeout(deadline?.timer)
     process.off('SIGHUP', onHangup)
   })
   return {
@@ -76,6 +132,13 @@ export function lifecycle(node: SwarmNode, sink: NodeOutput, goOn: () => Promise
       setImmediate(onTerminate)
     }
   }
+}
+
+function exitLate(sink: Sink): never {
+  sink.line(
+    'the node could not stop in time, so results or checkpoints may be lost; give it a longer --shutdown-timeout'
+  )
+  return process.exit(ExitCode.internal)
 }
 
 function isEnding(error: unknown): boolean {

@@ -57,6 +57,11 @@ export function notice(
       return info(`receipt  for ${job} is signed by both sides`)
     case 'receipt:disputed':
       return { level: 'warn', text: `receipt  for ${job} is disputed: ${text(event['reason'])}` }
+    case 'handover:incomplete':
+      return {
+        level: 'warn',
+        text: `unsent   results or checkpoints of ${job} were not downloaded in time; keep the data directory and restart the node to deliver them`
+      }
     case 'message:sent':
       return refusal(event, reported, isOwnerOnly, isolation)
     default:

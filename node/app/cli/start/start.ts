@@ -22,7 +22,7 @@ import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { swarmVersion, TYPED } from '../../../core/installation.ts'
 import { isStartedAgain, startAgain } from './again.ts'
-import { lifecycle } from './lifecycle.ts'
+import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
 import { createNodeLog } from './log.ts'
 import { nodeOutput } from './log-file.ts'
 import { collectWhenIdle, trackIdle } from './memory.ts'
@@ -112,6 +112,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   const { config } = loaded
   const err = nodeOutput(given.err, backgroundLog(config.dataDir))
   const output = { ...given, err }
+  const starting = exitOnStopSignal()
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../../jobs/create.ts')
   const { openOutside } = await import('../../../network/p2p/outside.ts')
@@ -121,11 +122,19 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   )
   const ending = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
-  const life = lifecycle(node, err, async () => {
-    err.moveToFile()
-    log = await createNodeLog(err, config.logLevel)
-    log.write('info', 'the terminal was closed; the node keeps running in the background until `swarm stop`')
-  })
+  const life = lifecycle(
+    node,
+    err,
+    async () => {
+      err.moveToFile()
+      log = await createNodeLog(err, config.logLevel)
+      log.write('info', 'the terminal was closed; the node keeps running in the background until `swarm stop`')
+    },
+    config
+  )
+  starting[Symbol.dispose]()
+  // A repeated signal must not kill a node that has closed and is about to exit.
+  process.on('SIGTERM', () => {})
   let [isAskedToEnd, isRestarting] = [false, false]
   const shutdown: ApiContext['shutdown'] = async (options) => {
     isAskedToEnd = true

@@ -25,7 +25,7 @@ const Settings: z.ZodType<ProviderSettings> = z.object({
   strangersPart: z.number().optional(),
   ...all(z.boolean().optional(), 'attach', 'builds', 'leaving'),
   powerLimit: z.string().optional(),
-  ...all(Count.optional(), 'imageMib', 'dataMib', 'buildMs', 'relays', 'leasesEndAt', 'offeredAgainAt'),
+  ...all(Count.optional(), 'imageMib', 'dataMib', 'buildMs', 'relays', 'leasesEndAt', 'exitsAt', 'offeredAgainAt'),
   versions: VersionsSchema,
   installedPythons: z.record(z.string(), z.array(z.string())).optional(),
   addrs: z.array(z.string()),

@@ -90,6 +90,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
     },
     lease: (job, attempt) => loaded?.lease(job, attempt),
     limitPower: async () => await loaded?.limitPower(),
+    limitGrace: (withinMs) => loaded?.limitGrace?.(withinMs),
     close: async () => await (await loading)?.close()
   }
 }
