@@ -26,6 +26,10 @@ import { PeopleNode } from './people/people-node.ts'
 import { Guests } from './projects/guests.ts'
 import { OwnProjects } from './projects/own-projects.ts'
 import { ProjectNode } from './projects/project-node.ts'
+import { CHECK_IN_MS } from './tokens/check-in.ts'
+import { OwnTokens } from './tokens/own-tokens.ts'
+import { OwnerLink } from './tokens/owner-link.ts'
+import { TokenNode } from './tokens/token-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
 import { MeasuredProviders } from './measuring/measured-providers.ts'
@@ -84,7 +88,24 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   // A lease from before a restart can end while the node is still being put together.
   const ready: { provider?: ProviderSide } = {}
   const onPeople = (): void => ready.provider?.refreshPeople()
-  const known = new People({ file: join(made.config.dataDir, 'people.json'), now, onChange: onPeople })
+  const known = new People({
+    file: join(made.config.dataDir, 'people.json'),
+    now,
+    onChange: () => {
+      onPeople()
+      tokens.promptAll()
+    }
+  })
+  const { checkInMs = CHECK_IN_MS } = overrides
+  const ownerLink = new OwnerLink({
+    ...{ ...made, checkInMs, onChange: onPeople },
+    onJoined: ({ peer, name }) => made.events.emit({ event: 'token:joined', peer, name })
+  })
+  const ownTokens = new OwnTokens(join(made.config.dataDir, 'tokens.json'), onPeople)
+  const tokens: TokenNode = new TokenNode({
+    ...{ ...made, own: ownTokens, ownerLink, people: known, secret: made.closedNetwork?.secret },
+    ...{ now, stateOf, checkInMs }
+  })
   const guests = new Guests({
     ...{ file: join(made.config.dataDir, 'guests.json'), self: made.self, network: made.config.network, now },
     isFriend: (owner) => known.friendly.includes(owner) && !known.banned.includes(owner)
@@ -98,7 +119,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.defer(() => projects.stop())
   cleanup.defer(made.events.subscribe((event) => projects.onEvent(event)))
   const people = new PeopleNode({
-    ...{ people: known, config: made.config, guests, hosts: () => projects.machines },
+    ...{ people: known, config: made.config, guests, ownerLink, ownTokens, hosts: () => projects.machines },
     network: made.config.network,
     secret: made.closedNetwork?.secret,
     name: () => stateOf().provider.live.settings?.name ?? made.config.name,
@@ -134,7 +155,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     measure: async (from) => hosting.measure(from),
     promises: (request, from) => promises.answer(request, from),
     service: async (key, from) =>
-      projects.admit(key, from) ?? people.admit(key, from) ?? (await invited.admit(key, from)),
+      tokens.admit(key, from) ??
+      ownerLink.admit(key, from) ??
+      projects.admit(key, from) ??
+      people.admit(key, from) ??
+      (await invited.admit(key, from)),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
     spans: async (job, attempt) => await ownSpans(events, job, attempt),
     async data(job, attempt) {
@@ -184,7 +209,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const teardown = cleanup.move()
   const node = new RunningNode({
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
-    audit,
+    ...{ audit, tokens, ownerLink },
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
     teardown: async () => await teardown.disposeAsync()
@@ -196,5 +221,12 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   hosting.keepReady()
   teardown.defer(watchClocks(interpreter, p2p))
   await projects.start()
+  tokens.start()
+  teardown.defer(() => tokens.stop())
+  teardown.defer(async () => await ownerLink.stop())
+  await ownerLink.start().catch(async (refusal: unknown) => {
+    await node.close()
+    throw refusal
+  })
   return node
 }

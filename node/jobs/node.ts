@@ -21,6 +21,8 @@ import type { Missed } from './hosted/passed-by.ts'
 import type { HostedJob } from './hosted/hosted-jobs.ts'
 import type { Invited } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
+import type { OwnerLink, OwnerView } from './tokens/owner-link.ts'
+import type { TokenNode } from './tokens/token-node.ts'
 import type { ProjectNode } from './projects/project-node.ts'
 import type { ReputationView } from './receipts/reputation-view.ts'
 import type {
@@ -99,6 +101,8 @@ export interface NodeStatus {
   joinAddresses?: string[]
   /** Tells closed networks of one name apart. Absent if the network has no secret. */
   networkMark?: string
+  /** Whose provider this node is by a join token. */
+  owner?: OwnerView
   reachability: Reachability
   /** How others reach this node, and what that means. Absent in nodes of version 0.1.0. */
   reach?: ReachView
@@ -348,6 +352,9 @@ export interface SwarmNode {
   >
   /** Keys with which fresh machines, such as those of a CI, use the machines of friends. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
+  /** Tokens with which fresh machines join as this node's providers. */
+  readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
+  readonly ownerLink: Pick<OwnerLink, 'refused'>
 
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict

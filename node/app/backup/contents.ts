@@ -16,6 +16,8 @@ const CACHES = /^(?:blob-cache|image-layers|volumes|environments|uploads|upload-
 const OF_MACHINE =
   /^(?:work|host|page|dev-sync|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/
 export const EVENT_LOG: RegExp = /^events\.ndjson(?:\.\d+)?$/
+/** The API's token, and what a join token has left. */
+const TOKENS = /^(?:.*\.sock\.token|owner\.json)$/
 const UNFINISHED = /\.(?:new|lock)$/
 
 export interface Selection {
@@ -57,7 +59,8 @@ async function isIncluded(path: string, { dataDir, peer, ownBlobs, without }: Se
   const [top = '', name, deeper] = path.split('/')
   if (EVENT_LOG.test(path)) return true
   if ([path, path.replace(/\.\d+$/, '')].some((one) => without.includes(join(dataDir, one)))) return false
-  if (name === undefined) return top !== 'store' && ![CACHES, OF_MACHINE, UNFINISHED].some((one) => one.test(top))
+  if (name === undefined)
+    return top !== 'store' && ![CACHES, OF_MACHINE, TOKENS, UNFINISHED].some((one) => one.test(top))
   if (deeper !== undefined) return true
   // Other people's results and checkpoints must not outlive their deletion in a backup.
   if (top === 'blobs') return ownBlobs.has(name)

@@ -953,6 +953,14 @@ export interface NodeStatus {
   warnings: Array<string>
   joinAddresses?: Array<string> | undefined
   networkMark?: string | undefined
+  owner?:
+    | {
+        peer: string
+        name: string
+        token: string
+        hasJoined: boolean
+      }
+    | undefined
   reachability: {
     reachable: 'yes' | 'no' | 'unknown'
     evidence: Array<string>
@@ -3298,6 +3306,52 @@ export interface Operations {
           addrs: Array<string>
         }>
         untold?: Array<string> | undefined
+      }
+      untold: Array<string>
+    }
+  }
+  /** Join tokens and their machines */
+  'GET /v1/people/tokens': {
+    answer: {
+      tokens: Array<{
+        id: string
+        mine: boolean
+        createdAt: number
+        expiresAt: number
+        machines: Array<{
+          peer: string
+          name: string
+          addrs: Array<string>
+        }>
+      }>
+    }
+  }
+  /** Create a reusable token with which machines join as your providers */
+  'POST /v1/people/tokens': {
+    body: {
+      expiresAt: number
+      mine?: boolean | undefined
+    }
+    answer: {
+      id: string
+      token: string
+      warnings: Array<string>
+    }
+  }
+  /** Revoke a join token by its ID, and remove its machines */
+  'DELETE /v1/people/tokens/:who': {
+    params: { who: string }
+    answer: {
+      token: {
+        id: string
+        mine: boolean
+        createdAt: number
+        expiresAt: number
+        machines: Array<{
+          peer: string
+          name: string
+          addrs: Array<string>
+        }>
       }
       untold: Array<string>
     }

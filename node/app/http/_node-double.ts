@@ -270,6 +270,12 @@ export function createNodeDouble(): NodeDouble {
       ban: (name) => ({ name, peers: [OTHER], sinceAt: 1 }),
       unban: (name) => ({ name, peers: [], sinceAt: 1 })
     },
+    tokens: {
+      view: [],
+      create: () => ({ id: 'token-0a1b2c3d', token: 'swarm-token-1', warnings: [] }),
+      revoke: async (id) => ({ token: { id, mine: false, createdAt: 1, expiresAt: 2, machines: [] }, untold: [] })
+    },
+    ownerLink: { refused: new Promise(() => {}) },
     projects: {
       view: [],
       add: () => 'swarm-project-e30',

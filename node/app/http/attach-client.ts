@@ -1,5 +1,6 @@
 /** Opens a connection into a running job over the node's unix socket, as an HTTP request that is upgraded. */
 import type { Duplex } from 'node:stream'
+import { tokenHeaders } from './api-token.ts'
 import { failure } from './client.ts'
 import { ATTACH_PROTOCOL, PROVIDER_HEADER } from './schema/attach.ts'
 import { request, unreachable } from './unix-fetch.ts'
@@ -21,7 +22,7 @@ export async function attach(
 ): Promise<Attached> {
   const { promise, resolve, reject } = Promise.withResolvers<Attached>()
   const path = `/v1/jobs/${job}/attach?${new URLSearchParams(query).toString()}`
-  const headers = { connection: 'Upgrade', upgrade: ATTACH_PROTOCOL }
+  const headers = { connection: 'Upgrade', upgrade: ATTACH_PROTOCOL, ...tokenHeaders(socketPath) }
   const asked = request({ socketPath, path, headers, agent: false })
   asked.on('error', (cause) => reject(unreachable(socketPath, cause)))
   asked.on('response', (response) => {

@@ -3,6 +3,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import { join } from '../../files/transfer/bridge.ts'
+import type { Guard } from './api-token.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from './errors.ts'
 import { ATTACH_PROTOCOL, PROVIDER_HEADER } from './schema/attach.ts'
@@ -16,10 +17,16 @@ export function asksToAttach({ headers }: IncomingMessage): boolean {
 }
 
 /** Returns a function that closes all connections: the server forgets them once they are upgraded. */
-export function serveAttachments(server: Server, { node, onFault }: Pick<ApiContext, 'node' | 'onFault'>): () => void {
+export function serveAttachments(
+  server: Server,
+  { node, onFault }: Pick<ApiContext, 'node' | 'onFault'>,
+  guard?: Guard
+): () => void {
   const open = new Set<Duplex>()
 
   const serve = async (request: IncomingMessage, socket: Duplex): Promise<void> => {
+    const refusal = guard?.(request)
+    if (refusal !== undefined) throw refusal
     const { pathname, searchParams } = new URL(`http://localhost${request.url ?? '/'}`)
     const [, id] = PATH.exec(withSingleSlashes(pathname)) ?? []
     if (id === undefined)

@@ -277,6 +277,16 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     201
   ],
   'DELETE /v1/people/projects/:who': ["Revoke a project's key", people.ProjectRemovedSchema],
+  'GET /v1/people/tokens': ['Join tokens and their machines', z.object({ tokens: z.array(people.TokenSchema) })],
+  'POST /v1/people/tokens': [
+    'Create a reusable token with which machines join as your providers',
+    z.object({ id: z.string(), token: z.string(), warnings: z.array(z.string()) }),
+    201
+  ],
+  'DELETE /v1/people/tokens/:who': [
+    'Revoke a join token by its ID, and remove its machines',
+    people.TokenRevokedSchema
+  ],
   'GET /v1/people/own': ['The other machines that you have marked as your own', people.OwnMachinesSchema],
   'PUT /v1/people/own/:who': ["Mark a peer ID or a friend's current machines as your own", people.OwnMachinesSchema],
   'DELETE /v1/people/own/:who': ['Stop counting a machine as your own', people.OwnMachinesSchema],

@@ -12,10 +12,12 @@ import { Steps } from '../../workloads/pipelines/steps.ts'
 import { Services } from '../../workloads/serving/services.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { NodeDashboard } from '../dashboard/dashboard.ts'
+import { createApiToken, type Guard, removeApiToken } from './api-token.ts'
 import { asksToAttach, serveAttachments } from './attachments.ts'
 import type { ApiContext, JobMaker } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
+import { describeError } from './errors.ts'
 import { listenOn } from './socket.ts'
 import { WorkloadHold } from './workload-hold.ts'
 
@@ -24,6 +26,8 @@ export interface ServeOptions {
   /** Where to listen: `socketPath(dataDir)`, unless configured. */
   socket: string
   version: string
+  /** Whether access to the socket is not enough. Default: false */
+  needsToken?: boolean
   /** Called when a request (`swarm stop`) wants to end this process. */
   shutdown: ApiContext['shutdown']
   onFault: (error: unknown) => void
@@ -67,7 +71,13 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const api = async (): ReturnType<typeof makeApi> => await (made ??= makeApi({ ...parts, hold }, version))
   // Without a copy of its own, a node's files could be others by then.
   if (COPY === undefined) await api()
+  let guard: Guard | undefined
   const server = createServer({ shouldUpgradeCallback: asksToAttach }, (req, res) => {
+    const refusal = guard?.(req)
+    if (refusal !== undefined)
+      return void res
+        .writeHead(refusal.status, { 'content-type': 'application/json', 'www-authenticate': 'Bearer' })
+        .end(JSON.stringify(describeError(refusal).body))
     api()
       .then(async ({ listener }) => await listener(req, res))
       .catch((error: unknown) => {
@@ -77,8 +87,11 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
         void made?.catch(async () => await shutdown({ restart: true }))
       })
   })
-  const closeAttachments = serveAttachments(server, { node, onFault })
-  await listenOn(server, socket)
+  const closeAttachments = serveAttachments(server, { node, onFault }, (req) => guard?.(req))
+  await listenOn(server, socket, () => {
+    if (options.needsToken === true) guard = createApiToken(socket, dataDir)
+    else removeApiToken(socket)
+  })
   // Continues what ran when the node last ended. A study that cannot continue keeps the reason in its state.
   hold.start(() => {
     for (const works of [studies, maps, steps]) void works.open().catch(onFault)

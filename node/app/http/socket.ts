@@ -60,11 +60,13 @@ export async function isAlive(path: string): Promise<boolean> {
 /**
  * Listens at `path`. The socket gets another name first, loses the permissions of other users, and is then renamed. So there
  * is no moment in which another user could connect.
+ * @param prepare called once the path is known to be free, before anybody can connect
  * @throws SocketTakenError if a node answers there; SocketFolderError if the folder belongs to another user
  */
-export async function listenOn(server: Server, path: string): Promise<void> {
+export async function listenOn(server: Server, path: string, prepare?: () => void): Promise<void> {
   await makeOwnFolder(dirname(path))
   if (await isAlive(path)) throw new SocketTakenError(`a node is already running at ${path}`)
+  prepare?.()
   const fresh = `${path}.${process.pid}`
   await rm(fresh, { force: true })
   const listening = Promise.withResolvers<void>()

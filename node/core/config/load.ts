@@ -1,6 +1,8 @@
 /** Combines the sources of settings. Flags take precedence over variables, these over config.json, and that over defaults. */
+import { existsSync } from 'node:fs'
 import { ConfigError, nearestName } from './errors.ts'
 import { readConfigFile } from './file.ts'
+import { membershipFile, readMembership, TOKEN_FILE_VARIABLE, TOKEN_VARIABLE } from './membership.ts'
 import { configFileOf } from './paths.ts'
 import { entrancesOf, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
@@ -105,6 +107,7 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
   // The file lies in the data folder, so it cannot choose another one.
   delete file['dataDir']
   const loaded = resolveConfig({ env, flags, file, fileName })
+  enterOwnersNetwork(loaded)
   const damage = damageOf(fileName)
   if (damage !== undefined)
     loaded.warnings.push(
@@ -119,6 +122,17 @@ function enterProject(config: Config, sources: LoadedConfig['sources']): void {
   if (project === undefined) return
   if (sources.network === 'default') config.network = project.network
   config.bootstrap = [...config.bootstrap, ...entrancesOf(project)]
+}
+
+/** So does a join token, which the node's first start has saved. */
+function enterOwnersNetwork({ config, sources, warnings }: LoadedConfig): void {
+  const file = membershipFile(config.dataDir)
+  if (!existsSync(file)) return
+  const membership = readMembership(config.dataDir)
+  if (membership === undefined) return void warnings.push(`${file} is damaged: start with the join token again`)
+  if (sources.network === 'default') config.network = membership.network
+  if (config.network === membership.network) config.bootstrap = [...config.bootstrap, ...membership.bootstrap]
+  else warnings.push(`this node does not serve its join token's owner, who is in the network ${membership.network}`)
 }
 
 function pick(
@@ -138,7 +152,7 @@ function pick(
 }
 
 function refuseUnknownVariables(env: NodeJS.ProcessEnv): void {
-  const known = CONFIG_KEYS.map(variableOf)
+  const known = [...CONFIG_KEYS.map(variableOf), TOKEN_VARIABLE, TOKEN_FILE_VARIABLE]
   for (const [name, value] of Object.entries(env)) {
     if (!name.startsWith('SWARM_') || known.includes(name) || PROGRAM_VARIABLES.includes(name)) continue
     const nearest = nearestName(name, known)

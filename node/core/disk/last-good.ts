@@ -25,6 +25,7 @@ const FILES: ReadonlyMap<string, DamageTest> = new Map([
   [SETTINGS_FILE, isDamagedSettings],
   ['networks.json', isDamagedSecrets],
   [PEOPLE_FILE, lacksLists('friends', 'bans', 'invitations')],
+  ['tokens.json', lacksLists('tokens')],
   ['guests.json', lacksLists('projects')],
   ['projects.json', lacksLists('projects')]
 ])

@@ -34,10 +34,13 @@ const PEER_BYTES = 32
 /** Of the key in a text. */
 export const KEY_BYTES = 12
 const SUM_BYTES = 4
-const MAX_CHARS = 1000
+const MAX_CHARS = 5000
 const EMPTY = Buffer.alloc(0)
 
-export function writeFriendText({ network, secret, peer, addrs, key }: FriendInvitation): string {
+export function writeFriendText(
+  { network, secret, peer, addrs, key }: FriendInvitation,
+  beginning: string = FRIEND_BEGINNING
+): string {
   const body = [
     Uint8Array.of(secret === undefined ? VERSION : CLOSED_VERSION),
     fromString(peer, 'base58btc').subarray(PEER_BEGINNING.length),
@@ -48,12 +51,12 @@ export function writeFriendText({ network, secret, peer, addrs, key }: FriendInv
     ...addrs.map((address) => withLength(multiaddr(address).bytes))
   ]
   const bytes = Buffer.concat(body)
-  return `${FRIEND_BEGINNING}${toString(Buffer.concat([bytes, sumOf(bytes)]), 'base58btc')}`
+  return `${beginning}${toString(Buffer.concat([bytes, sumOf(bytes)]), 'base58btc')}`
 }
 
 /** @throws InvitationError */
-export function readFriendText(text: string): FriendInvitation {
-  const word = pastedToken(text).replace(new RegExp(FRIEND_BEGINNING, 'i'), '')
+export function readFriendText(text: string, beginning: string = FRIEND_BEGINNING): FriendInvitation {
+  const word = pastedToken(text).replace(new RegExp(beginning, 'i'), '')
   try {
     if (word.length > MAX_CHARS) throw new Error('too long')
     const all = Buffer.from(fromString(word, 'base58btc'))

@@ -4,16 +4,20 @@ import type { Duplex } from 'node:stream'
 const MAX_LINE_CHARS = 8192
 
 /** Reads the line that the other machine sends. @throws Error if it sends no JSON, or nothing until the signal aborts */
-export async function readOneLine(connection: Duplex, signal: AbortSignal): Promise<unknown> {
+export async function readOneLine(
+  connection: Duplex,
+  signal: AbortSignal,
+  maxChars: number = MAX_LINE_CHARS
+): Promise<unknown> {
   const abort = (): void => void connection.destroy(new Error('no response'))
   signal.addEventListener('abort', abort, { once: true })
   try {
     let text = ''
     for await (const piece of connection.iterator({ destroyOnReturn: false })) {
       text += String(piece)
-      if (text.includes('\n') || text.length > MAX_LINE_CHARS) break
+      if (text.includes('\n') || text.length > maxChars) break
     }
-    return JSON.parse(text.slice(0, MAX_LINE_CHARS))
+    return JSON.parse(text.slice(0, maxChars))
   } finally {
     signal.removeEventListener('abort', abort)
   }

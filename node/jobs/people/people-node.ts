@@ -4,6 +4,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Contacts, Relation } from '../../../protocol/machine.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
+import type { Roster } from '../../core/config/membership.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
@@ -33,6 +34,10 @@ export interface PeopleNodeOptions {
   client: Pick<TransferClient, 'service'>
   /** Fresh nodes that work for projects of friends. */
   guests: Guests
+  /** Whom this node serves because it has joined with a token. */
+  ownerLink: { readonly roster: Roster; checkMayInvite: () => void }
+  /** Machines that have joined with this node's tokens. They take its jobs, and may not submit any. */
+  ownTokens: { readonly machines: Array<{ peer: PeerId; name: string; token: string; mine: boolean }> }
   /** Machines that take the jobs of this node because it works for a project itself. */
   hosts: () => Array<{ peer: PeerId; name: string }>
 }
@@ -81,6 +86,7 @@ export class PeopleNode {
   /** A text for one machine of a friend. @throws PeopleError */
   invite(name: string, expiresAt: number): string {
     const { people, network, secret, p2p } = this.#options
+    this.#options.ownerLink.checkMayInvite()
     const key = people.invite(name, expiresAt)
     return writeFriendText({ network, secret, peer: p2p.self, addrs: this.#addrs(), key })
   }
@@ -88,6 +94,7 @@ export class PeopleNode {
   /** Accepts an invitation: the jobs of both sides may run at the other one. @throws InvitationError, PeopleError */
   async join(text: string, name?: string): Promise<Friend> {
     const { people, network, secret, p2p } = this.#options
+    this.#options.ownerLink.checkMayInvite()
     const invitation = readFriendText(text)
     if (invitation.peer === p2p.self)
       throw new InvitationError('this invitation was created by this node: use it on another node')
@@ -167,23 +174,37 @@ export class PeopleNode {
 
   /** The other machines that the owner has marked as her own. */
   get own(): Array<{ peer: PeerId; friend?: string }> {
-    return this.#options.people.own.map((peer) => ({ peer, ...this.friendWith(peer) }))
+    return this.#own().map((peer) => ({ peer, ...this.friendWith(peer) }))
+  }
+
+  #own(): PeerId[] {
+    const { people, ownTokens } = this.#options
+    return [...new Set([...people.own, ...ownTokens.machines.flatMap(({ peer, mine }) => (mine ? peer : []))])]
   }
 
   setOwn(who: string, isOwn: boolean): void {
     const { people, p2p } = this.#options
     if (who === p2p.self)
       throw new PeopleError(PeopleErrorCode.own, 'this node is always yours; use the peer ID of another machine')
+    const joined = this.#options.ownTokens.machines.find(({ peer, mine }) => mine && peer === who)
+    if (!isOwn && joined !== undefined)
+      throw new PeopleError(
+        PeopleErrorCode.own,
+        `this machine is yours by its join token; ban it, or run: swarm token revoke ${joined.token}`
+      )
     if (isOwn) people.addOwn(who)
     else people.removeOwn(who)
   }
 
-  /** What decides where this node's jobs may go. The machines that host its project count as friends. */
+  /** What decides where this node's jobs may go. Machines that host its project or have its tokens count as friends. */
   get contacts(): Contacts {
-    const { people, p2p, hosts, config } = this.#options
+    const { p2p, hosts, config, ownTokens } = this.#options
+    const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     return {
-      mine: [p2p.self, ...people.own],
-      friends: Object.fromEntries([...hosts(), ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])),
+      mine: [p2p.self, ...this.#own()],
+      friends: Object.fromEntries(
+        [...hosts(), ...joined, ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])
+      ),
       banned: this.banned,
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
@@ -207,13 +228,27 @@ export class PeopleNode {
     const { people, guests, p2p } = this.#options
     const project = guests.projectOf(peer)
     const owner = project && (people.nameOf(project.owner) ?? (project.owner === p2p.self ? 'you' : undefined))
-    const friend = people.nameOf(peer) ?? (owner === undefined ? undefined : `${owner} (${project?.name})`)
+    const friend =
+      people.nameOf(peer) ??
+      this.#nameByToken(peer) ??
+      (owner === undefined ? undefined : `${owner} (${project?.name})`)
     return friend === undefined ? {} : { friend }
+  }
+
+  #nameByToken(peer: PeerId): string | undefined {
+    const { ownTokens, ownerLink } = this.#options
+    const { name, own, friends } = ownerLink.roster
+    if (own.includes(peer)) return name
+    if (friends.includes(peer)) return `a friend of ${name}`
+    return ownTokens.machines.find((machine) => machine.peer === peer)?.token
   }
 
   /** The machines of friends that are connected now, with their owners' names. */
   get connected(): Array<{ peer: PeerId; name: string }> {
-    const hosts = this.#options.hosts()
+    const hosts = [
+      ...this.#options.hosts(),
+      ...this.#options.ownTokens.machines.map(({ peer, name }) => ({ peer, name }))
+    ]
     const connected = new Set(this.#options.p2p.peers().flatMap((view) => (view.connected ? view.peer : [])))
     for (const peer of this.banned) connected.delete(peer)
     return [...this.#machines(), ...hosts].filter(({ peer }) => connected.has(peer))
@@ -221,13 +256,13 @@ export class PeopleNode {
 
   /** The machines of the person whose join token this node has used. Their jobs may always run here. */
   get owners(): PeerId[] {
-    return []
+    return this.#options.ownerLink.roster.own
   }
 
   /** Machines whose jobs may run here because their owner is a friend. */
   get friendly(): PeerId[] {
     const { people, guests } = this.#options
-    return [...people.friendly, ...guests.peers]
+    return [...people.friendly, ...guests.peers, ...this.#options.ownerLink.roster.friends]
   }
 
   /** The machines that the owner has marked as hers by hand. */
@@ -238,7 +273,7 @@ export class PeopleNode {
   /** Machines whose jobs may not run here. */
   get banned(): PeerId[] {
     const { people, guests } = this.#options
-    return [...people.banned, ...guests.peersOf(people.banned)]
+    return [...people.banned, ...guests.peersOf(people.banned), ...this.#options.ownerLink.roster.banned]
   }
 
   #greeting(): string {

@@ -7,6 +7,8 @@ import type { Alerts } from '../alerts/watch.ts'
 import type { Invited } from '../invitations/invited.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
+import type { OwnerLink } from '../tokens/owner-link.ts'
+import type { TokenNode } from '../tokens/token-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
 import type { DoubleLeases } from '../double-leases/double-leases.ts'
 import type { Proofs } from '../double-leases/proofs.ts'
@@ -33,6 +35,8 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   invited: Invited
   people: PeopleNode
   projects: ProjectNode
+  tokens: TokenNode
+  ownerLink: OwnerLink
   /** Compares what providers signed, with other nodes. */
   promises: DoubleLeases
   proofs: Proofs

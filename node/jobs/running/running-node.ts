@@ -16,6 +16,8 @@ import { ROOT } from '../../core/installation.ts'
 import type { VolumesNode } from '../volumes/own-volumes.ts'
 import type { Invited } from '../invitations/invited.ts'
 import type { PeopleNode } from '../people/people-node.ts'
+import type { OwnerLink } from '../tokens/owner-link.ts'
+import type { TokenNode } from '../tokens/token-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
 import type { Facts } from '../alerts/rules.ts'
 import type * as Job from '../job.ts'
@@ -42,6 +44,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly invited: Invited
   readonly people: PeopleNode
   readonly projects: ProjectNode
+  readonly tokens: TokenNode
+  readonly ownerLink: OwnerLink
   readonly keepers: Maintainers
   readonly provider: ProviderSide
   #closing: Promise<void> | undefined
@@ -56,6 +60,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.invited = parts.invited
     this.people = parts.people
     this.projects = parts.projects
+    this.tokens = parts.tokens
+    this.ownerLink = parts.ownerLink
     this.keepers = parts.keepers
     this.closed = this.#closed.promise
     this.closed.catch(() => {})
@@ -99,6 +105,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...this.parts.promises.warnings,
         ...keepers.warnings,
         ...this.projects.warnings,
+        ...this.ownerLink.warnings,
         ...warnings,
         ...hosting.warnings(provider.settings)
       ],
@@ -112,6 +119,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       },
       clock,
       standing: reputationView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
+      ...given({ owner: this.ownerLink.view }),
       ...given({ networkMark: closedNetwork && markOf(closedNetwork.secret), twin, networkFile, installed }),
       ...(relaying === undefined || relaying.bytes === 0 ? {} : { relaying })
     }

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { apiClient } from '../../http/client.ts'
+import { tokenHeaders } from '../../http/api-token.ts'
 import { isAlive, socketPath } from '../../http/socket.ts'
 import { request } from '../../http/unix-fetch.ts'
 import type { Invocation } from '../command/command.ts'
@@ -64,7 +65,13 @@ export async function ensureSync(place: Place, job: string): Promise<void> {
 
 async function ask<T>(place: Place, job: string, body: SyncRequest): Promise<T> {
   await ensureSync(place, job)
-  const asked = request({ socketPath: syncSocket(place, job), method: 'POST', agent: false, timeout: ANSWER_MS })
+  const asked = request({
+    socketPath: syncSocket(place, job),
+    method: 'POST',
+    headers: tokenHeaders(place.socket),
+    agent: false,
+    timeout: ANSWER_MS
+  })
   asked.on('timeout', () => asked.destroy()).on('error', () => {})
   const result = (await once(asked.end(JSON.stringify(body)), 'response')
     .then(async ([response]) => await json(response as IncomingMessage))

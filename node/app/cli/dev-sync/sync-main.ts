@@ -5,6 +5,7 @@
 import '../../../core/no-inspector.ts'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
+import { hasAuthorization, tokenHeaders } from '../../http/api-token.ts'
 import { listenOn } from '../../http/socket.ts'
 import { readSession } from './session.ts'
 import { type SyncRequest, syncSocket } from './sync-client.ts'
@@ -16,6 +17,10 @@ const session = readSession(place, job)
 if (session === undefined) throw new Error(`${job} is not a session`)
 const syncer = new Syncer(place, session)
 const server = createServer((request, response) => {
+  // Jobs that can reach the node's socket can reach this one.
+  const { authorization } = tokenHeaders(socket)
+  if (authorization !== undefined && !hasAuthorization(request, authorization))
+    return void response.writeHead(401).end(JSON.stringify({ error: "the node's API token is missing" }))
   // Spaces before the JSON show that long work goes on.
   const alive = setInterval(() => response.write(' '), 5000)
   void (json(request) as Promise<SyncRequest>)

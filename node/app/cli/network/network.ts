@@ -6,6 +6,7 @@ import {
   knownNetworks,
   newSecret
 } from '../../../core/networks/networks.ts'
+import { membershipIn } from '../../../core/config/membership.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { OPEN_NETWORK, USUAL_NETWORK } from '../../../../protocol/network/names.ts'
 import { answer } from '../../http/client.ts'
@@ -37,10 +38,11 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   const { dataDir, socket, config } = await findNode(flags, env)
   const status = (await isAlive(socket)) ? await answer(apiClient(socket).status.$get()) : undefined
   const network = status?.network ?? config.network
-  const kind = kindOf(network, knownNetwork(dataDir, network) !== undefined)
+  const isByToken = membershipIn({ dataDir, network })?.secret !== undefined
+  const kind = kindOf(network, isByToken || knownNetwork(dataDir, network) !== undefined)
   const invitation = invitationOf(status ?? { network, addrs: [] }, dataDir)
   const others = knownNetworks(dataDir).filter((name) => name !== network)
-  const isOutdated = status !== undefined && !isIn(status, dataDir, { name: network })
+  const isOutdated = !isByToken && status !== undefined && !isIn(status, dataDir, { name: network })
   if (output.json)
     return printJson(output, {
       ...{ network, kind, running: status !== undefined, connectedPeers: status?.connectedPeers ?? 0 },

@@ -14,6 +14,7 @@ import type { ServiceOptions } from '../../service/files.ts'
 import { Service } from '../../service/manager.ts'
 import type { Invocation } from '../command/command.ts'
 import { configuredSocket, findNode, placeFlags } from '../connection/connect.ts'
+import { takeJoinToken } from '../connection/join-token.ts'
 import { deadlineOf, type DrainFlags } from './drain.ts'
 import { printFields } from '../format/table.ts'
 import { duration } from '../format/units.ts'
@@ -41,6 +42,7 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   const runsByHand = !before.running && (await isAlive(configuredSocket(loaded.config)))
   const isSame = service.isCurrent(options)
   service.throwWithoutManager(options)
+  await takeJoinToken(loaded, env, output.err)
   // There `swarm provider set` can change them later. In the service's own file they would always win.
   const kept = givenSettings(loaded)
   if (Object.keys(kept).length > 0) patchConfigFile(configFileOf(loaded.config.dataDir), kept)

@@ -45,14 +45,25 @@ export function identity(sink: Sink, status: NodeStatus): Fields {
     addresses: addresses(status),
     reachable: reachability(sink, status),
     peers: `${status.connectedPeers} connected`,
+    owner: ownerText(status),
     joined: cameIn(status),
     alone: alone(status),
     limits: limits(status),
     'join failed': status.joinFailures.map(({ address, reason }) => `${address}: ${plain(reason)}`).join('\n'),
-    'join through': status.networkMark === undefined ? status.joinLine : 'the invitation that `swarm network` prints',
+    'join through':
+      status.networkMark === undefined
+        ? status.joinLine
+        : status.owner === undefined
+          ? 'the invitation that `swarm network` prints'
+          : '',
     maintainers: keepersText(status),
     excluded: excludedText(status)
   }
+}
+
+function ownerText({ owner }: NodeStatus): string {
+  if (owner === undefined) return ''
+  return `${owner.hasJoined ? plain(owner.name) : 'not joined yet'} (${owner.token})`
 }
 
 /** A node that has just started or lost its peers is not called alone yet. */
@@ -133,7 +144,7 @@ function reachability({ colors }: Sink, { reach, reachability: { reachable, evid
 }
 
 /** What this node offers, and to whom. */
-export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields {
+export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): Fields {
   const { settings, notOffered } = provider
   const why = notOffered ?? settings.runtimeMissing
   if (why !== '') return { offers: `${colors.yellow('nothing')}: ${plain(why)}` }
@@ -166,7 +177,9 @@ export function offer({ colors }: Sink, { peer, provider }: NodeStatus): Fields 
     'accepts jobs from':
       provider.isOwnerOnly === true
         ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
-        : allowText(settings.allow, peer, settings.friends?.length, provider.isolation),
+        : owner === undefined
+          ? allowText(settings.allow, peer, settings.friends?.length, provider.isolation)
+          : ownersAllowText(settings, peer),
     banned: (settings.banned ?? []).join('\n')
   }
 }
@@ -196,6 +209,13 @@ export function allowText(allow: readonly string[], self: string, machines = 0, 
       ? 'this node only; invite a friend with: swarm invite NAME'
       : `this node only, not friends; to allow them: ${LET_FRIENDS_IN}`
   return ['this node itself', ...others].join('\n')
+}
+
+/** The same for a machine that joined with a token. */
+function ownersAllowText({ allow, friends = [] }: NodeStatus['provider']['settings'], self: string): string {
+  if (allow.includes(EVERYBODY)) return 'everybody'
+  const people = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}, on ${count(friends.length, 'machine')}`
+  return [people, ...allow.filter((entry) => ![self, ME, FRIENDS].includes(entry))].join('\n')
 }
 
 /** Empty as long as this machine has done nothing for others. */

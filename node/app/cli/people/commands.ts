@@ -33,6 +33,20 @@ export function addPeopleCommands(program: Command): void {
   add('unban', 'lift a ban').runs(load, 'unban').argument('<who>', "a friend's name, or a peer ID")
   addPrivacyCommands(program)
   addProjectCommands(program)
+  addTokenCommands(program)
+}
+
+function addTokenCommands(program: Command): void {
+  const load = () => import('./tokens.ts')
+  const add = below(below(program)('token', 'manage tokens that let machines join as your providers'))
+  add('create', 'create and print a reusable join token, for SWARM_JOIN_TOKEN')
+    .runs(load, 'createToken')
+    .option('--expires <TIME>', 'how long new machines can join (default: 7d)')
+    .option('--mine', 'count its machines as your own, for --only mine')
+  add('list', 'list join tokens and their machines').runs(load, 'listTokens').alias('ls')
+  add('revoke', 'revoke a join token, and stop the nodes that joined with it')
+    .runs(load, 'revokeToken')
+    .argument('<id>', 'an ID from `swarm token list`, or the token itself')
 }
 
 function addPrivacyCommands(program: Command): void {

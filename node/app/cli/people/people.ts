@@ -52,6 +52,8 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { flags, args, output } = invocation
   // A chat may have broken the text into lines.
   const invitation = pastedToken(args.join(''))
+  if (invitation.startsWith('swarm-token-'))
+    throw new UsageError('this is a join token, not an invitation', 'set SWARM_JOIN_TOKEN to it and run: swarm start')
   if (invitation.startsWith('swarm-invitation-')) {
     const { join: joinService } = await import('../serve/share.ts')
     return await joinService({ ...invocation, args: [invitation] })

@@ -10,6 +10,7 @@ function setUp(t: ExecutionContext, { offering = true, isFile = false, leases = 
   const [closed, drained] = [Promise.withResolvers<void>(), Promise.withResolvers<boolean>()]
   const called: string[] = []
   const node = {
+    ownerLink: { refused: new Promise(() => {}) },
     closed: closed.promise,
     jobs: () => [],
     provider: {

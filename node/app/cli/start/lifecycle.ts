@@ -118,7 +118,13 @@ export function lifecycle(
   process.on('SIGINT', onInterrupt)
   for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
   process.on('SIGHUP', onHangup)
-  node.closed.then(() => resolve(ExitCode.ok), reject)
+  // A machine whose join token was revoked has nobody left to work for.
+  let refusal: Error | undefined
+  void node.ownerLink.refused.then((error) => {
+    refusal = error
+    return closeAtOnce().catch(fail)
+  })
+  node.closed.then(() => (refusal === undefined ? resolve(ExitCode.ok) : reject(refusal)), reject)
   const ended = promise.finally(() => {
     process.off('SIGINT', onInterrupt)
     for (const signal of STOP_SIGNALS) process.off(signal, onStopSignal)

@@ -47,6 +47,8 @@ export function notice(
   switch (event.event) {
     case 'node:reach':
       return info(`reached  ${text(event['text'])}${joinLine(event['joinLine'])}`)
+    case 'token:joined':
+      return info(`joined   as a provider of ${text(event['name'])}`)
     case 'lease:granted':
       return info(`leased   to ${event.peer ?? 'a requester'} for ${job} (${count(event['units'])}, epoch ${epoch})`)
     case 'program:started':

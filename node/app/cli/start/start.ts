@@ -1,5 +1,6 @@
 /** `swarm start`: a node in this terminal, or with `--detach` in the background. */
 import { type Config, givenFlags, listConfig, loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
+import { membershipIn } from '../../../core/config/membership.ts'
 import { noteStart } from '../../../core/disk/failed-start.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import type { ApiContext } from '../../http/context.ts'
@@ -22,6 +23,7 @@ import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { swarmVersion, TYPED } from '../../../core/installation.ts'
 import { isStartedAgain, startAgain } from './again.ts'
+import { takeJoinToken } from '../connection/join-token.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
 import { createNodeLog } from './log.ts'
 import { nodeOutput } from './log-file.ts'
@@ -54,7 +56,8 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   }
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
-  if (canAsk(output) && !isStartedAgain(env)) {
+  if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
+  if (canAsk(output) && !isStartedAgain(env) && membershipIn(loaded.config) === undefined) {
     const { askBeforeStart } = await import('../network/questions.ts')
     if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
   }
@@ -162,6 +165,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
         notebook: async (...asked) => await (await import('../notebook/notebook.ts')).notebookIn(...asked)
       },
       python: config.python,
+      needsToken: config.sandbox !== 'full',
       webOrigins: config.webOrigins,
       settings: listConfig(loaded)
     })

@@ -8,6 +8,7 @@ const PHRASES = [
   ...['read-only', 'is full', 'no space', 'MiB free', 'not writable', 'permission denied', 'not permitted'],
   ...['damaged', 'no good copy', 'last good copy', 'serves only you', 'secret of the network', 'newer Swarm'],
   ...['identity.key', 'config.json', 'networks.json', 'people.json', 'guests.json', 'projects.json'],
+  ...['tokens.json', 'owner.json', 'join token', 'revoked', 'expired'],
   ...['database', 'journal', 'is not accepted', 'no such setting', 'one JSON object', 'not a directory'],
   ...['not running', 'not responding', 'was killed', 'in use', 'paused', 'draining', 'disabled', 'scheduled hours'],
   ...['timed out', 'no response', 'refused', 'unreachable', 'is missing', 'not installed', 'not root', 'out of memory'],

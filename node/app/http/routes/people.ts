@@ -3,7 +3,14 @@ import { Hono } from 'hono'
 import { isSame } from '../../../jobs/people/people.ts'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { ApiContext } from '../context.ts'
-import { BanSchema, FriendInviteSchema, FriendJoinSchema, ProjectAddSchema, WhoParam } from '../schema/people.ts'
+import {
+  BanSchema,
+  FriendInviteSchema,
+  FriendJoinSchema,
+  ProjectAddSchema,
+  TokenCreateSchema,
+  WhoParam
+} from '../schema/people.ts'
 import { accept } from '../validate.ts'
 
 export function peopleRoutes({ node, services }: ApiContext) {
@@ -45,5 +52,8 @@ export function peopleRoutes({ node, services }: ApiContext) {
       c.json({ key: node.projects.add(c.req.valid('json')) }, 201)
     )
     .delete('/projects/:who', who, async (c) => c.json(await node.projects.remove(c.req.valid('param').who)))
+    .get('/tokens', (c) => c.json({ tokens: node.tokens.view }))
+    .post('/tokens', accept('json', TokenCreateSchema), (c) => c.json(node.tokens.create(c.req.valid('json')), 201))
+    .delete('/tokens/:who', who, async (c) => c.json(await node.tokens.revoke(c.req.valid('param').who)))
     .delete('/bans/:who', who, (c) => c.json(node.people.unban(c.req.valid('param').who)))
 }

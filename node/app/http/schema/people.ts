@@ -66,3 +66,14 @@ export const ProjectSchema = z.object({
 })
 /** `untold`: machines that have not heard yet that the key was withdrawn. */
 export const ProjectRemovedSchema = z.object({ project: ProjectSchema, untold: z.array(z.string()) })
+
+/** `mine`: its machines count for `--only mine`. */
+export const TokenCreateSchema = z.object({ expiresAt: Count.max(8.64e15), mine: z.boolean().default(false) })
+export const TokenSchema = z.object({
+  id: z.string(),
+  mine: z.boolean(),
+  ...all(Count, 'createdAt', 'expiresAt'),
+  machines: z.array(z.object({ peer: z.string(), name: z.string(), addrs: z.array(z.string()) }))
+})
+/** `untold`: machines that could not be reached. */
+export const TokenRevokedSchema = z.object({ token: TokenSchema, untold: z.array(z.string()) })

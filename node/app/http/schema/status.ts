@@ -102,6 +102,7 @@ export const StatusSchema: z.ZodType<NodeStatus> = z.object({
   ...all(z.array(z.string()), 'addrs', 'activeJobs', 'warnings'),
   joinAddresses: z.array(z.string()).optional(),
   networkMark: z.string().optional(),
+  owner: z.object({ peer: z.string(), name: z.string(), token: z.string(), hasJoined: z.boolean() }).optional(),
   reachability: z.object({ reachable: z.enum(['yes', 'no', 'unknown']), evidence: z.array(z.string()) }),
   reach: ReachSchema.optional(),
   relaying: z.object({ pairs: Count, bytes: Count }).optional(),

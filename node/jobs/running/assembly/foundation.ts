@@ -5,6 +5,7 @@ import { leaveFree } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
 import { checkNotStray, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
+import { membershipIn } from '../../../core/config/membership.ts'
 import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
 import type { NodeOverrides } from './overrides.ts'
 import { EventLog } from '../../../core/events/events.ts'
@@ -44,8 +45,10 @@ export async function layFoundation(
   const { peer: self, sign } = identity
   /** The key of the project for which this node works. */
   const projectKey = given.projectKey === undefined ? undefined : readProjectKey(given.projectKey)
+  /** Whose provider this node is by a join token. */
+  const membership = membershipIn(given)
   /** Of the network that the settings name. Undefined if everybody who knows an address can enter it. */
-  const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey)
+  const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey ?? membership)
   if (closedNetwork === undefined) checkNotStray(given.dataDir, given.network)
   warnings.push(...takeMissingFileWarnings(given.dataDir))
   const config: Config = { ...given, name: given.name || publicName(self) }
@@ -79,14 +82,26 @@ export async function layFoundation(
   const host = await probe(config)
   if (host.swept.length > 0) events.emit({ event: 'host:swept', names: host.swept })
   return {
-    ...{ config, closedNetwork, projectKey, clock, startedAt, store, identity, self, sign, verify: createVerify() },
+    ...{
+      config,
+      closedNetwork,
+      projectKey,
+      membership,
+      clock,
+      startedAt,
+      store,
+      identity,
+      self,
+      sign,
+      verify: createVerify()
+    },
     ...{ events, metrics, traffic, machineUsage, host, probe, warnings, onUnwritten }
   }
 }
 
 export type Foundation = Awaited<ReturnType<typeof layFoundation>>
 
-/** The closed network of a project, whose nodes have no invitation to it. */
-function networkOf(key: ProjectKey | undefined): ClosedNetwork | undefined {
+/** The closed network of a project or a join token, whose nodes have no invitation to it. */
+function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork | undefined {
   return key?.secret === undefined ? undefined : { secret: Buffer.from(key.secret, 'base64url'), addresses: [] }
 }

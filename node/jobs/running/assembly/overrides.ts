@@ -7,6 +7,8 @@ import type { WorkRuntime } from '../../../lease/work/work.ts'
 
 /** Replacements for real parts of a node, for tests and the testnet. */
 export interface NodeOverrides {
+  /** How often machines that joined with a token check in. */
+  checkInMs?: number
   clock?: Clock
   /** Taken as this machine's abilities, which are not probed then. With anything in its `missing` the node offers nothing. */
   host?: Host | (() => Host)

@@ -30,7 +30,8 @@ export async function findProviders(
     )
   }
   const seen = options.known === true ? await seenProviders(parts, pastRuns) : undefined
-  const providers = candidates.map(({ peer, advert }) => {
+  const present = candidates.filter(({ peer }) => !parts.tokens.isGone(peer))
+  const providers = present.map(({ peer, advert }) => {
     const speed = measured.of(peer, advert.body.units)
     const proof = proofs.of(peer)
     return {
@@ -43,7 +44,8 @@ export async function findProviders(
       })
     }
   })
-  return { providers, ...counts }
+  const gone = candidates.length - present.length
+  return { providers, ...counts, seen: counts.seen - gone, matched: counts.matched - gone }
 }
 
 /** What this node's own jobs have shown of providers. */

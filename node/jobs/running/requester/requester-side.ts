@@ -123,6 +123,7 @@ export class RequesterSide {
   readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets' | 'origin'>): AudienceRule[] => {
     const { people, self, config } = this.parts
     const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
+    this.parts.ownerLink.checkMaySubmit()
     return rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
   }
 

@@ -138,6 +138,7 @@ def _send(
     data = None if body is None else json.dumps(body, default=_plain).encode()
     asked = {name: str(value).lower() if isinstance(value, bool) else value for name, value in query.items()}
     headers = {} if data is None else {"content-type": "application/json"}
+    headers.update(place.token_headers())
     try:
         connection.request(method, f"/v1/{path}?{urlencode(asked)}", data, headers)
         response = connection.getresponse()

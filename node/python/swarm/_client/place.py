@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 from typing import Any
 
 # The longest path of a socket that all systems accept, less room for what a node adds while it starts.
@@ -43,3 +44,13 @@ def socket_path() -> str:
     if os.path.exists(private) and os.lstat(private).st_uid != os.getuid():
         raise PermissionError(f"{private} belongs to another user: choose another data directory with SWARM_DATA_DIR")
     return os.path.join(private, f"{hashlib.sha256(os.fsencode(folder)).hexdigest()[:16]}.sock")
+
+
+def token_headers() -> dict[str, str]:
+    """A node whose sandbox is not `full` demands the token that lies beside its socket. Each start makes a new one."""
+    try:
+        with open(f"{socket_path()}.token", encoding="ascii") as file:
+            token = file.read().strip()
+    except (OSError, ValueError):
+        return {}
+    return {"authorization": f"Bearer {token}"} if re.fullmatch(r"swarm-api-[\w-]+", token) else {}

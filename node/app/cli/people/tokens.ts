@@ -1,0 +1,60 @@
+/** `swarm token create`, `list` and `revoke`: one secret with which many machines join as the user's providers. */
+import { readToken } from '../../../jobs/tokens/token.ts'
+import { answer } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { waitForAddresses } from '../connection/background.ts'
+import { asking, connect, findNode } from '../connection/connect.ts'
+import { printTable } from '../format/table.ts'
+import { plain } from '../format/text.ts'
+import { count, DAY_MS, dateTime } from '../format/units.ts'
+import { time } from '../run/submission/values.ts'
+import { printJson, warn } from '../terminal/output.ts'
+
+const USUAL_TERM_MS = 7 * DAY_MS
+
+export async function createToken(invocation: Invocation<{ expires?: string; mine?: true }>): Promise<void> {
+  const { flags, output } = invocation
+  const { err, out } = output
+  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const client = await connect(invocation)
+  await waitForAddresses(client, await findNode(flags, invocation.env), err)
+  const terms = { mine: flags.mine === true, expiresAt: Date.now() + termMs }
+  const created = await answer(client.people.tokens.$post({ json: terms }))
+  if (output.json) printJson(output, { ...created, ...terms })
+  else {
+    out.line(created.token)
+    err.line('on each machine, set SWARM_JOIN_TOKEN to this and run: swarm start --sandbox auto')
+    err.line(
+      `machines can join until ${dateTime(terms.expiresAt)}, and count for ${terms.mine ? '--only mine' : '--only friends, but not for --only mine'}`
+    )
+    err.line(`keep it secret: its holder can receive your jobs. To revoke it: swarm token revoke ${created.id}`)
+  }
+  for (const warning of created.warnings) warn(err, warning)
+}
+
+export const listTokens = asking((client) => client.people.tokens.$get()).telling(({ tokens }, { out, err }) => {
+  if (tokens.length === 0) return err.line('no join tokens; create one with: swarm token create')
+  printTable(out, tokens, [
+    { head: 'ID', cell: ({ id }) => id },
+    { head: 'MINE', cell: ({ mine }) => (mine ? 'yes' : 'no') },
+    { head: 'EXPIRES', cell: ({ expiresAt }) => (expiresAt > Date.now() ? dateTime(expiresAt) : 'expired') },
+    { head: 'MACHINES', right: true, cell: ({ machines }) => machines.length }
+  ])
+  const joined = tokens.flatMap(({ id, machines }) => machines.map((machine) => ({ id, ...machine })))
+  if (joined.length === 0) return
+  out.line()
+  printTable(out, joined, [
+    { head: 'MACHINE', least: 8, cell: ({ name }) => plain(name) },
+    { head: 'TOKEN', cell: ({ id }) => id },
+    { head: 'PEER ID', cell: ({ peer }) => peer }
+  ])
+})
+
+export const revokeToken = asking((client, text) =>
+  // Whoever finds a leaked token has its text at hand, not its ID.
+  client.people.tokens[':who'].$delete({ param: { who: readToken(text)?.token ?? text.slice(0, 32) } })
+).telling(({ token, untold }, { err }) => {
+  err.line(`revoked ${token.id} and removed ${count(token.machines.length, 'machine')}`)
+  if (untold.length > 0)
+    err.line(`${count(untold.length, 'machine')} could not be reached, and will stop on next reaching this node`)
+})

@@ -1,0 +1,66 @@
+/**
+ * A machine that joins with a token checks in with its owner: first with the token's key, and from then on with the pass that
+ * it got for it. The owner answers with her friends and bans, and prompts a check-in when they change. The connection proves
+ * each side's peer id.
+ */
+import type { Duplex } from 'node:stream'
+import * as z from 'zod'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { type Roster, RosterSchema } from '../../core/config/membership.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import { oneLine, readOneLine } from '../people/one-line.ts'
+import { digestOf } from './token.ts'
+
+/** In place of the key of an invitation. Versions without tokens refuse them. */
+export const CHECK_IN = 'token-check-in'
+export const PROMPT = 'token-prompt'
+
+export const CHECK_IN_MS = 15_000
+const ANSWER_MS = 10_000
+/** Room for the most machines that friends can have. */
+const MAX_ANSWER_CHARS = 8 * 2 ** 20
+
+export const CheckInSchema = z.object({
+  token: z.string(),
+  key: z.string().optional(),
+  pass: z.string().optional(),
+  name: z.string().max(64),
+  addrs: z.array(z.string()),
+  /** The digest of the roster that the machine has. */
+  roster: z.string().optional(),
+  isLeaving: z.boolean().optional()
+})
+export type CheckIn = z.infer<typeof CheckInSchema>
+
+export const AnswerSchema = z.union([
+  z.object({ pass: z.string().max(128), roster: RosterSchema.optional() }),
+  z.object({ refusal: z.string().max(300), isFinal: z.boolean() })
+])
+export type Answer = z.infer<typeof AnswerSchema>
+
+export function rosterDigest({ name, own, friends, banned }: Roster): string {
+  return digestOf(JSON.stringify([name, own, friends, banned]))
+}
+
+/** Sends one line, and reads one. */
+export async function ask(
+  client: Pick<TransferClient, 'service'>,
+  { peer, key, body }: { peer: PeerId; key: string; body: object },
+  stop: AbortSignal
+): Promise<unknown> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)])
+  const connection = await client.service(peer, key, signal)
+  connection.on('error', () => {})
+  connection.write(oneLine(body))
+  return await readOneLine(connection, signal, MAX_ANSWER_CHARS).finally(() => connection.resume().end())
+}
+
+/** The other side of `ask`. */
+export function answering(answer: (body: unknown) => object): (connection: Duplex) => void {
+  return (connection) => {
+    connection.on('error', () => {})
+    readOneLine(connection, AbortSignal.timeout(ANSWER_MS))
+      .then((body) => connection.resume().end(oneLine(answer(body))))
+      .catch((error: Error) => connection.destroy(error))
+  }
+}

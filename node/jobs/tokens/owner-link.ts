@@ -1,0 +1,174 @@
+/** A provider's side of join tokens: checks in with its owner, and keeps her friends and bans for when she is offline. */
+import type { Duplex } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { Config } from '../../core/config/index.ts'
+import { type Membership, removeMembership, type Roster, saveMembership } from '../../core/config/membership.ts'
+import { knownNetwork } from '../../core/networks/networks.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import { withoutPeer } from '../../network/p2p/addresses.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
+import { type Answer, answering, AnswerSchema, ask, CHECK_IN, type CheckIn, PROMPT, rosterDigest } from './check-in.ts'
+import { JoinTokenError } from './token.ts'
+
+/** How long a start waits for the owner's answer, and a stop for her to take note. */
+const START_MS = 8000
+const LEAVE_MS = 2000
+const FIRST_RETRY_MS = 250
+const NOBODY: Roster = { name: '', own: [], friends: [], banned: [] }
+const UNREACHABLE: Answer = { refusal: "the node of the join token's owner is offline or unreachable", isFinal: false }
+
+export interface OwnerView {
+  peer: PeerId
+  /** Empty until this node has joined. */
+  name: string
+  /** The token's id. */
+  token: string
+  hasJoined: boolean
+}
+
+export interface OwnerLinkOptions {
+  config: Pick<Config, 'dataDir' | 'name'>
+  /** Undefined on a node without a token. */
+  membership: Membership | undefined
+  p2p: Pick<P2p, 'addrs' | 'learn'>
+  client: Pick<TransferClient, 'service'>
+  checkInMs: number
+  /** Called when other nodes may run jobs here than before. */
+  onChange: () => void
+  onJoined: (owner: OwnerView) => void
+  onUnwritten: (reason: string) => void
+}
+
+export class OwnerLink {
+  readonly #options: OwnerLinkOptions
+  readonly #stopped = new AbortController()
+  readonly #refused = Promise.withResolvers<JoinTokenError>()
+  readonly #answered = Promise.withResolvers<void>()
+  #prompted = new AbortController()
+  #membership: Membership | undefined
+  #last = UNREACHABLE
+
+  constructor(options: OwnerLinkOptions) {
+    this.#options = options
+    this.#membership = options.membership
+  }
+
+  /** Resolves if the owner turns this machine away for good. */
+  get refused(): Promise<JoinTokenError> {
+    return this.#refused.promise
+  }
+
+  get view(): OwnerView | undefined {
+    if (this.#membership === undefined) return undefined
+    const { owner, token, pass } = this.#membership
+    return { peer: owner, name: this.roster.name, token, hasJoined: pass !== undefined }
+  }
+
+  /** `own` includes the node that created the token. */
+  get roster(): Roster {
+    const { owner = '', roster } = this.#membership ?? {}
+    return roster === undefined ? NOBODY : { ...roster, own: [owner, ...roster.own] }
+  }
+
+  get warnings(): string[] {
+    if (this.#membership === undefined || !('refusal' in this.#last)) return []
+    const state = this.#membership.pass === undefined ? 'has not joined yet' : "still serves the owner's friends"
+    return [`${this.#last.refusal}; this machine ${state}, and keeps trying`]
+  }
+
+  /** @throws JoinTokenError */
+  checkMayInvite(): void {
+    if (this.#options.membership === undefined) return
+    throw new JoinTokenError(
+      "a machine that joined with a token cannot add friends or create tokens; do that on its owner's node"
+    )
+  }
+
+  /** Providers in a private network may take everyone in it for a member. @throws JoinTokenError */
+  checkMaySubmit(): void {
+    const { membership, config } = this.#options
+    if (membership?.secret === undefined || knownNetwork(config.dataDir, membership.network) !== undefined) return
+    throw new JoinTokenError(
+      `a join token gives no right to submit jobs in the private network ${membership.network}; submit them on its owner's node`
+    )
+  }
+
+  /** Waits a while for the first answer, and goes on in the background. @throws JoinTokenError if that is a final refusal */
+  async start(): Promise<void> {
+    if (this.#membership === undefined) return
+    void this.#run()
+    const timer = setTimeout(this.#answered.resolve, Math.min(START_MS, 10 * this.#options.checkInMs))
+    const refusal = await Promise.race([this.refused, this.#answered.promise])
+    clearTimeout(timer)
+    if (refusal !== undefined) throw refusal
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    if (this.#membership !== undefined && 'pass' in this.#last)
+      await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_MS), true)
+  }
+
+  /** Takes the connection of the owner, who asks for a check-in. Undefined for all others. */
+  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
+    if (key !== PROMPT || from !== this.#options.membership?.owner) return undefined
+    this.#prompted.abort()
+    return answering(() => ({}))
+  }
+
+  async #run(): Promise<void> {
+    const { checkInMs } = this.#options
+    const { signal } = this.#stopped
+    for (let failures = 0; this.#membership !== undefined && !signal.aborted; ) {
+      this.#prompted = new AbortController()
+      const answer = await this.#checkIn(this.#membership, signal)
+      if (signal.aborted) return
+      this.#take(this.#membership, answer)
+      failures = answer === UNREACHABLE ? failures + 1 : 0
+      if (failures === 0) this.#answered.resolve()
+      const waitMs = failures === 0 ? checkInMs : Math.min(checkInMs, FIRST_RETRY_MS * 2 ** (failures - 1))
+      await delay(waitMs, undefined, { signal: AbortSignal.any([signal, this.#prompted.signal]) }).catch(() => {})
+    }
+  }
+
+  async #checkIn(membership: Membership, signal: AbortSignal, isLeaving = false): Promise<Answer> {
+    const { config, p2p, client } = this.#options
+    const { owner, token, key, pass, roster, bootstrap } = membership
+    try {
+      if (this.#last === UNREACHABLE)
+        p2p.learn(owner, bootstrap.filter((address) => address.endsWith(owner)).map(withoutPeer))
+      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), isLeaving }
+      const body: CheckIn = { token, key, pass, roster: roster && rosterDigest(roster), ...about }
+      return AnswerSchema.parse(await ask(client, { peer: owner, key: CHECK_IN, body }, signal))
+    } catch {
+      return UNREACHABLE
+    }
+  }
+
+  #take(before: Membership, answer: Answer): void {
+    this.#last = answer
+    if ('refusal' in answer) {
+      if (!answer.isFinal) return
+      this.#change(undefined)
+      this.#refused.resolve(new JoinTokenError(answer.refusal.replaceAll(/\p{C}/gu, ' ')))
+    } else if (answer.roster !== undefined) {
+      this.#change({ ...before, ...answer, key: undefined })
+      const { view } = this
+      if (before.pass === undefined && view !== undefined) this.#options.onJoined(view)
+    }
+  }
+
+  /** A ban holds even if it cannot be saved. */
+  #change(membership: Membership | undefined): void {
+    const { config, onChange, onUnwritten } = this.#options
+    this.#membership = membership
+    try {
+      if (membership === undefined) removeMembership(config.dataDir)
+      else saveMembership(config.dataDir, membership)
+    } catch (error) {
+      onUnwritten(`the owner's friends and bans cannot be saved: ${(error as Error).message}`)
+    }
+    onChange()
+  }
+}

@@ -1,0 +1,213 @@
+/** The owner's side of join tokens: creates and revokes them, admits machines, and forgets those that are gone. */
+import type { Duplex } from 'node:stream'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import { gangOf, memberOf } from '../../../protocol/requester/job.ts'
+import type { Config } from '../../core/config/index.ts'
+import type { Roster } from '../../core/config/membership.ts'
+import { isOwnerOnly } from '../../core/disk/recoveries.ts'
+import { EVERYBODY, LET_FRIENDS_IN } from '../../core/offering/allowed.ts'
+import type { TransferClient } from '../../files/transfer/client.ts'
+import { addressKind } from '../../network/p2p/addresses.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
+import type { Machine, People } from '../people/people.ts'
+import { type Answer, answering, ask, CHECK_IN, type CheckIn, CheckInSchema, PROMPT, rosterDigest } from './check-in.ts'
+import type { OwnerLink } from './owner-link.ts'
+import type { OwnTokens, TokenView } from './own-tokens.ts'
+import { digestOf, idOf, JoinTokenError, writeToken } from './token.ts'
+
+/** Missed check-ins are counted, not timed, so that none is missed while this machine sleeps. */
+const GONE_AFTER = 6
+/** By then, the last advert of a machine has expired. */
+const FORGOTTEN_AFTER = 60
+const MAX_MACHINES = 256
+const MAX_ADDRS = 12
+/** The text has one byte for the length of an address. */
+const MAX_ADDR_BYTES = 255
+const NEW_TOKEN = 'its owner can create a new one with `swarm token create`'
+
+export interface TokenNodeOptions {
+  config: Pick<Config, 'dataDir' | 'network' | 'bootstrap' | 'listen' | 'name'>
+  /** Of a private network. */
+  secret?: Uint8Array | undefined
+  own: OwnTokens
+  ownerLink: Pick<OwnerLink, 'checkMayInvite'>
+  people: Pick<People, 'friendly' | 'own' | 'banned'>
+  p2p: Pick<P2p, 'self' | 'addrs' | 'joinAddresses' | 'learn' | 'peers'>
+  client: Pick<TransferClient, 'service'>
+  sign: Sign
+  verify: Verify
+  /** Wall clock, ms. */
+  now: () => number
+  stateOf: () => PeerState
+  checkInMs: number
+}
+
+export class TokenNode {
+  readonly #options: TokenNodeOptions
+  readonly #missed = new Map<PeerId, number>()
+  readonly #stopped = new AbortController()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(options: TokenNodeOptions) {
+    this.#options = options
+  }
+
+  get view(): TokenView[] {
+    return this.#options.own.view
+  }
+
+  start(): void {
+    for (const { peer } of this.#options.own.machines) this.#missed.set(peer, 0)
+    this.#timer = setInterval(() => this.#sweep(), this.#options.checkInMs).unref()
+    // This node may have another address than before its start.
+    this.promptAll()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+    this.#stopped.abort()
+  }
+
+  /** @throws JoinTokenError, PeopleError */
+  create({ mine, expiresAt }: Pick<TokenView, 'mine' | 'expiresAt'>): {
+    id: string
+    token: string
+    warnings: string[]
+  } {
+    const { config, secret, own, ownerLink, p2p, now, stateOf } = this.#options
+    ownerLink.checkMayInvite()
+    if (expiresAt <= now()) throw new JoinTokenError('expiresAt: use a time in the future, in ms since 1970')
+    if (secret !== undefined && stateOf().provider.live.settings?.allow.includes(EVERYBODY) === true)
+      throw new JoinTokenError(
+        `a token lets its holder into the private network ${config.network}, where this machine accepts jobs from everyone; first run: ${LET_FRIENDS_IN}`
+      )
+    // A relay can be reached where this node cannot, and knows where this node is by then.
+    const direct = p2p.addrs().map((address) => address.replace(/\/p2p-circuit.*/, ''))
+    const addrs = [...new Set([...direct, ...config.bootstrap, ...p2p.joinAddresses()])]
+      .filter((address) => multiaddr(address).bytes.length <= MAX_ADDR_BYTES)
+      .slice(0, MAX_ADDRS)
+    if (addrs.length === 0)
+      throw new JoinTokenError('this node has no address that a machine could join; start it with --announce ADDRESS')
+    const key = own.add({ mine, createdAt: now(), expiresAt })
+    const token = writeToken({ network: config.network, secret, peer: p2p.self, addrs, key })
+    return { id: idOf(key), token, warnings: [...this.#warnings(addrs)] }
+  }
+
+  *#warnings(addrs: readonly string[]): Iterable<string> {
+    const { config, secret, p2p } = this.#options
+    if (secret !== undefined)
+      yield `the token lets its holder into the private network ${config.network}, and so to providers there that allow everyone; if it leaks, also run: swarm network renew`
+    if (addrs.every((address) => ['private', 'loopback'].includes(addressKind(multiaddr(address)))))
+      yield 'this node has no public address or relay, so only machines in its LAN can join; see `swarm doctor`'
+    if (addrs.every((address) => address.endsWith(p2p.self)) && config.listen.every((one) => one.endsWith('/tcp/0')))
+      yield 'this node has a random port, so new machines cannot find it after its restart; for a fixed one: swarm stop && swarm start --detach'
+  }
+
+  /** @returns the token, and those of its machines that could not be told @throws PeopleError unknown */
+  async revoke(id: string): Promise<{ token: TokenView; untold: PeerId[] }> {
+    const token = this.#options.own.remove(id)
+    for (const { peer } of token.machines) this.#missed.set(peer, GONE_AFTER)
+    return { token, untold: await this.#prompt(token.machines) }
+  }
+
+  /** Makes all machines fetch the friends and bans. */
+  promptAll(): void {
+    void this.#prompt(this.#options.own.machines)
+  }
+
+  /** Whether a machine has gone lately. Its advert outlives it if it was killed. */
+  isGone(peer: PeerId): boolean {
+    if ((this.#missed.get(peer) ?? 0) < GONE_AFTER) return false
+    return !this.#options.p2p.peers().some((view) => view.peer === peer && view.connected)
+  }
+
+  /** Takes the connection of a machine that checks in. Undefined if it comes for something else. */
+  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
+    return key === CHECK_IN ? answering((body) => this.#answer(CheckInSchema.parse(body), from)) : undefined
+  }
+
+  #answer(checkIn: CheckIn, peer: PeerId): Answer {
+    const { own, p2p, sign } = this.#options
+    const refusal = this.#refusal(checkIn, peer)
+    if (refusal !== undefined) return refusal
+    const { token, name, addrs, isLeaving = false } = checkIn
+    this.#missed.set(peer, isLeaving ? GONE_AFTER : 0)
+    if (isLeaving) this.#dropGone()
+    else {
+      own.enter(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS) })
+      p2p.learn(peer, addrs.slice(0, MAX_ADDRS))
+    }
+    const roster = this.#roster()
+    const pass = Buffer.from(sign(passBytes(token, peer))).toString('base64url')
+    return rosterDigest(roster) === checkIn.roster ? { pass } : { pass, roster }
+  }
+
+  #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): Answer | undefined {
+    const { config, own, people, p2p, verify, now } = this.#options
+    const final = (refusal: string): Answer => ({ refusal, isFinal: true })
+    // A backup can lack tokens, and have revoked ones.
+    if (isOwnerOnly(config.dataDir))
+      return { refusal: "the join token's owner has to run `swarm friend confirm` first", isFinal: false }
+    const token = own.find(id)
+    if (token === undefined) return final(`the join token was revoked; ${NEW_TOKEN}`)
+    const hasPass = pass !== '' && verify(p2p.self, passBytes(id, peer), Buffer.from(pass, 'base64url'))
+    if (!hasPass && digestOf(key) !== token.digest)
+      return final('this node joined with another identity key; start it with the join token again')
+    if (people.banned.includes(peer)) {
+      own.drop([peer])
+      return final("the join token's owner has banned this machine")
+    }
+    if (token.machines.some((machine) => machine.peer === peer)) return undefined
+    if (!hasPass && token.expiresAt <= now()) return final(`the join token has expired; ${NEW_TOKEN}`)
+    if (token.machines.length < MAX_MACHINES) return undefined
+    return { refusal: `the join token has reached its limit of ${MAX_MACHINES} machines`, isFinal: false }
+  }
+
+  #roster(): Roster {
+    const { friendly, own, banned } = this.#options.people
+    // Marking a machine as one's own gives it no right to submit jobs: only an invitation does.
+    const invited = own.filter((peer) => friendly.includes(peer))
+    return { name: this.#options.config.name, own: invited, friends: friendly, banned }
+  }
+
+  #sweep(): void {
+    for (const [peer, missed] of this.#missed) this.#missed.set(peer, missed + 1)
+    try {
+      this.#dropGone()
+    } catch {
+      // The disk is full, which the node reports. The next sweep tries again.
+    }
+    const { machines } = this.#options.own
+    for (const [peer, missed] of this.#missed)
+      if (missed > FORGOTTEN_AFTER && !machines.some((machine) => machine.peer === peer)) this.#missed.delete(peer)
+    void this.#prompt(machines.filter(({ peer }) => (this.#missed.get(peer) ?? 0) > 2))
+  }
+
+  /** The members of a job stay until it ends, or the job would count them as strangers. */
+  #dropGone(): void {
+    const gone = [...this.#missed].flatMap(([peer, missed]) => (missed >= GONE_AFTER ? peer : []))
+    if (gone.length === 0) return
+    const jobs = Object.values(this.#options.stateOf().requester.jobs).filter(({ phase }) => phase !== 'ended')
+    this.#options.own.drop(gone.filter((peer) => jobs.every((job) => memberOf(gangOf(job), peer) === undefined)))
+  }
+
+  /** @returns the machines that did not answer */
+  async #prompt(machines: readonly Machine[]): Promise<PeerId[]> {
+    const { p2p, client } = this.#options
+    const answers = await Promise.allSettled(
+      machines.map(async ({ peer, addrs }) => {
+        p2p.learn(peer, addrs)
+        await ask(client, { peer, key: PROMPT, body: {} }, this.#stopped.signal)
+      })
+    )
+    return machines.filter((_, at) => answers[at]?.status === 'rejected').map(({ peer }) => peer)
+  }
+}
+
+/** No envelope of a message begins like this, so no other signature can serve as a pass. */
+function passBytes(token: string, peer: PeerId): Uint8Array {
+  return Buffer.from(`swarm/token-pass/1/${token}/${peer}`)
+}
