@@ -95,7 +95,7 @@ test(`children keep the library with a cleared environment or their own LD_PRELO
     t,
     a,
     `
-subprocess.run(["printenv", "LD_PRELOAD"], env={"LD_PRELOAD": "libm.so.6"})
+subprocess.run(["printenv", "LD_PRELOAD"], env={"LD_PRELOAD": "/other/member/libswarm-net.so libm.so.6"})
 subprocess.run(["uname", "-n"], env={})
 subprocess.run(["env", "-i", "uname", "-n"])
 os.waitpid(os.posix_spawnp("uname", ["uname", "-n"], {}), 0)

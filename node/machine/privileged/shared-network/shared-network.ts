@@ -75,8 +75,8 @@ export class SharedNetwork {
 
   /** Adds `env` to a program's variables, and keeps what it preloads itself. */
   environment(given: Readonly<Record<string, string>>): Record<string, string> {
-    const libraries = new Set([...(given.LD_PRELOAD?.match(/[^ :]+/g) ?? []), this.env.LD_PRELOAD])
-    return { ...this.env, ...given, LD_PRELOAD: [...libraries].join(':') }
+    const others = given.LD_PRELOAD?.match(/[^ :]+/g)?.filter((path) => !path.endsWith(LIBRARY)) ?? []
+    return { ...this.env, ...given, LD_PRELOAD: [...others, this.env.LD_PRELOAD].join(':') }
   }
 
   /** IPv6 addresses are left out, because streams do not carry them. */

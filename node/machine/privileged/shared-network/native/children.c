@@ -43,13 +43,23 @@ static size_t room_for(Strings env) {
   return (count_of(env) + 2) * sizeof *env + PREFIX_SIZE + strlen(preloads_of(env)) + strlen(lease()->library) + 2;
 }
 
-// Ours comes last, because sanitizers and allocators want to be first.
+// Ours comes last, because sanitizers and allocators want to be first. It replaces the copy of another member, whose
+// variables launchers such as MPICH's pass on.
+static void write_preloads(char *to, const char *given) {
+  const char *name = basename(lease()->library);
+  while (*(given += strspn(given, " :"))) {
+    size_t size = strcspn(given, " :");
+    if (!memmem(given, size, name, strlen(name))) to = stpcpy(mempcpy(to, given, size), ":");
+    given += size;
+  }
+  strcpy(to, lease()->library);
+}
+
 static Strings add_library(Strings env, char **copy) {
-  const char *others = preloads_of(env);
-  if (strstr(others, lease()->library)) return env;
   size_t count = count_of(env), used = 0;
   char *variable = copy[used++] = (char *)(copy + count + 2);
-  strcpy(stpcpy(stpcpy(stpcpy(variable, PREFIX), others), *others ? ":" : ""), lease()->library);
+  write_preloads(stpcpy(variable, PREFIX), preloads_of(env));
+  if (strcmp(variable + PREFIX_SIZE, preloads_of(env)) == 0) return env;
   for (size_t i = 0; i < count; i++)
     if (!is_preload(env[i])) copy[used++] = env[i];
   copy[used] = NULL;

@@ -1,5 +1,6 @@
 // The job sees two links: loopback and that of the mesh. Gloo and NCCL ask getifaddrs for them, Open MPI asks ioctl.
 #include "addresses.h"
+#include <dirent.h>
 #include <net/if.h>
 #include <ifaddrs.h>
 #include <stdarg.h>
@@ -100,3 +101,23 @@ EXPORT int ioctl(int fd, unsigned long request, ...) {
   }
   return NEXT(ioctl)(fd, request, argument);
 }
+
+// UCX, the default transport of MPICH, lists the links in sysfs.
+EXPORT int scandir(const char *path, struct dirent ***result, int (*filter)(const struct dirent *),
+                   int (*compare)(const struct dirent **, const struct dirent **)) {
+  if (strcmp(path, "/sys/class/net") != 0) return NEXT(scandir)(path, result, filter, compare);
+  const char *names[] = {"lo", lease()->state->link};
+  int count = 0;
+  if (!(*result = calloc(2, sizeof **result))) return -1;
+  for (int i = 0; i < 2; i++) {
+    struct dirent entry = {.d_ino = i + 1, .d_reclen = sizeof entry, .d_type = DT_LNK};
+    strcpy(entry.d_name, names[i]);
+    void *copy = !filter || filter(&entry) ? malloc(sizeof entry) : NULL;
+    if (copy) (*result)[count++] = memcpy(copy, &entry, sizeof entry);
+  }
+  return count;
+}
+
+// Newer versions of UCX also look for a route over the link, which the kernel does not have. These are their checks.
+EXPORT int ucs_netlink_route_exists(void) { return 1; }
+EXPORT int ucs_netlink_is_best_route(void) { return 1; }
