@@ -45,6 +45,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/leaving.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
+  'testnet/local/streams.system.test.ts',
   'testnet/local/uploads.system.test.ts',
   'testnet/local/volumes.system.test.ts',
   'testnet/local/weather.system.test.ts',

@@ -33,12 +33,8 @@ const CASES = [
     'behind a router that allows hole punching: multi-node jobs work; relays: 2'
   ],
   ['a router that changes ports', { ...HOME, udp: 'hard' }, /multi-node jobs work through relays; relays: 2$/],
-  ['blocked UDP', { ...HOME, udp: 'none' }, /blocks UDP: .* only single-node jobs; relays: 2$/],
-  [
-    'blocked UDP at a public address',
-    { ...ALONE, isPublic: true, udp: 'none' },
-    /UDP is blocked: .* only single-node jobs$/
-  ],
+  ['blocked UDP', { ...HOME, udp: 'none' }, /blocks UDP: .* TCP streams; relays: 2$/],
+  ['blocked UDP at a public address', { ...ALONE, isPublic: true, udp: 'none' }, /UDP is blocked: .* TCP streams$/],
   ['no relay', { ...HOME, udp: 'easy', relays: [] }, /no relay found yet: others cannot reach this node$/]
 ] as const
 

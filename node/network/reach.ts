@@ -76,7 +76,7 @@ const BEHIND: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; m
   [UdpReach.none]: {
     kind: ReachKind.noUdp,
     where: ' that blocks UDP',
-    means: 'this machine accepts only single-node jobs'
+    means: 'multi-node jobs need TCP streams'
   }
 }
 
@@ -85,6 +85,6 @@ function describePublic({ udp, seenAs, forwardedPort }: ReachFacts): { kind: Rea
   const isForwarded = seenAs !== undefined || forwardedPort !== undefined
   const where = isForwarded ? `behind a router that forwards ${port}` : 'at a public address'
   return udp === UdpReach.none
-    ? { kind: ReachKind.noUdp, text: `${where}, but UDP is blocked: this machine accepts only single-node jobs` }
+    ? { kind: ReachKind.noUdp, text: `${where}, but UDP is blocked: multi-node jobs need TCP streams` }
     : { kind: ReachKind.public, text: `${where}: others reach this node directly` }
 }

@@ -3297,6 +3297,9 @@ export namespace swarm {
         /** TunnelOffer paths. */
         paths: number;
 
+        /** TunnelOffer streams. */
+        streams?: (number|null);
+
         /**
          * Encodes the specified TunnelOffer message. Does not implicitly {@link swarm.TunnelOffer.verify|verify} messages.
          * @param message TunnelOffer message or plain object to encode
@@ -3362,6 +3365,9 @@ export namespace swarm {
             /** TunnelOffer paths */
             paths?: (number|null);
 
+            /** TunnelOffer streams */
+            streams?: (number|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -3412,6 +3418,9 @@ export namespace swarm {
 
         /** TunnelAnswer paths. */
         paths: number;
+
+        /** TunnelAnswer streams. */
+        streams?: (number|null);
 
         /**
          * Encodes the specified TunnelAnswer message. Does not implicitly {@link swarm.TunnelAnswer.verify|verify} messages.
@@ -3474,6 +3483,9 @@ export namespace swarm {
 
             /** TunnelAnswer paths */
             paths?: (number|null);
+
+            /** TunnelAnswer streams */
+            streams?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

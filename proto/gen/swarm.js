@@ -6586,6 +6586,15 @@ TunnelOffer.prototype.presharedKey = $util.newBuffer([]);
 TunnelOffer.prototype.token = $util.newBuffer([]);
 TunnelOffer.prototype.relays = $util.emptyArray;
 TunnelOffer.prototype.paths = 0;
+TunnelOffer.prototype.streams = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(TunnelOffer.prototype, "_streams", {
+get: $util.oneOfGetter($oneOfFields = ["streams"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 TunnelOffer.encode = function (message, writer, _depth) {
 if (!writer)
@@ -6614,6 +6623,8 @@ for (let i = 0; i < message.relays.length; ++i)
 $root.swarm.RelayPoint.encode(message.relays[i], writer.uint32(66).fork(), _depth + 1).ldelim();
 if (message.paths != null && $Object.hasOwnProperty.call(message, "paths") && message.paths !== 0)
 writer.uint32(72).uint32(message.paths);
+if (message.streams != null && $Object.hasOwnProperty.call(message, "streams"))
+writer.uint32(816).uint32(message.streams);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6726,6 +6737,13 @@ else
 delete message.paths;
 continue;
 }
+case 102: {
+if (wireType !== 0)
+break;
+message.streams = reader.uint32();
+message._streams = "streams";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -6815,6 +6833,8 @@ object.relays[j] = $root.swarm.RelayPoint.toObject(message.relays[j], options, _
 }
 if (message.paths != null && $Object.hasOwnProperty.call(message, "paths"))
 object.paths = message.paths;
+if (message.streams != null && $Object.hasOwnProperty.call(message, "streams"))
+object.streams = message.streams;
 return object;
 };
 
@@ -6844,6 +6864,15 @@ TunnelAnswer.prototype.endpoints = $util.emptyArray;
 TunnelAnswer.prototype.token = $util.newBuffer([]);
 TunnelAnswer.prototype.relays = $util.emptyArray;
 TunnelAnswer.prototype.paths = 0;
+TunnelAnswer.prototype.streams = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(TunnelAnswer.prototype, "_streams", {
+get: $util.oneOfGetter($oneOfFields = ["streams"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 TunnelAnswer.encode = function (message, writer, _depth) {
 if (!writer)
@@ -6870,6 +6899,8 @@ for (let i = 0; i < message.relays.length; ++i)
 $root.swarm.RelayPoint.encode(message.relays[i], writer.uint32(58).fork(), _depth + 1).ldelim();
 if (message.paths != null && $Object.hasOwnProperty.call(message, "paths") && message.paths !== 0)
 writer.uint32(64).uint32(message.paths);
+if (message.streams != null && $Object.hasOwnProperty.call(message, "streams"))
+writer.uint32(816).uint32(message.streams);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -6973,6 +7004,13 @@ else
 delete message.paths;
 continue;
 }
+case 102: {
+if (wireType !== 0)
+break;
+message.streams = reader.uint32();
+message._streams = "streams";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -7053,6 +7091,8 @@ object.relays[j] = $root.swarm.RelayPoint.toObject(message.relays[j], options, _
 }
 if (message.paths != null && $Object.hasOwnProperty.call(message, "paths"))
 object.paths = message.paths;
+if (message.streams != null && $Object.hasOwnProperty.call(message, "streams"))
+object.streams = message.streams;
 return object;
 };
 

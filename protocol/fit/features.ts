@@ -10,6 +10,7 @@ export const Feature = {
   setup: 'setup',
   slurm: 'slurm',
   sourceBuilds: 'builds',
+  streams: 'streams',
   sync: 'sync',
   urls: 'urls',
   volumes: 'volumes'

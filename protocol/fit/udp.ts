@@ -1,5 +1,7 @@
 /** Whether two providers can send each other UDP, which the tunnels of a joint job need. */
 import { type Bid, UdpReach } from '../messages/messages.ts'
+import { Feature } from './features.ts'
+import { lacks } from './isolation.ts'
 
 /** The notes in which an advert says what UDP can do there, and how many relays its provider can use. */
 export const UDP_NOTE = 'udp'
@@ -31,6 +33,15 @@ export function canMesh(a: UdpWord, b: UdpWord): boolean {
   const isHard = a.udp === UdpReach.hard || b.udp === UdpReach.hard
   if (!isHard || !isBehindRouter(a) || !isBehindRouter(b)) return true
   return (a.relays ?? 0) > 0 || (b.relays ?? 0) > 0
+}
+
+/** Whether a provider can carry a job's TCP connections where WireGuard does not work. */
+export function hasStreams({ versions }: Pick<Bid, 'versions'>): boolean {
+  return versions.features?.includes(Feature.streams) === true
+}
+
+export function hasWireguard({ versions }: Pick<Bid, 'versions'>): boolean {
+  return !lacks(versions, 'wireguard')
 }
 
 function isBehindRouter({ udp }: UdpWord): boolean {

@@ -80,3 +80,15 @@ test('of 256 providers behind all kinds of routers a gang is chosen that can be 
   t.is(choose(said, able)?.peers.split(',').length, able)
   t.is(choose(said, able + 1), undefined)
 })
+
+test('streams join providers without UDP or WireGuard, but only to others that have streams', (t) => {
+  const versions = { ...bidOf({}).versions, features: ['streams'] }
+  const [blocked, open] = [NONE, OPEN].map((word) => ({ ...word, versions })) as [Partial<Bid>, Partial<Bid>]
+  const rootless = { ...OPEN, versions: { ...versions, lacks: 'wireguard' } }
+  t.is(choose([blocked, OPEN, blocked], 2)?.peers, 'p0,p2')
+  t.is(choose([rootless, OPEN, open], 2)?.peers, 'p0,p2')
+  t.is(choose([rootless, blocked, open], 3)?.peers, 'p0,p1,p2')
+  for (const needy of [blocked, rootless]) t.is(choose([needy, OPEN], 2), undefined)
+  t.is(choose([blocked, blocked], 2, ['p0 p1']), undefined)
+  t.is(choose([blocked, open, open], 2)?.peers, 'p1,p2', 'a gang that needs no relay comes first')
+})

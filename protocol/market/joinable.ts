@@ -1,5 +1,5 @@
 /** Chooses providers of which any two can be joined, since a gang has a tunnel for each pair. */
-import { canMesh, localAddresses, mayShareNetwork } from '../fit/udp.ts'
+import { canMesh, hasStreams, hasWireguard, localAddresses, mayShareNetwork } from '../fit/udp.ts'
 import type { PeerId } from '../messages/messages.ts'
 import type { ReceivedBid } from './bid.ts'
 
@@ -21,13 +21,17 @@ export interface JoinTest {
 
 /**
  * The tests by which gangs are formed, the surest first. With the second one, providers that may be in one local network
- * are tried although their routers would keep them apart.
+ * are tried although their routers would keep them apart, and so are those whose streams may need a slow relay.
  */
 export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): JoinTest[] {
-  const sure: CanJoin = (a, b) => canMesh(a.bid, b.bid) && !areApart(a.peer, b.peer)
+  const canStream: CanJoin = (a, b) => hasStreams(a.bid) && hasStreams(b.bid)
+  const mayTry: CanJoin = (a, b) =>
+    (canStream(a, b) || (hasWireguard(a.bid) && hasWireguard(b.bid))) && !areApart(a.peer, b.peer)
+  const sure: CanJoin = (a, b) => canMesh(a.bid, b.bid) && mayTry(a, b)
   const local = new Map(bids.map(({ peer, bid }) => [peer, localAddresses(bid.addrs)]))
   const perhaps: CanJoin = (a, b) =>
-    sure(a, b) || (!areApart(a.peer, b.peer) && mayShareNetwork(local.get(a.peer) ?? [], local.get(b.peer) ?? []))
+    sure(a, b) ||
+    (mayTry(a, b) && (canStream(a, b) || mayShareNetwork(local.get(a.peer) ?? [], local.get(b.peer) ?? [])))
   // What UDP can do differs in a few ways only, so one bid stands for all of its kind.
   const kindOf = ({ bid }: ReceivedBid): string => `${bid.udp} ${(bid.relays ?? 0) > 0}`
   const kinds = [...Map.groupBy(bids, kindOf)].flatMap(([kind, [row]]) => (row === undefined ? [] : [{ kind, row }]))
@@ -45,7 +49,7 @@ export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): Joi
     (local.get(peer) ?? []).some(({ network }) => shared.has(network))
   return [
     { canJoin: sure, mayFit: isMeshable },
-    { canJoin: perhaps, mayFit: (row) => isMeshable(row) || hasNeighbour(row) }
+    { canJoin: perhaps, mayFit: (row) => isMeshable(row) || hasStreams(row.bid) || hasNeighbour(row) }
   ]
 }
 

@@ -294,4 +294,9 @@ export interface PathHints {
   relays?: RelayPoint[]
   /** Version of the probes (`node/network/paths/`) that it answers. 0 or absent: none. */
   paths?: number
+  /** A `StreamUse`. Absent: it has no streams. */
+  streams?: number
 }
+
+/** When a member wants streams in place of WireGuard: if that finds no path, outside its local network, or always. */
+export const StreamUse = { fallback: 1, noUdp: 2, always: 3 } as const

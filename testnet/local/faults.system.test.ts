@@ -26,7 +26,8 @@ test.before(async () => {
     requesters: 2,
     seed: 12,
     // Providers would relay for the job that goes on all the time, and what they relay with would count as left over.
-    env: () => ({ SWARM_RELAY_MBPS: '0' })
+    // Streams would join the providers that `withoutTunnels` keeps apart.
+    env: () => ({ SWARM_RELAY_MBPS: '0', SWARM_MESH: 'wireguard' })
   })
 })
 test.afterEach.always(async () => {

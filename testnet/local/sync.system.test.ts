@@ -45,7 +45,9 @@ tell_node('saved')
 let stage: Stage
 
 test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 4, requesters: 1, seed: 53 })
+  // Three of the six pairs use streams.
+  const env = (index: number) => ({ SWARM_MESH: index === 1 ? 'streams' : 'auto' })
+  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 4, requesters: 1, seed: 53, env })
 })
 test.after.always(async () => {
   await (stage as Stage | undefined)?.down()

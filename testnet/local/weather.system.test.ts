@@ -84,9 +84,3 @@ it(`${NEEDS} a log goes on within seconds after new addresses, a lost relay and 
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
 })
-
-it(`${NEEDS} a joint job of providers that cannot be joined names UDP and what helps`, async (t) => {
-  const { code, stderr } = await stage.swarm(stage.requester, ...stage.program(COUNTING, ['--nodes', '2']))
-  t.is(code, 121, stderr)
-  t.regex(stderr, /udp: cannot connect to the other providers because its router blocks UDP/)
-})

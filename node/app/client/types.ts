@@ -1809,6 +1809,7 @@ export interface Operations {
                 receiveMbps?: number | undefined
                 used?: number | undefined
                 why: string
+                streams?: 'tls' | 'libp2p' | undefined
                 mtu: number
                 candidates: Array<{
                   kind: 'lan' | 'public' | 'mapped' | 'relay'
@@ -2056,6 +2057,7 @@ export interface Operations {
                 receiveMbps?: number | undefined
                 used?: number | undefined
                 why: string
+                streams?: 'tls' | 'libp2p' | undefined
                 mtu: number
                 candidates: Array<{
                   kind: 'lan' | 'public' | 'mapped' | 'relay'

@@ -197,7 +197,13 @@ const network = {
     kind: kinds.portRange,
     default: { first: 51_820, last: 51_899 },
     description:
-      'UDP port range for WireGuard, one port per job running here; forward these if you forward ports manually'
+      'Port range for WireGuard (UDP) and streams (TCP), one port per job running here; forward these if you forward ports manually'
+  }),
+  mesh: setting<'auto' | 'streams' | 'wireguard'>({
+    kind: kinds.oneOf(['auto', 'streams', 'wireguard']),
+    default: 'auto',
+    description:
+      "What carries a job's traffic to its other providers: auto uses WireGuard, and TCP streams where that does not work"
   })
 }
 

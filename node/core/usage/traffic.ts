@@ -18,7 +18,9 @@ export function countTraffic(bytes: number): void {
   countedBytes += bytes
 }
 
-const isLocal = (address = ''): boolean => address === '' || /^(?:::ffff:)?127\.|^::1$/.test(address)
+/** What goes to an address of a job's mesh is counted at its tunnel or stream. */
+const isLocal = (address = ''): boolean =>
+  address === '' || /^(?:::ffff:)?(?:127|100\.64\.(?:0|255))\.|^::1$/.test(address)
 
 function follow(socket: Socket): void {
   if (sockets.has(socket)) return

@@ -73,6 +73,7 @@ const PAIR = z.object({
   receiveMbps: NUMBER.optional().catch(undefined),
   used: z.number().catch(-1),
   why: TEXT.catch(''),
+  streams: z.enum(['tls', 'libp2p']).optional().catch(undefined),
   mtu: NUMBER.catch(0),
   candidates: z.array(z.unknown()).catch([])
 })

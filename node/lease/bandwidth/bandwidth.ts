@@ -113,5 +113,5 @@ export class LeaseBandwidth {
 /** Without the port, which differs between jobs. */
 function pathKey(pair: PairView): string {
   const used = usedCandidate(pair)
-  return `${pair.peer} ${used?.relay ?? used?.address}`
+  return `${pair.peer} ${used?.relay ?? used?.address}${pair.streams ?? ''}`
 }

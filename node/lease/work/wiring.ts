@@ -64,6 +64,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...context,
     onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
     onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
+    onReopened: (peer: PeerId) => reports.send({ type: 'tunnelOpen', peer }),
     onPairs: tellPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })

@@ -46,6 +46,8 @@ const STOP_NODE_MS = 4000
 export const JOB_PROTOCOL = '/swarm/job/1.0.0'
 /** Streams for archives, outputs and data sets. */
 const BLOB_PROTOCOL = '/swarm/blob/1.0.0'
+/** Carries the TCP connections between two members of a job. */
+const MEMBER_PROTOCOL = '/swarm/streams/1.0.0'
 
 /**
  * Creates the network of a node, which connects to nobody before `start`. Throws `AddressError` for invalid addresses
@@ -100,6 +102,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     stream: async (stream: Stream, _from: PeerId): Promise<void> => stream.abort(new Error('this node serves no jobs')),
     blobStream: async (stream: Stream, _from: PeerId): Promise<void> =>
       stream.abort(new Error('this node serves no blobs')),
+    memberStream: undefined as StreamHandler | undefined,
     relayStream: undefined as StreamHandler | undefined
   }
   /** @param most streams of one connection in each direction */
@@ -218,6 +221,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       // A browser opens one for each connection to a program in a job.
       await serve(JOB_PROTOCOL, (stream, from) => handlers.stream(stream, from), 192)
       await serve(BLOB_PROTOCOL, (stream, from) => handlers.blobStream(stream, from), 32)
+      if (handlers.memberStream !== undefined) await serve(MEMBER_PROTOCOL, handlers.memberStream, 128)
       await serveRelayStreams()
       await direct.start()
       if (relaying !== undefined) pulse.start()
@@ -295,6 +299,13 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     openBlobStream: (to, signal) => openBulkStream(to, BLOB_PROTOCOL, signal),
     handleBlobStream: (handler) => {
       handlers.blobStream = handler
+    },
+    openMemberStream: async (to, signal) => {
+      const stream = await openBulkStream(to, MEMBER_PROTOCOL, signal)
+      return { stream, address: node.getConnections().find(({ streams }) => streams.includes(stream))?.remoteAddr }
+    },
+    handleMemberStream: (handler) => {
+      handlers.memberStream = handler
     },
     openRelayStream: (to, signal) => openStream(to, TUNNEL_RELAY_PROTOCOL, signal),
     handleRelayStream: (handler) => {

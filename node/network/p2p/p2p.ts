@@ -3,6 +3,7 @@
  * `create-p2p.ts` implements it.
  */
 import type { Stream } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
 import type { MismatchCount } from '../../../protocol/fit/advert.ts'
 import type { Endpoint, RelayPoint, UdpReach } from '../../../protocol/messages/common.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
@@ -143,4 +144,8 @@ export interface P2p {
   openRelayStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
   /** Sets the handler of relay streams. From then on, peers are told that this node relays tunnels. */
   handleRelayStream(handler: StreamHandler): void
+  /** Opens a stream of `/swarm/streams/1.0.0`, and tells the address of its connection. */
+  openMemberStream(to: PeerId, signal: AbortSignal): Promise<{ stream: Stream; address: Multiaddr | undefined }>
+  /** Call it before `start`. */
+  handleMemberStream(handler: StreamHandler): void
 }

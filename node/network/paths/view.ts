@@ -11,6 +11,8 @@ export interface PairView {
   used?: number
   /** Why this one, in a few words for people. */
   why: string
+  /** What carries the pair's TCP connections, if it does not use WireGuard. */
+  streams?: 'tls' | 'libp2p'
   /** MTU of the tunnel. */
   mtu: number
   candidates: CandidateView[]
@@ -68,7 +70,9 @@ export function pairWords(pair: PairView, nameOf: (peer: PeerId) => string): str
   const used = usedCandidate(pair)
   if (pair.state === 'failed') return `no path: ${pair.why}`
   if (pair.state === 'searching' || used === undefined) return 'searching'
-  if (used.kind === 'relay') return `relayed by ${relayWord(used, nameOf)}`
+  const streams = pair.streams === undefined ? '' : `, streams over ${pair.streams === 'tls' ? 'TLS' : 'libp2p'}`
+  if (used.kind === 'relay') return `relayed by ${relayWord(used, nameOf)}${streams}`
+  if (streams !== '') return `direct${streams}`
   const how = { lan: 'found in the same network', public: 'reached', mapped: 'punched' }[used.kind]
   return `direct, ${how}${pair.foundMs === undefined ? '' : ` in ${Math.max(1, Math.round(pair.foundMs))} ms`}`
 }

@@ -31,7 +31,9 @@ export function onPrepared(turn: Turn, row: LeaseRow, report: Report & { type: '
   const { lease } = row
   if (turn.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
   const { publicKey, endpoints } = report
-  turn.updateMember(lease, { prepared: { publicKey, endpoints, ...pathHints(report) } })
+  // Requesters up to 0.3.0 send no `isolation`, and count on a mesh that carries UDP too.
+  const hints = pathHints(row.needs.isolation === undefined ? { ...report, streams: 0 } : report)
+  turn.updateMember(lease, { prepared: { publicKey, endpoints, ...hints } })
   turn.span(row, 'sandbox', row.heldMono)
 }
 
@@ -148,13 +150,18 @@ function openTunnel(turn: Turn, row: LeaseRow, peer: PeerId, body: TunnelOffer |
 }
 
 /** Only what was said, so that messages without hints keep their size. */
-function pathHints({ relays = [], paths = 0 }: PathHints): PathHints {
-  return { ...(relays.length > 0 ? { relays } : {}), ...(paths > 0 ? { paths } : {}) }
+function pathHints({ relays = [], paths = 0, streams = 0 }: PathHints): PathHints {
+  return {
+    ...(relays.length > 0 ? { relays } : {}),
+    ...(paths > 0 ? { paths } : {}),
+    ...(streams > 0 ? { streams } : {})
+  }
 }
 
-/** The device has the peer. The responder answers only now. */
+/** The device has the peer. The responder answers only now. A pair that falls back to streams opens once more. */
 export function onTunnelOpen(turn: Turn, row: LeaseRow, peer: PeerId): void {
   const tunnel = turn.member(row.lease).tunnels[peer]
+  if (tunnel?.phase === TunnelPhase.open) return replaceTunnel(turn, row.lease, { ...tunnel, openMono: turn.at.monoMs })
   if (!isLive(row.phase) || !tunnel || !move(turn, row.lease, tunnel, 'opened', tunnel.presharedKey)) return
   turn.emit('tunnel:opened', row, { peer })
   if (!tunnel.initiate) sendAnswer(turn, row, peer)

@@ -90,5 +90,6 @@ function pathText(network: JobNetwork | undefined, peer: string): string {
   const relay = used.find(({ kind }) => kind === 'relay')
   const slowest = Math.max(...used.map(({ rttMs = 0 }) => rttMs))
   const how = relay === undefined ? 'direct' : `via ${relay.relayName ?? 'a relay'}`
-  return pairs.some(({ state }) => state === 'failed') ? 'unreachable' : `${how}, ${Math.ceil(slowest)} ms`
+  const carrier = pairs.some(({ streams }) => streams !== undefined) ? ' (streams)' : ''
+  return pairs.some(({ state }) => state === 'failed') ? 'unreachable' : `${how}${carrier}, ${Math.ceil(slowest)} ms`
 }

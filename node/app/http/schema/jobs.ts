@@ -284,6 +284,7 @@ const PairSchema: z.ZodType<PairView> = z.object({
   receiveMbps: z.number().optional(),
   used: Count.optional(),
   why: z.string(),
+  streams: z.enum(['tls', 'libp2p']).optional(),
   mtu: z.number(),
   candidates: z.array(
     z.object({

@@ -11,6 +11,7 @@ import { meetingKeyOf } from '../../../network/p2p/network-key.ts'
 import { type Outside, startingAt } from '../../../network/p2p/outside.ts'
 import { createPublicDht } from '../../../network/p2p/public-dht/public-dht.ts'
 import { relayJoiner } from '../../../network/relay/client.ts'
+import { Sessions } from '../../../network/streams/sessions.ts'
 import { ReachWatch } from '../reach-watch.ts'
 import { createTunnelRelays } from '../tunnel-relays.ts'
 import { TwinWatch } from '../../../network/twin.ts'
@@ -98,6 +99,7 @@ export async function connect(
   }
   /** Where the members of a job find each other. */
   const meetingPoints: MeetingPoints = {
+    sessions: new Sessions(p2p),
     mirrors: () => p2p.mirrors(),
     tunnelRelays: () => p2p.tunnelRelays(),
     udp: () => p2p.reach().udp,

@@ -27,6 +27,8 @@ export interface Host {
   /** The better sandboxes that do not work here. */
   rejected?: Rejected[]
   levels?: Levels
+  /** Why the connections of jobs cannot be carried by streams. Absent if they can. */
+  streamsMissing?: string
   /** Why no environments can be built here. Absent if they can. */
   attachMissing?: string
   /** Why programs cannot wait for a file when they open it, so that they start once their data is complete. */

@@ -8,6 +8,7 @@ import { withSelf } from '../../../core/offering/allowed.ts'
 import { condaAccess, type CondaSettings } from '../../../lease/environment/conda/consent.ts'
 import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
+import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { Host } from './host.ts'
 import { sandboxVersions } from '../../../core/offering/sandbox.ts'
 import { FULL_ISOLATION } from '../../../machine/privileged/isolation.ts'
@@ -41,7 +42,9 @@ export function providerSettings(config: Config, host: Host, self: string, versi
 }
 
 export function hostSettings(
-  config: CondaSettings & Pick<Config, 'egress' | 'modelHub' | 'volumeMib' | 'meshPorts'>,
+  config: CondaSettings &
+    Pick<Config, 'egress' | 'modelHub' | 'volumeMib' | 'meshPorts'> &
+    Partial<Pick<Config, 'mesh'>>,
   host: Host,
   version: string
 ): HostSettings {
@@ -70,6 +73,7 @@ export function hostSettings(
         Feature.slurm,
         Feature.sync,
         Feature.urls,
+        ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
         // Volumes need ID-mapped mounts, as images do.
         ...(config.volumeMib > 0 && host.imagesMissing === undefined ? [Feature.volumes] : []),
         ...(condaAccess(config) ? [Feature.conda] : []),
@@ -88,6 +92,12 @@ export function hostSettings(
     notes: resources?.notes ?? {},
     egress: hasInternet ? 'internet' : ''
   }
+}
+
+export function meshModeOf({ mesh }: Partial<Pick<Config, 'mesh'>>, { isolation, streamsMissing }: Host): MeshMode {
+  const hasWireguard = isolation?.network !== 'streams'
+  if (streamsMissing !== undefined || mesh === 'wireguard') return { hasWireguard, streams: 'never' }
+  return { hasWireguard, streams: mesh === 'streams' || !hasWireguard ? 'always' : 'auto' }
 }
 
 /** The NVIDIA driver and the highest CUDA version that it supports. All GPUs of a machine have the same driver. */

@@ -9,7 +9,7 @@ import type { WorkOptions } from '../../../lease/work/parts/options.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { leaseInfo } from './access.ts'
 import { type Host, workFolder } from './host.ts'
-import { meshSettings } from './settings.ts'
+import { meshModeOf, meshSettings } from './settings.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
 /** What the node gives to its work runtime. */
@@ -65,6 +65,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       privileged,
       ray: (lease, onEvent, python) => new RayLease(rayHostOf(python), lease, onEvent),
       ports: new MeshPorts(context.config.meshPorts),
+      meshMode: meshModeOf(context.config, host),
       meshAddresses: () => ownAddresses(meshSettings(context.config)),
       // `swarm provider set` may have changed it since the start.
       maxOutputBytes: () => maxResultBytes(context.config, context.stateOf().provider.live.settings?.maxArchiveBytes),

@@ -1,6 +1,6 @@
 /**
- * The network of a lease on this host: its namespace and device, this member's addresses, and a tunnel to each other
- * member.
+ * The network of a lease on this host: its namespace and device, this member's addresses, and a tunnel or streams
+ * to each other member.
  */
 import type { Effect } from '../../../../protocol/machine.ts'
 import {
@@ -20,9 +20,12 @@ import type { PairView } from '../../../network/paths/view.ts'
 import { type ApartFacts, whyApart } from '../../../network/paths/why-apart.ts'
 import { PrivilegedError } from '../../../machine/privileged/error.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { type MeshMode, type Side, streamHint, whyStreams } from '../../../network/streams/choice.ts'
+import { StreamMesh } from '../../../network/streams/mesh.ts'
+import type { Sessions } from '../../../network/streams/sessions.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
-import { HEAD_ADDRESS, JobMesh } from '../../../network/wireguard/mesh.ts'
+import { HEAD_ADDRESS, JobMesh, type MeshOptions } from '../../../network/wireguard/mesh.ts'
 import { ownEndpoints } from '../../../network/wireguard/own-endpoints.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { LeaseContext } from './parts.ts'
@@ -48,6 +51,8 @@ export interface MeetingPoints {
   /** Has this host's router forward a UDP port until `returnPort`, if it does so on request. */
   forwardPort?: (port: number) => Promise<Endpoint | undefined>
   returnPort?: (port: number) => void
+  /** Carries streams over libp2p. */
+  sessions?: Sessions
 }
 
 /** What `LeaseNetwork` needs. */
@@ -57,7 +62,11 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   meshAddresses: () => OwnAddresses
   /** Absent in tests without any. */
   meetingPoints?: MeetingPoints
+  /** Default: WireGuard alone. */
+  meshMode?: MeshMode
   onUp: (peer: PeerId) => void
+  /** WireGuard has found no path to a peer, and streams are tried now. */
+  onReopened?: (peer: PeerId) => void
   /** No path leads to a peer. */
   onApart: (peer: PeerId, reason: string) => void
   /** What is known of the ways to the others has changed. */
@@ -72,6 +81,11 @@ export class LeaseNetwork {
   #made = Promise.withResolvers<void>()
   #making: Promise<number> | undefined
   #mesh: JobMesh
+  #meshOptions: MeshOptions & Pick<LeaseNetworkOptions, 'onUp'>
+  #mode: MeshMode
+  #streams: StreamMesh | undefined
+  /** What this member has told the others. */
+  #told: Side = { endpoints: [] }
   #port: number | undefined
   #probes: ProbeSocket | undefined
   /** The relays that this member has named to the others. */
@@ -87,11 +101,12 @@ export class LeaseNetwork {
     this.#made.promise.catch(() => {})
     const { privileged, name, job, meshAddresses, onUp, onApart } = options
     const { onLoopback, hasIpv6 } = meshAddresses()
-    this.#mesh = new JobMesh({
+    this.#mode = options.meshMode ?? { hasWireguard: true, streams: 'never' }
+    this.#meshOptions = {
       privileged,
       name,
       vetting: { allowLoopback: onLoopback, hasIpv6, overlay: [overlayPrefix(job)] },
-      onUp: (peer) => {
+      onUp: (peer: PeerId) => {
         this.#up.add(peer)
         this.#checkConnected()
         onUp(peer)
@@ -100,7 +115,14 @@ export class LeaseNetwork {
       explain: async (facts) => await this.#whyApart(facts),
       onChange: () => options.onPairs?.(),
       onFailed: (peer, error) => this.failed(peer, new Error(`no tunnel to ${peer}: ${error.message}`))
-    })
+    }
+    this.#mesh = new JobMesh({ ...this.#meshOptions, onApart: (peer, reason) => this.#fallBack(peer, reason) })
+  }
+
+  #fallBack(peer: PeerId, reason: string): void {
+    if (this.#streams?.has(peer) !== true) return this.#options.onApart(peer, reason)
+    this.#options.onReopened?.(peer)
+    this.#streams.start(peer)
   }
 
   /** This member's entry in the signed list, once that is known. */
@@ -126,11 +148,11 @@ export class LeaseNetwork {
 
   /** How this member reaches the others. */
   pairs(): PairView[] {
-    return this.#mesh.pairs()
+    return [...this.#mesh.pairs(), ...(this.#streams?.pairs() ?? [])]
   }
 
   async receivedBytes(peer: PeerId): Promise<number> {
-    return await this.#mesh.receivedBytes(peer)
+    return this.#streams?.receivedBytes(peer) ?? (await this.#mesh.receivedBytes(peer))
   }
 
   /** Makes namespace and device. Returns what the other members need for their tunnels. */
@@ -142,10 +164,14 @@ export class LeaseNetwork {
     const { meshAddresses, meetingPoints } = this.#options
     const own = meshAddresses()
     // A forwarded port comes first: others reach it also where the router shows each of them another port.
-    const routed = this.#isHidden ? [meetingPoints?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()] : []
+    const routed =
+      this.#isHidden && this.#mode.hasWireguard
+        ? [meetingPoints?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()]
+        : []
     const endpoints = await ownEndpoints({ listenPort, own, routed })
     const hints = this.#probes === undefined ? {} : { paths: PATHS_VERSION, relays: this.#relays }
-    return { publicKey, endpoints, ...hints }
+    this.#told = { endpoints, ...streamHint(this.#mode, meetingPoints?.udp?.()) }
+    return { publicKey, ...this.#told, ...hints }
   }
 
   /** Makes the network with a free port. If another process takes the port first, tries another one. */
@@ -157,7 +183,7 @@ export class LeaseNetwork {
       try {
         await privileged.createNetwork({ name, privateKey, listenPort })
         this.#port = listenPort
-        await this.#openProbes()
+        if (this.#mode.hasWireguard) await this.#openProbes()
         return listenPort
       } catch (error) {
         ports.release(listenPort)
@@ -225,9 +251,14 @@ export class LeaseNetwork {
     this.#joined = effect
     this.#checkConnected()
     await this.#made.promise
-    const { self, job } = this.#options
+    const { self, job, meetingPoints: { sessions } = {}, signal } = this.#options
     if (this.own === undefined) return
-    await this.#mesh.join(memberAddresses(job, self, this.own.index), effect.head === self)
+    const own = { ...memberAddresses(job, self, this.own.index), isHead: effect.head === self }
+    const assigned = this.#mesh.join(own, own.isHead)
+    const onStart = async (peer: PeerId): Promise<void> => void (await Promise.all([assigned, this.#mesh.close(peer)]))
+    if (this.#mode.streams !== 'never' && sessions !== undefined && !signal.aborted)
+      this.#streams ??= new StreamMesh({ ...this.#meshOptions, self, sessions, own, onStart, port: this.#port ?? 0 })
+    await assigned
   }
 
   change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): void {
@@ -242,15 +273,23 @@ export class LeaseNetwork {
     else this.#options.onFailed(error)
   }
 
-  /** Opens a tunnel. Resolves once the device knows the peer. */
+  /** Opens a tunnel or streams. Resolves once the peer may send. */
   async open({ peer: spec }: OpenTunnel): Promise<void> {
     await this.#made.promise
-    await this.#mesh.open({ ...spec, ...memberAddresses(this.#options.job, spec.peer, spec.index) })
+    const other = { ...spec, ...memberAddresses(this.#options.job, spec.peer, spec.index) }
+    const streams = spec.streams === undefined ? undefined : this.#streams
+    const why = streams && whyStreams(this.#told, spec)
+    streams?.add(other, why ?? 'WireGuard found no path')
+    if (why !== undefined) {
+      await streams?.route(spec.peer)
+      if (spec.initiate) streams?.start(spec.peer)
+    } else if (this.#mode.hasWireguard) await this.#mesh.open(other)
+    else this.#options.onApart(spec.peer, 'there is no WireGuard here, and one of the two has no streams')
   }
 
   async close(peer: PeerId): Promise<void> {
     await this.#made.promise
-    await this.#mesh.close(peer)
+    await Promise.all([this.#streams?.close(peer), this.#mesh.close(peer)])
   }
 
   /** Resolves when a packet has come from every other member, or after `timeoutMs`. */
@@ -266,6 +305,7 @@ export class LeaseNetwork {
   /** Stops waiting for peers, and waits until a network that is being made exists. The job's `destroy` removes it. */
   async stop(): Promise<void> {
     this.#mesh.stop()
+    this.#streams?.stop()
     await this.#making?.catch(() => {})
     this.#made.reject(new Error('the lease is over'))
   }

@@ -31,6 +31,7 @@ import type { TransferClient } from '../../../files/transfer/client.ts'
 import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
+import type { MeshMode } from '../../../network/streams/choice.ts'
 import type { MeshPorts } from '../../../network/wireguard/ports.ts'
 import type { MeetingPoints } from './network.ts'
 import type { StorageInfo } from './storage.ts'
@@ -107,6 +108,7 @@ export interface WorkOptions {
   meshAddresses: () => OwnAddresses
   /** Public nodes that help the members of a job to find each other. */
   meetingPoints?: MeetingPoints
+  meshMode?: MeshMode
   devices: ReadonlyMap<UnitId, GpuDevice>
   /** The power limits that the owner wants for the GPUs of these units. Default: none. */
   powerLimits?: (units: readonly UnitOffer[]) => PowerLimit[]

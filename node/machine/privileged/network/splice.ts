@@ -2,12 +2,17 @@
 import type { Socket } from 'node:net'
 import { type Duplex, finished } from 'node:stream'
 
+/** How long the data before a reset may take to be passed on. */
+const FLUSH_MS = 60_000
+/** A reset drops what the kernel has not delivered yet, so the program gets this long to read it. */
+const LINGER_MS = 250
+
 /** Copies both ways with backpressure. Each direction ends by itself, and a failure of one side resets the other. */
 export function splice(socket: Socket, stream: Duplex): void {
   socket.allowHalfOpen = true
   socket.setNoDelay(true)
-  finished(socket, (error) => error && stream.destroy(error))
-  finished(stream, (error) => error && reset(socket))
+  finished(socket, (error) => error && flush(socket, stream, () => stream.destroy(error)))
+  finished(stream, (error) => error && flush(stream, socket, () => setTimeout(reset, LINGER_MS, socket).unref()))
   stream.pipe(socket)
   socket.pipe(stream, { end: false })
   const end = (): void => {
@@ -19,6 +24,19 @@ export function splice(socket: Socket, stream: Duplex): void {
   }
   if (socket.readableEnded) end()
   else socket.once('end', end)
+}
+
+/** Passes on what arrived before a failure. Gloo ends each connection with a reset right after its last message. */
+function flush(failed: Duplex, other: Duplex, then: () => void): void {
+  failed.unpipe(other)
+  if (other.destroyed) return
+  const timer = setTimeout(then, FLUSH_MS).unref()
+  const done = (): void => {
+    clearTimeout(timer)
+    then()
+  }
+  if (other.writableEnded) finished(other, { readable: false }, done)
+  else other.write((failed.read(failed.readableLength) as Buffer | null) ?? '', done)
 }
 
 function reset(socket: Socket): void {

@@ -56,7 +56,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string) => string
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
   [RefusalCode.versions]: () =>
     'has a different Ray or Python version or, with --requirements, a different architecture; remove --ray, --python and the ray version in the requirements, or lower --nodes',
-  [RefusalCode.udp]: () => `cannot connect to the other providers because its router blocks UDP; ${UDP_ADVICE}`,
+  [RefusalCode.udp]: () =>
+    `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
   [RefusalCode.noRuntime]: () => 'cannot run jobs now; its owner can find out why with: swarm doctor',
   [RefusalCode.draining]: () =>
     'is not accepting new jobs: it is paused, outside its hours, or disabled; its owner can check with: swarm provider',

@@ -1,0 +1,100 @@
+/**
+ * One TCP connection of a job, on its carrier. TLS sockets and libp2p streams both report a lost connection like a close.
+ * So data goes in frames with their length, and only an empty frame ends a direction.
+ */
+import { Duplex, finished } from 'node:stream'
+import { errorsWith } from '../../../protocol/errors.ts'
+
+export class StreamError extends errorsWith('StreamError', 'ERR_MESH_STREAM') {}
+
+const HEADER_BYTES = 4
+export const BUFFER_BYTES: number = 256 << 10
+/** How long the data before a reset may take to arrive. */
+const RESET_MS = 60_000
+
+type Done = (error?: Error | null) => void
+
+export class FramedStream extends Duplex {
+  readonly #carrier: Duplex
+  readonly #header = Buffer.alloc(HEADER_BYTES)
+  #headerBytes = 0
+  #missingBytes = 0
+  #hasReceivedEnd = false
+  #hasSentEnd = false
+
+  constructor(carrier: Duplex) {
+    super({ highWaterMark: BUFFER_BYTES })
+    this.#carrier = carrier
+    // It can break before it has a user, who then finds it destroyed.
+    this.on('error', () => {})
+    carrier.on('data', (chunk: Buffer) => this.#receive(chunk))
+    finished(carrier, { writable: false }, (cause) => {
+      if (!this.#isComplete) this.destroy(new StreamError('the connection was reset', { cause }))
+    })
+  }
+
+  /** Reads exactly this many bytes. */
+  async take(count: number): Promise<Buffer> {
+    for (;;) {
+      const bytes = this.read(count) as Buffer | null
+      if (bytes?.length === count) return bytes
+      if (this.destroyed || this.#hasReceivedEnd) throw this.errored ?? new StreamError('the connection was closed')
+      const { promise, resolve } = Promise.withResolvers<void>()
+      this.on('readable', resolve).on('close', resolve)
+      await promise
+      this.off('readable', resolve).off('close', resolve)
+      // Until the next tick, Node would not let a new reader start the flow.
+      await new Promise((next) => process.nextTick(next))
+    }
+  }
+
+  override _read(): void {
+    this.#carrier.resume()
+  }
+
+  override _writev(chunks: Array<{ chunk: Buffer }>, done: Done): void {
+    const frame = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...chunks.map(({ chunk }) => chunk)])
+    if (frame.length === HEADER_BYTES) return done()
+    frame.writeUInt32BE(frame.length - HEADER_BYTES)
+    this.#carrier.write(frame, done)
+  }
+
+  override _final(done: Done): void {
+    this.#hasSentEnd = true
+    this.#carrier.write(Buffer.alloc(HEADER_BYTES), done)
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    const carrier = this.#carrier
+    carrier.end().resume()
+    if (!this.#isComplete) {
+      const timer = setTimeout(() => carrier.destroy(), RESET_MS).unref()
+      finished(carrier, () => clearTimeout(timer))
+    }
+    done(error)
+  }
+
+  get #isComplete(): boolean {
+    return this.#hasReceivedEnd && this.#hasSentEnd
+  }
+
+  #receive(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length && !this.#hasReceivedEnd && !this.destroyed; ) {
+      if (this.#missingBytes > 0) {
+        const data = chunk.subarray(at, at + this.#missingBytes)
+        at += data.length
+        this.#missingBytes -= data.length
+        if (!this.push(data)) this.#carrier.pause()
+        continue
+      }
+      this.#header[this.#headerBytes++] = chunk.readUInt8(at++)
+      if (this.#headerBytes < HEADER_BYTES) continue
+      this.#headerBytes = 0
+      this.#missingBytes = this.#header.readUInt32BE()
+      this.#hasReceivedEnd = this.#missingBytes === 0
+      if (this.#hasReceivedEnd) this.push(null)
+    }
+    // Only a carrier that is read shows its end.
+    if (this.#hasReceivedEnd || this.destroyed) this.#carrier.resume()
+  }
+}

@@ -1,0 +1,193 @@
+/** The streams between this member and another one: finds a way, opens them, and serves those that the other opens. */
+import { setMaxListeners } from 'node:events'
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
+import { pause, settleWithin } from '../../core/waiting.ts'
+import { splice } from '../../machine/privileged/network/splice.ts'
+import { isRelayed } from '../p2p/addresses.ts'
+import type { CandidateView } from '../paths/view.ts'
+import { kindOf } from '../wireguard/endpoints.ts'
+import { FramedStream, StreamError } from './framed.ts'
+import { MAX_STREAMS, type Session, type Sessions } from './sessions.ts'
+import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
+
+/** What a stream is for. It names no address, so a member reaches nothing but the other's addresses in the mesh. */
+export const Target = { ping: 0, member: 1, head: 2 } as const
+export type Target = (typeof Target)[keyof typeof Target]
+const [REFUSED, ACCEPTED] = [0, 1]
+
+/** How long a direct connection may take before libp2p is tried too. */
+const HEAD_START_MS = 300
+/** A request can wait behind the job's data at a slow relay. */
+const REQUEST_MS = 60_000
+/** When direct connections are tried again after one has failed. */
+const RETRY_MS = 30_000
+
+export interface LinkOptions {
+  self: PeerId
+  peer: PeerId
+  secret: Uint8Array
+  /** Vetted addresses of the other's mesh port. */
+  endpoints: Endpoint[]
+  sessions: Sessions
+  /** Called for each stream of the other. Resolves once this side is ready for it. */
+  onStream: () => Promise<void>
+  /** Connects inside the job. */
+  connect: (target: number, port: number) => Promise<Socket>
+  onChange: () => void
+}
+
+export class Link implements Acceptor {
+  readonly key: StreamKey
+  receivedBytes = 0
+  readonly #options: LinkOptions
+  readonly #ownKey: StreamKey
+  readonly #closed = new AbortController()
+  readonly #carriers = new Set<Duplex>()
+  #direct: CandidateView | undefined
+  #overLibp2p: CandidateView | undefined
+  #session: Session | undefined
+  #dialing: Promise<Session> | undefined
+
+  constructor(options: LinkOptions) {
+    const { secret, self, peer, sessions } = options
+    this.#options = options
+    this.key = streamKey(secret, peer, self)
+    this.#ownKey = streamKey(secret, self, peer)
+    setMaxListeners(0, this.signal)
+    sessions.admit(peer, { key: this.key, accept: (carrier) => this.accept(carrier) }, this.signal)
+  }
+
+  get signal(): AbortSignal {
+    return this.#closed.signal
+  }
+
+  /** The way that new streams take. */
+  get way(): { streams: 'tls' | 'libp2p'; candidate: CandidateView | undefined } {
+    return { streams: this.#direct === undefined ? 'libp2p' : 'tls', candidate: this.#direct ?? this.#overLibp2p }
+  }
+
+  /** Resolves once the other has answered on some way. */
+  async find(): Promise<void> {
+    const direct = this.#findDirect()
+    await settleWithin(HEAD_START_MS, direct)
+    if (this.#direct !== undefined) return
+    await Promise.any([direct, this.#currentSession()]).catch(({ errors }: AggregateError) => {
+      throw errors.at(-1)
+    })
+    // The other may have begun to listen only now, and a job's first connections often last to its end.
+    if (this.#direct === undefined) await settleWithin(HEAD_START_MS, this.#findDirect())
+  }
+
+  /** Rejects if nothing listens at the port. */
+  async open(target: Target, port: number): Promise<Duplex> {
+    const carrier = (await this.#dialDirect()) ?? (await (await this.#currentSession()).open())
+    return await this.#request(carrier, target, port)
+  }
+
+  accept(carrier: Duplex): void {
+    const stream = this.#frame(carrier)
+    this.#serve(stream).catch(() => stream.destroy())
+  }
+
+  /** Resets all streams. */
+  close(): void {
+    this.#closed.abort(new StreamError('the member has left'))
+    for (const carrier of this.#carriers) carrier.destroy()
+  }
+
+  async #findDirect(): Promise<void> {
+    const tries = this.#options.endpoints.map(async (endpoint) => {
+      const rttMs = await this.#ping(() => dialTls(endpoint, this.#ownKey, this.signal))
+      return { ...endpoint, kind: kindOf(endpoint.address), rttMs }
+    })
+    this.#direct = await Promise.any(tries)
+    this.#options.onChange()
+  }
+
+  async #dialDirect(): Promise<Duplex | undefined> {
+    try {
+      return this.#direct && (await dialTls(this.#direct, this.#ownKey, this.signal))
+    } catch {
+      if (this.#direct === undefined) return undefined
+      this.#direct = undefined
+      this.#options.onChange()
+      pause(RETRY_MS, this.signal)
+        .then(() => this.#findDirect())
+        .catch(() => {})
+      return undefined
+    }
+  }
+
+  async #currentSession(): Promise<Session> {
+    if (this.#session?.isCurrent() === true) return this.#session
+    this.#dialing ??= this.#dialSession().finally(() => (this.#dialing = undefined))
+    return await this.#dialing
+  }
+
+  async #dialSession(): Promise<Session> {
+    const { sessions, peer, onChange } = this.#options
+    const session = await sessions.dial(peer, this.#ownKey, this.signal)
+    this.#overLibp2p = { ...candidateOf(session), rttMs: await this.#ping(session.open) }
+    this.#session = session
+    onChange()
+    return session
+  }
+
+  /** Returns the round-trip time. It asks twice, because the first answer waits until the other is ready. */
+  async #ping(dial: () => Promise<Duplex>): Promise<number> {
+    const stream = await this.#request(await dial(), Target.ping, 0)
+    using _ = deadline(stream)
+    const sentAt = performance.now()
+    await stream.end(Buffer.of(0)).take(1)
+    stream.resume()
+    return performance.now() - sentAt
+  }
+
+  async #request(carrier: Duplex, target: Target, port: number): Promise<FramedStream> {
+    const stream = this.#frame(carrier)
+    using _ = deadline(stream)
+    stream.write(Buffer.of(target, port >> 8, port & 255))
+    try {
+      const [answer] = await stream.take(1)
+      if (answer === ACCEPTED) return stream
+      throw new StreamError(`nothing listens on port ${port}`)
+    } catch (error) {
+      stream.destroy()
+      throw error
+    }
+  }
+
+  async #serve(stream: FramedStream): Promise<void> {
+    using _ = deadline(stream)
+    const request = await stream.take(3)
+    await this.#options.onStream()
+    if (request[0] === Target.ping) {
+      stream.write(Buffer.of(ACCEPTED))
+      return void stream.end(await stream.take(1)).resume()
+    }
+    const socket = await this.#options.connect(request.readUInt8(0), request.readUInt16BE(1)).catch(() => undefined)
+    if (socket === undefined) return void stream.end(Buffer.of(REFUSED)).resume()
+    stream.write(Buffer.of(ACCEPTED))
+    splice(socket, stream)
+  }
+
+  #frame(carrier: Duplex): FramedStream {
+    this.#carriers.add(carrier.once('close', () => this.#carriers.delete(carrier)))
+    if (this.signal.aborted || this.#carriers.size > MAX_STREAMS) carrier.destroy()
+    carrier.on('data', ({ length }: Buffer) => (this.receivedBytes += length))
+    return new FramedStream(carrier)
+  }
+}
+
+function deadline(stream: Duplex): Disposable {
+  return setTimeout(() => stream.destroy(new StreamError('no answer')), REQUEST_MS)
+}
+
+function candidateOf({ address }: Session): CandidateView {
+  const parts = address?.getComponents() ?? []
+  const place = { address: parts[0]?.value ?? '', port: Number(parts[1]?.value) || 0 }
+  if (address === undefined || !isRelayed(address)) return { ...place, kind: kindOf(place.address) }
+  return { ...place, kind: 'relay', relay: parts.find(({ name }) => name === 'p2p')?.value }
+}

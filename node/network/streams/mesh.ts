@@ -1,0 +1,193 @@
+/**
+ * The members of a job that this one can reach by streams. A pair stands by, without a port or a route, until either
+ * side starts it. The other side follows when the first stream arrives, so the two never disagree.
+ */
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { Queue } from '../../core/turns.ts'
+import { pause } from '../../core/waiting.ts'
+import type { Privileged } from '../../machine/privileged/verbs.ts'
+import type { PairView } from '../paths/view.ts'
+import { vetEndpoints } from '../wireguard/endpoints.ts'
+import { HEAD_ADDRESS, type MeshOptions, type MeshPeer } from '../wireguard/mesh.ts'
+import { StreamError } from './framed.ts'
+import { Link, Target } from './link.ts'
+import type { Sessions } from './sessions.ts'
+import { listenTls } from './tls.ts'
+
+const TRIES = 5
+const RETRY_MS = 1_000
+
+export interface StreamMeshOptions extends Pick<MeshOptions, 'name' | 'vetting' | 'onFailed' | 'onApart' | 'onChange'> {
+  self: PeerId
+  privileged: Pick<Privileged, 'connect' | 'routeStreams'>
+  sessions: Sessions
+  /** The lease's mesh port. */
+  port: number
+  /** This member in the mesh. */
+  own: { ipv4: string; isHead: boolean }
+  /** A pair begins to use streams. Resolves once the job's network is ready for its routes. */
+  onStart: (peer: PeerId) => Promise<void>
+  onUp: (peer: PeerId) => void
+}
+
+export type StreamPeer = Pick<MeshPeer, 'peer' | 'ipv4' | 'isHead' | 'endpoints'> & { presharedKey: Uint8Array }
+
+interface Pair extends Pick<PairView, 'peer' | 'state' | 'why'> {
+  ipv4: string
+  link: Link
+  /** Resolves once the job's connections lead here. Absent while the pair stands by. */
+  routed?: Promise<void>
+  isStarted?: boolean
+}
+
+export class StreamMesh {
+  readonly #options: StreamMeshOptions
+  readonly #pairs = new Map<PeerId, Pair>()
+  /** The member at each routed address. */
+  readonly #routes = new Map<string, PeerId>()
+  readonly #changes = new Queue()
+  readonly #stopped = new AbortController()
+  #head: PeerId | undefined
+  #listening: Promise<void> | undefined
+
+  constructor(options: StreamMeshOptions) {
+    this.#options = options
+  }
+
+  /** Lets a member in. @param why the reason that people are shown if the pair uses streams */
+  add({ peer, ipv4, isHead, endpoints, presharedKey: secret }: StreamPeer, why: string): void {
+    const { self, sessions, vetting, onChange } = this.#options
+    this.#stopped.signal.throwIfAborted()
+    this.#pairs.get(peer)?.link.close()
+    if (isHead) this.#head = peer
+    const link = new Link({
+      ...{ self, peer, secret, sessions },
+      endpoints: vetEndpoints(endpoints, vetting),
+      onStream: async () => {
+        this.start(peer)
+        await this.route(peer)
+      },
+      connect: (target, port) => this.#connect(target, port, ipv4),
+      onChange: () => onChange?.()
+    })
+    this.#pairs.set(peer, { peer, ipv4, link, why, state: 'searching' })
+  }
+
+  has(peer: PeerId): boolean {
+    return this.#pairs.has(peer)
+  }
+
+  /** Turns the job's connections to a member into streams. */
+  async route(peer: PeerId): Promise<void> {
+    const pair = this.#pairs.get(peer)
+    if (pair === undefined) return
+    pair.routed ??= Promise.all([this.#options.onStart(peer), this.#listen()]).then(() => this.#applyRoutes())
+    await pair.routed
+  }
+
+  /** Routes, and looks for a way to the member. `onUp` or `onApart` follows. */
+  start(peer: PeerId): void {
+    const pair = this.#pairs.get(peer)
+    if (pair === undefined || pair.isStarted === true) return
+    pair.isStarted = true
+    this.#search(pair).catch((error: Error) => pair.link.signal.aborted || this.#options.onFailed(peer, error))
+  }
+
+  /** The member's route stays, so that the job's open connections get their resets and new ones are refused. */
+  async close(peer: PeerId): Promise<void> {
+    this.#pairs.get(peer)?.link.close()
+    this.#pairs.delete(peer)
+    // The next head may have a tunnel.
+    if (this.#routes.get(HEAD_ADDRESS) === peer) await this.#applyRoutes()
+  }
+
+  pairs(): PairView[] {
+    return this.#inUse().map(({ peer, state, why, link }) => {
+      const { streams, candidate } = link.way
+      return {
+        peer,
+        state,
+        why,
+        streams,
+        mtu: 0,
+        candidates: [],
+        ...(candidate && { candidates: [candidate], used: 0 })
+      }
+    })
+  }
+
+  /** Undefined if the pair does not use streams. */
+  receivedBytes(peer: PeerId): number | undefined {
+    return this.#inUse().find((pair) => pair.peer === peer)?.link.receivedBytes
+  }
+
+  stop(): void {
+    this.#stopped.abort(new StreamError('the lease is over'))
+    for (const { link } of this.#pairs.values()) link.close()
+    this.#pairs.clear()
+  }
+
+  #inUse(): Pair[] {
+    return [...this.#pairs.values()].filter(({ routed }) => routed !== undefined)
+  }
+
+  async #search(pair: Pair): Promise<void> {
+    const { onUp, onApart, onChange } = this.#options
+    const { peer, link } = pair
+    await this.route(peer)
+    for (let tries = 1; pair.state === 'searching'; tries++) {
+      try {
+        await link.find()
+        pair.state = 'up'
+      } catch (error) {
+        await pause(RETRY_MS, link.signal)
+        if (tries < TRIES) continue
+        pair.state = 'failed'
+        pair.why = `${pair.why}, and no TCP connection works: ${(error as Error).message}`
+      }
+    }
+    link.signal.throwIfAborted()
+    onChange?.()
+    if (pair.state === 'up') onUp(peer)
+    else onApart?.(peer, pair.why)
+  }
+
+  #listen(): Promise<void> {
+    const { port, vetting } = this.#options
+    const where = { host: vetting.allowLoopback ? '127.0.0.1' : undefined, port, signal: this.#stopped.signal }
+    const find = (identity: string): Link | undefined =>
+      [...this.#pairs.values()].find(({ link }) => link.key.identity === identity)?.link
+    // If the port is in use, the others come through libp2p.
+    this.#listening ??= listenTls(where, find).catch(() => {})
+    return this.#listening
+  }
+
+  async #applyRoutes(): Promise<void> {
+    const { privileged, name } = this.#options
+    await this.#changes.run(async () => {
+      const before = new Set(this.#routes.keys())
+      this.#routes.delete(HEAD_ADDRESS)
+      for (const { peer, ipv4 } of this.#inUse()) {
+        this.#routes.set(ipv4, peer)
+        if (peer === this.#head) this.#routes.set(HEAD_ADDRESS, peer)
+      }
+      if (before.symmetricDifference(this.#routes).size === 0) return
+      await privileged.routeStreams?.(name, [...this.#routes.keys()], (address, port) => this.#open(address, port))
+    })
+  }
+
+  async #open(address: string, port: number): Promise<Duplex> {
+    const link = this.#pairs.get(this.#routes.get(address) ?? '')?.link
+    if (link === undefined) throw new StreamError(`no member has the address ${address}`)
+    return await link.open(address === HEAD_ADDRESS ? Target.head : Target.member, port)
+  }
+
+  async #connect(target: number, port: number, from: string): Promise<Socket> {
+    const { privileged, name, own } = this.#options
+    if (target === Target.member) return await privileged.connect(name, port, own.ipv4, from)
+    if (target === Target.head && own.isHead) return await privileged.connect(name, port, HEAD_ADDRESS, from)
+    throw new StreamError('this member does not have that address')
+  }
+}

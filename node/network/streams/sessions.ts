@@ -1,0 +1,115 @@
+/**
+ * Streams over libp2p, for members that cannot be dialed. All that one member opens to another share one libp2p stream,
+ * a session, with a yamux of its own. So a job's connections do not count against libp2p's limits, and they cannot put
+ * more than one window of data in front of the nodes' heartbeats.
+ */
+import { Duplex } from 'node:stream'
+import type { Stream, StreamMuxer } from '@libp2p/interface'
+import { lpStream } from '@libp2p/utils'
+import { yamux } from '@libp2p/yamux'
+import type { Multiaddr } from '@multiformats/multiaddr'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { isOutdated } from '../p2p/direct/direct.ts'
+import { chunks, sendAll, WINDOW_BYTES } from '../p2p/frames.ts'
+import type { P2p } from '../p2p/p2p.ts'
+import { BUFFER_BYTES, StreamError } from './framed.ts'
+import type { Acceptor, StreamKey } from './tls.ts'
+
+/** Most open connections between two members. */
+export const MAX_STREAMS = 8192
+const HELLO_MS = 15_000
+const HELLO = { maxDataLength: 64 }
+
+export interface Session {
+  /** Of the libp2p connection. */
+  address: Multiaddr | undefined
+  /** False once it has ended, or a direct connection has replaced its relayed one. */
+  isCurrent: () => boolean
+  open: () => Promise<Duplex>
+}
+
+type Network = Pick<P2p, 'openMemberStream' | 'handleMemberStream'>
+
+/** The sessions of all leases of a node. Each ends with its signal. */
+export class Sessions {
+  readonly #network: Network
+  readonly #admitted = new Map<string, Acceptor & { signal: AbortSignal }>()
+
+  constructor(network: Network) {
+    this.#network = network
+    network.handleMemberStream((stream, from) => this.#serve(stream, from).catch((error: Error) => stream.abort(error)))
+  }
+
+  /** Lets a member in. libp2p proves who it is, and the key's identity names the attempt. */
+  admit(peer: PeerId, acceptor: Acceptor, signal: AbortSignal): void {
+    const name = `${peer} ${acceptor.key.identity}`
+    this.#admitted.set(name, { ...acceptor, signal })
+    signal.addEventListener('abort', () => this.#admitted.delete(name))
+  }
+
+  async dial(peer: PeerId, { identity }: StreamKey, ended: AbortSignal): Promise<Session> {
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(HELLO_MS)])
+    const { stream, address } = await this.#network.openMemberStream(peer, signal)
+    try {
+      const frames = lpStream(stream, HELLO)
+      await frames.write(Buffer.from(identity), { signal })
+      await frames.read({ signal })
+      const muxer = multiplex(frames.unwrap(), ended)
+      return {
+        address,
+        isCurrent: () => muxer.status === 'open' && !isOutdated(stream),
+        open: async () => duplexOf(await muxer.createStream())
+      }
+    } catch (error) {
+      stream.abort(error as Error)
+      throw error
+    }
+  }
+
+  async #serve(stream: Stream, from: PeerId): Promise<void> {
+    const signal = AbortSignal.timeout(HELLO_MS)
+    const frames = lpStream(stream, HELLO)
+    const identity = Buffer.from((await frames.read({ signal })).subarray()).toString()
+    const admitted = this.#admitted.get(`${from} ${identity}`)
+    if (admitted === undefined) throw new StreamError('not a member')
+    await frames.write(Uint8Array.of(1), { signal })
+    const muxer = multiplex(frames.unwrap(), admitted.signal)
+    muxer.addEventListener('stream', ({ detail }) => admitted.accept(duplexOf(detail)))
+  }
+}
+
+function multiplex(stream: Stream, signal: AbortSignal): StreamMuxer {
+  signal.throwIfAborted()
+  // Many inner streams can each add a piece before they are told to wait.
+  stream.maxWriteBufferLength = 256 << 20
+  const end = (): void => stream.abort(new StreamError('the session is over'))
+  signal.addEventListener('abort', end)
+  stream.addEventListener('remoteCloseWrite', end)
+  stream.addEventListener('close', () => signal.removeEventListener('abort', end))
+  return yamux({
+    enableKeepAlive: true,
+    maxInboundStreams: stream.direction === 'inbound' ? MAX_STREAMS : 0,
+    maxOutboundStreams: MAX_STREAMS,
+    streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
+  })().createStreamMuxer(stream)
+}
+
+function duplexOf(stream: Stream): Duplex {
+  const incoming = chunks(stream)
+  const duplex = new Duplex({
+    highWaterMark: BUFFER_BYTES,
+    read() {
+      incoming.next().then(
+        ({ done, value }) => this.push(done === true ? null : value.subarray()),
+        (error: Error) => this.destroy(error)
+      )
+    },
+    write: (bytes: Buffer, _, done) => void sendAll(stream, bytes).then(() => done(), done),
+    final: (done) => void stream.close().then(() => done(), done),
+    destroy(error, done) {
+      if (stream.status === 'open') stream.abort(error ?? new StreamError('the connection was reset'))
+      done(error)
+    }
+  })
+  return duplex.on('error', () => {})
+}

@@ -1,0 +1,88 @@
+/** Direct streams: a TLS 1.3 connection for each, with a pre-shared key that only the two members of one attempt have. */
+import { createHmac } from 'node:crypto'
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
+import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
+import { StreamError } from './framed.ts'
+
+const OPTIONS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
+const HANDSHAKE_MS = 10_000
+/** NATs forget idle connections, and a host that has vanished closes none. */
+const KEEPALIVE_MS = 25_000
+/** Most connections of one address that have not shown a key yet. */
+const MAX_HANDSHAKES = 1024
+
+export interface StreamKey {
+  /** Names the key, and is no secret. */
+  identity: string
+  psk: Buffer
+}
+
+/** The key for the streams that `from` opens to `to`. Each direction has its own, so that none can be reflected. */
+export function streamKey(secret: Uint8Array, from: PeerId, to: PeerId): StreamKey {
+  const derive = (use: string): Buffer =>
+    createHmac('sha256', secret).update(`swarm/streams/v1|${use}|${from}|${to}`).digest()
+  return { identity: derive('identity').toString('hex'), psk: derive('key') }
+}
+
+/** Takes the streams that were opened with a key. */
+export interface Acceptor {
+  key: StreamKey
+  accept: (carrier: Duplex) => void
+}
+
+/** Shared, because making one costs more than a handshake. */
+let secureContext: SecureContext | undefined
+
+export async function dialTls({ address, port }: Endpoint, key: StreamKey, signal: AbortSignal): Promise<TLSSocket> {
+  secureContext ??= createSecureContext({ ...OPTIONS, ca: [] })
+  const socket = connect({ secureContext, host: address, port, pskCallback: () => key })
+  try {
+    await once(tuned(socket), 'secureConnect', { signal: AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_MS)]) })
+    // In TLS 1.3 a pre-shared key counts as a resumed session. A certificate must not stand in for it.
+    if (!socket.isSessionReused()) throw new StreamError('the other side does not have the key')
+    return socket
+  } catch (error) {
+    socket.destroy()
+    throw error
+  }
+}
+
+/** Listens until the signal aborts. Rejects if the port is in use. */
+export async function listenTls(
+  where: { host: string | undefined; port: number; signal: AbortSignal },
+  find: (identity: string) => Acceptor | undefined
+): Promise<void> {
+  const identities = new WeakMap<TLSSocket, string>()
+  const handshakes = new Map<string | undefined, Map<number | undefined, Socket>>()
+  const pskCallback = (socket: TLSSocket, identity: string): Buffer | null => {
+    identities.set(socket, identity)
+    return find(identity)?.key.psk ?? null
+  }
+  const server = createServer({ ...OPTIONS, handshakeTimeout: HANDSHAKE_MS, pskCallback }, (socket) => {
+    handshakes.get(socket.remoteAddress)?.delete(socket.remotePort)
+    const acceptor = find(identities.get(socket) ?? '')
+    if (acceptor === undefined) socket.destroy()
+    else acceptor.accept(tuned(socket))
+  })
+  server.on('connection', (socket: Socket) => {
+    const { remoteAddress, remotePort } = socket
+    const pending = handshakes.get(remoteAddress) ?? new Map<number | undefined, Socket>()
+    if (pending.size >= MAX_HANDSHAKES) return void socket.destroy()
+    handshakes.set(remoteAddress, pending.set(remotePort, socket))
+    socket.setNoDelay(true).once('close', () => {
+      pending.delete(remotePort)
+      if (handshakes.get(remoteAddress)?.size === 0) handshakes.delete(remoteAddress)
+    })
+  })
+  server.on('tlsClientError', (_, socket) => socket.destroy()).on('error', () => {})
+  await once(server.listen({ ...where, backlog: MAX_HANDSHAKES }), 'listening', { signal: where.signal })
+}
+
+function tuned(socket: TLSSocket): TLSSocket {
+  socket.allowHalfOpen = true
+  socket.on('error', () => {})
+  return socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_MS)
+}
