@@ -49,6 +49,8 @@ export const RELEASE: readonly string[] = [
   'testnet/local/uploads.system.test.ts',
   'testnet/local/volumes.system.test.ts',
   'testnet/local/weather.system.test.ts',
+  'testnet/rootless/userns-verbs.system.test.ts',
+  'testnet/rootless/userns.system.test.ts',
   'testnet/scalars/libraries.system.test.ts',
   'testnet/sim/validate/validate.system.test.ts',
   'testnet/soak/soak.system.test.ts',

@@ -9,6 +9,7 @@ import { delegatedFolder, moveIntoLeaf } from './cgroup-delegation.ts'
 import { type CgroupSetting, jobSettings, poolSettings } from './cgroup-limits.ts'
 import { PrivilegedError } from './error.ts'
 import { signalProcess, identify } from './host/process-table.ts'
+import { type JobUsage, readUsage } from './usage.ts'
 import type { Limits } from './verbs.ts'
 import type { JobName } from './names.ts'
 import { until } from './host/wait.ts'
@@ -91,6 +92,9 @@ export function ownCgroups(
   return new Cgroups(inside, atRoot)
 }
 
+/** What a sandbox needs of cgroups, or of what stands in for them. */
+export type ProcessGroups = Pick<Cgroups, 'create' | 'procsFiles' | 'visibleFolders' | 'pids' | 'oomKills' | 'usage'>
+
 /** Makes, reads and removes the cgroups of jobs. `path` is always `swarm-<owner>/<name>`. */
 export class Cgroups {
   readonly layout: CgroupLayout
@@ -158,6 +162,10 @@ export class Cgroups {
   pids(path: string): number[] {
     const pids = this.#folders(path).flatMap((folder) => readWords(join(folder, 'cgroup.procs')))
     return [...new Set(pids.map(Number))]
+  }
+
+  usage(path: string): JobUsage {
+    return readUsage(this.layout, this.locate(path))
   }
 
   /** How often the kernel has killed a process of this cgroup for lack of memory. 0 if it cannot be read. */

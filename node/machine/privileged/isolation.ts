@@ -6,7 +6,10 @@ export interface Isolation {
   hasOwnUser: boolean
   /** A mount namespace or Landlock keeps jobs from the host's files. */
   hidesFiles: boolean
-  /** Jobs have a network namespace. Without one, they reach whatever the host reaches. */
+  /**
+   * Jobs have a network namespace. Without one, they reach whatever the host reaches. So do the jobs that get internet
+   * access in the sandbox `userns`.
+   */
   hasOwnNetwork: boolean
   /** A cgroup limits each job's memory. Without one, the node polls it. */
   limitsMemory: boolean

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
-import type { Cgroups } from './cgroup.ts'
+import type { ProcessGroups } from './cgroup.ts'
 import { runAny } from './host/command.ts'
 import { Connector } from './network/connect.ts'
 import {
@@ -18,8 +18,8 @@ import { execIn } from './sandbox/exec.ts'
 import { driverTexts, highestFirst, OWN_ID, sharedPlaces } from './image.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
-import type { Names } from './names.ts'
-import { type JobUsage, readTraffic, readUsage } from './usage.ts'
+import { asRoot, HOST_NETWORK, type Names } from './names.ts'
+import { type JobUsage, readTraffic } from './usage.ts'
 import type { HostShell } from './network/host-shell.ts'
 import type { NetShell } from './network/net-shell.ts'
 import { Paths } from './network/path.ts'
@@ -32,7 +32,7 @@ import { fillWork } from './sandbox/work-folder.ts'
 
 /** What all jobs of a node share. */
 export interface JobHost {
-  cgroups: Cgroups
+  cgroups: ProcessGroups
   attacher: Attacher
   hostShell: HostShell
   records: Records
@@ -226,14 +226,16 @@ export class Job {
    * links.
    */
   async diskUsageMib(): Promise<number> {
-    const { stdout } = await runAny(['du', '-skx', '--', this.names.folder])
+    const du: [string, ...string[]] = ['du', '-skx', '--', this.names.folder]
+    const user = asRoot(this.names)
+    const { stdout } = await runAny(user.length === 0 ? du : ['nsenter', ...user, '--', ...du])
     return Math.ceil(Number(/^[0-9]+/.exec(stdout)?.[0] ?? 0) / 1024)
   }
 
   /** What the job takes of the cores, the memory and the network. */
   usage(): JobUsage {
-    const traffic = this.#sandbox && readTraffic(this.#sandbox.init.pid)
-    return { ...readUsage(this.#host.cgroups.layout, this.#host.cgroups.locate(this.names.cgroup)), ...traffic }
+    const traffic = this.names.namespacePath !== HOST_NETWORK && this.#sandbox && readTraffic(this.#sandbox.init.pid)
+    return { ...this.#host.cgroups.usage(this.names.cgroup), ...traffic }
   }
 
   /** Closes all sockets inside, and ends the processes that this node has in the namespace. */

@@ -58,6 +58,29 @@ export interface Names {
   folder: string
   /** Host name inside the sandbox. */
   hostname: string
+  /** Only without root. */
+  userNamespaces?: UserNamespaces
+}
+
+/** The two user namespaces of a job whose node is not root. The node's user is the only one in both. */
+export interface UserNamespaces {
+  /** Path of the one in which that user is root, and tools make the sandbox. */
+  outerPath: string
+  /** Descriptor of the one inside it, in which that user has the job's uid. It gives no right over the sandbox. */
+  innerFd: number
+}
+
+/** The path of a job's network namespace if it has none of its own. */
+export const HOST_NETWORK = '/proc/self/ns/net'
+
+/** Options of `nsenter` for the user namespace in which a job's tools are root. */
+export function asRoot({ userNamespaces }: Pick<Names, 'userNamespaces'>): string[] {
+  return userNamespaces === undefined ? [] : [`--user=${userNamespaces.outerPath}`, '--preserve-credentials']
+}
+
+/** Options of `nsenter` for a job's network, as root. */
+export function inNetwork(names: Pick<Names, 'namespacePath' | 'userNamespaces'>): string[] {
+  return [...asRoot(names), ...(names.namespacePath === HOST_NETWORK ? [] : [`--net=${names.namespacePath}`])]
 }
 
 /** The name of a job, or of a network made ahead of time (`w` and 9 hex characters). */

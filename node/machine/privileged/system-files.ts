@@ -2,10 +2,12 @@
  * The system files that a sandbox sees: the host's /usr, the few files of the host's /etc that programs need, and a
  * passwd, group and hosts of its own. All of them are read-only inside.
  */
-import { chownSync, existsSync, lstatSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { hostsText } from './hosts.ts'
-import type { Names } from './names.ts'
+import { readText } from './host/read.ts'
+import { giveToJob } from './host/user.ts'
+import { HOST_NETWORK, type Names } from './names.ts'
 
 /** Files and folders of the host's /etc that a sandbox sees if they exist. None of them is secret. */
 export const ETC_ENTRIES = [
@@ -50,12 +52,21 @@ export function etcArguments(names: Names, uid: number, nameServer?: string): st
   }
   const folder = join(names.folder, 'etc')
   mkdirSync(folder, { recursive: true, mode: 0o755 })
-  for (const [name, text] of Object.entries(etcFiles(names.hostname, uid, nameServer))) {
+  const resolver = names.namespacePath === HOST_NETWORK ? hostResolver() : {}
+  for (const [name, text] of Object.entries({ ...etcFiles(names.hostname, uid, nameServer), ...resolver })) {
     const path = join(folder, name)
     writeFileSync(path, text, { mode: 0o644 })
     args.push('--ro-bind', path, join('/etc', name))
   }
   return args
+}
+
+/** A job in the host's network asks the host's name servers. */
+function hostResolver(): Record<string, string> {
+  return {
+    'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
+    'resolv.conf': readText('/etc/resolv.conf')
+  }
 }
 
 /**
@@ -81,7 +92,7 @@ export function etcFiles(hostname: string, uid: number, nameServer?: string): Re
  * 0755, because bwrap itself would make them 0700 for root. Paths inside of /usr or of another mounted path are left
  * out, since the sandbox sees them anyway.
  */
-export function bindArguments(option: '--ro-bind' | '--dev-bind', paths: string[]): string[] {
+export function bindArguments(option: '--bind' | '--ro-bind' | '--dev-bind', paths: string[]): string[] {
   const args: string[] = []
   const existing = new Set([...EXISTING_FOLDERS, ...SYSTEM_FOLDERS.map((name) => `/${name}`)])
   const mounted = ['/usr']
@@ -106,7 +117,7 @@ export function makeRayFolder(names: Names, uid: number): string {
   const ray = join(names.folder, 'ray')
   for (const path of [ray, join(ray, 'output')]) {
     mkdirSync(path, { recursive: true, mode: 0o700 })
-    chownSync(path, uid, uid)
+    giveToJob(path, uid)
   }
   return ray
 }

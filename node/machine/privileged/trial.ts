@@ -76,7 +76,11 @@ export async function streamsProblem(job: Job): Promise<string | undefined> {
   }
 }
 
-async function trySandbox(job: Job, folder: string): Promise<void> {
+/** Runs a program that writes to /work. Its output goes to `log` in the folder. */
+export async function trySandbox(
+  job: Pick<Job, 'names' | 'createSandbox' | 'attachWork'>,
+  folder: string
+): Promise<void> {
   const workDir = join(folder, 'sent')
   await mkdir(workDir)
   const argv = ['/bin/sh', '-c', 'read _; echo > /work/tried']

@@ -167,6 +167,8 @@ export interface SandboxSpec {
   gpus: GpuDevice[]
   /** Host paths bound read-only at their own path (managed Python environment, its base prefix, the launcher). */
   readOnly: string[]
+  /** Host folders bound writable at their own path. */
+  writable?: string[]
   /**
    * Host folders bound read-only at another path inside. The path is one word below the root, such as `/swarm` or
    * `/data`.
@@ -328,9 +330,10 @@ export interface Privileged {
   /**
    * Connects a job to the internet through this host, and to nothing else (see `egress.ts`). It comes after
    * `createNetwork` and before `createSandbox`. The sandbox then asks `host` at port 53 for names. The host redirects
-   * these questions to its `NAMES_PORT`, where the caller has to listen.
+   * these questions to its `NAMES_PORT`, where the caller has to listen. Without root there is no link: the job moves into
+   * the host's network, and reaches all that the host does.
    */
-  openEgress?(name: JobName): Promise<EgressLink>
+  openEgress?(name: JobName): Promise<EgressLink | undefined>
   /** Blocks further IPv4 addresses for a job that is connected to the internet. The host's own networks always are. */
   forbidAddresses?(name: JobName, addresses: string[]): Promise<void>
   /** Bytes that the job has exchanged with the internet so far. */

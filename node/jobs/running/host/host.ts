@@ -106,6 +106,11 @@ function noEnvironment({ python }: Config): string {
   return `Ray is not installed for ${python}: \`SWARM_PYTHON=${python} ${TYPED.setup}\` creates the managed environment of that Python (about 20 s)`
 }
 
+/** Whether volumes and packages can be mounted. Root needs ID-mapped mounts for them, as for images. */
+export function canMount({ isolation, attachMissing, imagesMissing }: Host): boolean {
+  return (isolation?.sandbox === 'userns' ? attachMissing : imagesMissing) === undefined
+}
+
 /** Folder for the files of running leases. It is emptied whenever the node starts. */
 export function workFolder(dataDir: string): string {
   return join(dataDir, 'work')

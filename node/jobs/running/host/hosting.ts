@@ -24,7 +24,7 @@ import type { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { type Environments, openEnvironments } from './environments.ts'
-import { type Host, hostWarnings, workFolder } from './host.ts'
+import { canMount, type Host, hostWarnings, workFolder } from './host.ts'
 import type { Pythons } from './pythons.ts'
 import { type HostingChange, hostSettings, type HostSettings } from './settings.ts'
 
@@ -289,10 +289,11 @@ async function openCards(options: HostingOptions, host: Host): Promise<Gpus | un
 /** The unpacked layers of container images. Undefined if this host runs none. Its owner may allow them later. */
 async function openImageLayers(
   { dataDir, imageMib }: Config,
-  { privileged, imagesMissing }: Host,
+  host: Host,
   onChange: () => void
 ): Promise<LayerStore | undefined> {
-  if (privileged === undefined || imagesMissing !== undefined) return undefined
+  const { privileged } = host
+  if (privileged === undefined || !canMount(host)) return undefined
   const { LayerStore } = await import('../../../lease/image/layer-store.ts')
   const store = new LayerStore({ dir: join(dataDir, 'image-layers'), maxBytes: imageMib * MIB, privileged, onChange })
   await store.open()

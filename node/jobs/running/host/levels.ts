@@ -21,6 +21,10 @@ const LEVELS: readonly Level[] = [
   { sandbox: 'full', load: loadFull },
   { sandbox: 'full', load: loadFull, device: 'none' },
   // With user namespaces.
+  {
+    sandbox: 'userns',
+    load: async () => (await import('../../../machine/privileged/userns/userns.ts')).createUserNamespaceSandboxes
+  },
   // Anywhere.
   {
     sandbox: 'process',

@@ -9,7 +9,7 @@ import { condaAccess, type CondaSettings } from '../../../lease/environment/cond
 import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
-import type { Host } from './host.ts'
+import { canMount, type Host } from './host.ts'
 import { sandboxVersions } from '../../../core/offering/sandbox.ts'
 import { FULL_ISOLATION } from '../../../machine/privileged/isolation.ts'
 
@@ -74,8 +74,7 @@ export function hostSettings(
         Feature.sync,
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
-        // Volumes need ID-mapped mounts, as images do.
-        ...(config.volumeMib > 0 && host.imagesMissing === undefined ? [Feature.volumes] : []),
+        ...(config.volumeMib > 0 && canMount(host) ? [Feature.volumes] : []),
         ...(condaAccess(config) ? [Feature.conda] : []),
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],
@@ -84,7 +83,7 @@ export function hostSettings(
       ...(config.modelHub === NO_HUB ? {} : { hub: true }),
       ...(host.imagesMissing === undefined ? { images: true } : {}),
       // They lie where the layers of images do.
-      ...(host.imagesMissing === undefined && host.libc !== undefined ? { libc: host.libc } : {}),
+      ...(canMount(host) && host.libc !== undefined ? { libc: host.libc } : {}),
       // pip alone cannot make a lock for other machines.
       ...(environment !== undefined && whyNoUv(environment) === undefined ? { mixedArch: true } : {})
     },

@@ -44,7 +44,9 @@ export class LeaseEgress {
     const { name, privileged, wanted, nameServers = [], checkMs = CHECK_MS, emit } = this.#options
     if (!wanted) return
     if (privileged.openEgress === undefined) throw new Error('this host cannot connect jobs to the internet')
-    const { host, own, canCount } = await privileged.openEgress(name)
+    const link = await privileged.openEgress(name)
+    if (link === undefined) return emit('egress:open', { reason: "the job runs in the host's network" })
+    const { host, own, canCount } = link
     await this.#blockOwnAddresses()
     const forbidden = [...own, ...this.#blocked]
     const names = await NameForwarder.open({ address: host, port: NAMES_PORT, own: forbidden, servers: nameServers })

@@ -21,6 +21,7 @@ const PACKAGES: Record<string, string> = {
   nsenter: 'util-linux',
   setpriv: 'util-linux',
   unshare: 'util-linux',
+  prlimit: 'util-linux',
   mknod: 'coreutils',
   wg: 'wireguard-tools',
   sh: 'dash',

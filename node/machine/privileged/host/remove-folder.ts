@@ -32,10 +32,15 @@ export async function removeFolder(folder: string, trash: string, soonMs = SOON_
     await rename(folder, place)
   } catch {
     // The trash is on another disk.
-    return void (await run(['sh', ...removal(folder)]))
+    return await deleteFolder(folder)
   }
   const deleted = deleteAll(place).then(async () => await rmdir(trash).catch(() => {}))
   await Promise.race([deleted, delay(soonMs)])
+}
+
+/** Deletes a folder in its place, however long that takes. */
+export async function deleteFolder(folder: string): Promise<void> {
+  await run(['sh', ...removal(folder)])
 }
 
 /** Deletes in the background what is still in the trash. */

@@ -7,6 +7,9 @@ empty one.
 A mount is made here, and then moved into the sandbox's mount namespace. A pidfd holds on to the sandbox's first process,
 so that a reused pid is noticed. The program runs, reads and follows nothing that belongs to the job or to an image: a folder
 inside has to belong to root, except for a volume's, and none on the way to it may be a link.
+
+Without root, each request runs in the sandbox's user namespace. Its only user owns the node's files and the job's alike, so no
+ids are mapped, and read-only mounts keep the job from changing what would be root's.
 """
 
 import ctypes
@@ -30,6 +33,9 @@ END_WITH_PARENT = 1
 # With `metacopy`, a file whose mode was changed would have no content in the upper folder. Without `redirect_dir`, renaming
 # an uploaded folder would fail with EXDEV; `changes.py` finds the files of such a folder.
 WORK_OPTIONS = {"redirect_dir": "on", "metacopy": "off", "index": "off"}
+IS_ROOT = os.geteuid() == 0
+if not IS_ROOT:
+    WORK_OPTIONS.update(redirect_dir="nofollow", userxattr=True)
 # For the root folder of an image. Whoever unpacks its layers has no right to other marks than those of users.
 # Many kernels take `redirect_dir=off` for `follow`, and refuse that beside `userxattr`.
 IMAGE_OPTIONS = "redirect_dir=nofollow,metacopy=off,index=off,userxattr"
@@ -65,8 +71,8 @@ def call(what, number, *args):
     return check(what, libc.syscall(ctypes.c_long(number), *wide))
 
 
-def set_attributes(at, path, flags, attributes=0, users=0):
-    attr = MountAttr(attributes, 0, PRIVATE, users)
+def set_attributes(at, path, flags, attributes=0, users=0, cleared=0):
+    attr = MountAttr(attributes, cleared, PRIVATE, users)
     call("mount_setattr", MOUNT_SETATTR, at, path, flags, ctypes.byref(attr), ctypes.sizeof(attr))
 
 
@@ -75,8 +81,10 @@ def clone(source, more=0):
 
 
 def clone_read_only(source, more=0, users=0):
-    tree = clone(source)
-    set_attributes(tree, b"", AT_EMPTY_PATH, READ_ONLY | NO_SUID | NO_DEVICES | more, users)
+    # Only root may uncover what the host's mounts hide.
+    depth = 0 if IS_ROOT else AT_RECURSIVE
+    tree = clone(source, depth)
+    set_attributes(tree, b"", AT_EMPTY_PATH | depth, READ_ONLY | NO_SUID | NO_DEVICES | more, users)
     return tree
 
 
@@ -106,6 +114,21 @@ def root_as(uid, owner=(0, 0)):
         os.kill(child, signal.SIGKILL)
 
 
+def give(path, uid):
+    if IS_ROOT:
+        os.chown(path, uid, uid)
+
+
+def clone_as(uid, source, owner=(0, 0)):
+    """A lower layer whose files belong to the user."""
+    if IS_ROOT:
+        return clone_read_only(source, MAPPED_IDS, root_as(uid, owner))
+    # An overlay cannot copy up a file whose ids the user namespace lacks.
+    if any(info.st_uid != 0 or info.st_gid != 0 for info in map(os.stat, (source, "."))):
+        raise PermissionError("without root, an overlay needs files of your own user and primary group")
+    return clone_read_only(source)
+
+
 def prepare_overlay(folder, names, lower, uid):
     """Enters the folder, makes its folders of these names, and mounts `lower` at the last one with files of the user."""
     os.chdir(folder)
@@ -114,7 +137,7 @@ def prepare_overlay(folder, names, lower, uid):
     # The kernel takes only mounts of the caller's namespace as layers. This one ends with this process.
     check("unshare", libc.unshare(CLONE_NEWNS))
     set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
-    move_mount(clone_read_only(lower, MAPPED_IDS, root_as(uid)), os.open(names[-1], os.O_PATH | os.O_CLOEXEC))
+    move_mount(clone_as(uid, lower), os.open(names[-1], os.O_PATH | os.O_CLOEXEC))
 
 
 def make_overlay(folder, lower, uid):
@@ -126,7 +149,7 @@ def make_overlay(folder, lower, uid):
 
 def work_overlay(lower, upper, scratch, uid, **more):
     # The root of the overlay has the owner and the mode of this folder.
-    os.chown(upper, uid, uid)
+    give(upper, uid)
     os.chmod(upper, 0o755)
     return overlay(lowerdir=lower, upperdir=upper, workdir=scratch, **WORK_OPTIONS, **more)
 
@@ -159,7 +182,7 @@ def make_image(folder, store, layers, uid, places, files):
             file.write(text)
     for parent, _, names in os.walk("root"):
         for path in (parent, *(os.path.join(parent, name) for name in names)):
-            os.chown(path, uid, uid)
+            give(path, uid)
     os.chmod("root/tmp", 0o1777)
     mount_layers("root-image", layers, "upperdir=root,workdir=root-scratch,")
     return clone("root-image")
@@ -181,7 +204,7 @@ def make_work_over_image(layers, uid, sent, folders):
     for name in ("root-empty", "root-original", "over-changes", "over-scratch"):
         os.makedirs(name, 0o755, exist_ok=True)
     mount_layers("root-original", layers)
-    trees = [clone_read_only(sent, MAPPED_IDS, root_as(uid))]
+    trees = [clone_as(uid, sent)]
     for path in folders:
         place = open_below("root-original", path)
         trees.append(call("open_tree", OPEN_TREE, place, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH))
@@ -202,16 +225,42 @@ def start_time(pid):
         return file.read().rpartition(")")[2].split()[19]
 
 
-def move_into(sandbox, mounts):
-    """Moves each mount to its folder in the sandbox, or none of them."""
+def join(sandbox, kind):
     pid, started = sandbox
     process = call("pidfd_open", PIDFD_OPEN, pid, 0)
     if start_time(pid) != started:
         raise ProcessLookupError("the sandbox has ended")
-    check("setns", libc.setns(process, CLONE_NEWNS))
+    check("setns", libc.setns(process, kind))
+
+
+def become_root(sandbox):
+    """Gets the right to mount, in the user namespace of a sandbox, or in a new one for a trial."""
+    if sandbox is None:
+        maps = {"setgroups": "deny", "uid_map": f"0 {os.geteuid()} 1", "gid_map": f"0 {os.getegid()} 1"}
+        check("user namespace", libc.unshare(CLONE_NEWUSER))
+        for name, text in maps.items():
+            with open(f"/proc/self/{name}", "w") as file:
+                file.write(text)
+    else:
+        join(sandbox, CLONE_NEWUSER)
+    check("unshare", libc.unshare(CLONE_NEWNS))
+
+
+def writable(folder):
+    """An open folder, through which this process can write even if it is on the sandbox's read-only root."""
+    if IS_ROOT or os.fstat(folder).st_dev != os.stat("/").st_dev:
+        return folder
+    tree = call("open_tree", OPEN_TREE, folder, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH)
+    set_attributes(tree, b"", AT_EMPTY_PATH, cleared=READ_ONLY)
+    return tree
+
+
+def move_into(sandbox, mounts):
+    """Moves each mount to its folder in the sandbox, or none of them."""
+    join(sandbox, CLONE_NEWNS)
     folders = [os.open(target, os.O_PATH | os.O_NOFOLLOW | os.O_DIRECTORY | os.O_CLOEXEC) for target in mounts]
     for target, folder in zip(mounts, folders):
-        if os.fstat(folder).st_uid != 0:
+        if IS_ROOT and os.fstat(folder).st_uid != 0:
             raise PermissionError(f"{target} does not belong to root")
     for tree, folder in zip(mounts.values(), folders):
         move_mount(tree, folder)
@@ -224,6 +273,8 @@ def attach(sandbox, source, target):
 
 def attach_work(sandbox, folder, lower, uid):
     """Gives the job a /work of its own, which begins with the files of `lower`, and shows at /changes what it changes."""
+    if not IS_ROOT and any(entry.is_dir(follow_symlinks=False) for entry in os.scandir(lower)):
+        raise PermissionError("without root, an overlay cannot rename the uploaded folders")
     work = make_overlay(folder, lower, uid)
     move_into(sandbox, {"/work": work, "/changes": clone_read_only("changes")})
 
@@ -238,14 +289,14 @@ def attach_venv(sandbox, folder, managed, layer, hidden, uid):
         os.makedirs(os.path.dirname(f"env-whiteouts/{path}"), exist_ok=True)
         os.mknod(f"env-whiteouts/{path}", stat.S_IFCHR, 0)
     for parent, _, _ in os.walk("env-whiteouts"):
-        os.chown(parent, uid, uid)
+        give(parent, uid)
     check("unshare", libc.unshare(CLONE_NEWNS))
     set_attributes(AT_FDCWD, b"/", AT_RECURSIVE)
     for name, source in (("env-layer", layer), ("env-managed", managed)):
         if source:
             os.makedirs(name, exist_ok=True)
             info = os.stat(source)
-            tree = clone_read_only(source, MAPPED_IDS, root_as(uid, (info.st_uid, info.st_gid)))
+            tree = clone_as(uid, source, (info.st_uid, info.st_gid))
             move_mount(tree, os.open(name, os.O_PATH | os.O_CLOEXEC))
     lower = "env-layer:env-whiteouts:env-managed" if layer else "env-managed"
     # Unless it is volatile, the end of the job waits for a sync of the whole disk.
@@ -269,7 +320,7 @@ def attach_linked_venv(sandbox, folder, managed, layer, hidden, uid):
 def link_files(target, sources, hidden, uid):
     """`sources` are directories by their paths on the host and in the sandbox, the highest first."""
     os.mkdir(target)
-    os.chown(target, uid, uid)
+    give(target, uid)
     by_name = {}
     for source, inside in sources:
         for entry in os.scandir(source):
@@ -321,9 +372,10 @@ def attach_image(sandbox, folder, store, layers, uid, shared, files, sent, below
 def attach_volume(sandbox, source, root, path, uid):
     """Shows a host folder at `path`, writable. Its files belong to one user on disk, and to each job's own user inside."""
     os.umask(0o022)
-    os.chown(source, VOLUME_UID, VOLUME_UID)
+    give(source, VOLUME_UID)
     tree = clone(source)
-    set_attributes(tree, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES | MAPPED_IDS, root_as(uid, (VOLUME_UID, VOLUME_UID)))
+    mapped, users = (MAPPED_IDS, root_as(uid, (VOLUME_UID, VOLUME_UID))) if IS_ROOT else (0, 0)
+    set_attributes(tree, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES | mapped, users)
     move_into(sandbox, {})
     try:
         place = make_folder_below(root, path, uid)
@@ -344,9 +396,9 @@ def make_folder_below(root, path, uid):
         try:
             place = os.open(name, flags, dir_fd=place)
         except FileNotFoundError:
-            os.mkdir(name, 0o755, dir_fd=place)
+            os.mkdir(name, 0o755, dir_fd=writable(place))
             place = os.open(name, flags, dir_fd=place)
-            os.fchown(place, uid, uid)
+            give(place, uid)
     return place
 
 
@@ -377,7 +429,7 @@ def attach_packages(sandbox, store, layer):
         move_mount(tree, open_below("/usr", place))
     for name in folders:
         if not os.path.lexists(f"/etc/{name}"):
-            os.symlink(f"/{SETTINGS}/{name}", f"/etc/{name}")
+            os.symlink(f"/{SETTINGS}/{name}", name, dir_fd=writable(open_below("/", "etc")))
 
 
 def attach_library_cache(sandbox, file):
@@ -392,12 +444,20 @@ def try_attach():
     clone_read_only("/usr")
 
 
+def trial_layers(folder):
+    if IS_ROOT:
+        return "/usr"
+    for name in ("bin", "sbin"):
+        os.makedirs(f"{folder}/layers/{name}")
+    return f"{folder}/layers"
+
+
 def try_overlay(folder):
-    make_overlay(folder, "/usr/bin", 1)
+    make_overlay(folder, f"{trial_layers(folder)}/bin", 1)
 
 
 def try_image(folder):
-    make_image(folder, "/usr", ["bin", "sbin"], 1, [], {})
+    make_image(folder, trial_layers(folder), ["bin", "sbin"], 1, [], {})
 
 
 def try_packages(folder):
@@ -422,6 +482,8 @@ REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, *TRIALS)}
 def answer(line):
     try:
         name, *args = json.loads(line)
+        if not IS_ROOT:
+            become_root(None if REQUESTS[name] in TRIALS else args[0])
         REQUESTS[name](*args)
         return ""
     except Exception as error:

@@ -3,13 +3,14 @@
  * its sandbox was made. It takes Linux 5.12 or newer (mount_setattr), and for `/work` 5.19 (overlays with mapped users).
  * Node cannot make these system calls, so a small Python program does.
  */
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { findTool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { Helper, helperProblem } from '../host/helper.ts'
 import type { ProcessId } from '../host/process-table.ts'
+import { deleteFolder } from '../host/remove-folder.ts'
 
 /** Folders that every sandbox has, and that are empty until something is attached there. */
 export const ATTACHABLE: readonly string[] = ['/layer']
@@ -84,6 +85,6 @@ export async function mountProblem(
   try {
     return await helperProblem(PROGRAM, `${JSON.stringify([`try_${what}`, folder])}\n`)
   } finally {
-    await rm(folder, { recursive: true, force: true })
+    await deleteFolder(folder)
   }
 }

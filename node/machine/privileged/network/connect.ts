@@ -5,11 +5,12 @@
  * channel closes.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { closeSync, openSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
-import type { Names } from '../names.ts'
+import { inNetwork, type Names } from '../names.ts'
 
 /**
  * How long a connection may take. The first packets over the mesh can be lost, and WireGuard repeats a handshake only
@@ -66,9 +67,13 @@ export class Connector {
   constructor(names: Names) {
     const powerless = ['--pdeathsig=KILL', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all', '--']
     // The file of this program may have been replaced or removed since it started.
-    const node = [`/proc/${process.pid}/exe`, '--disable-sigusr1', '--input-type=commonjs', '-e', HELPER]
-    const argv = [`--net=${names.namespacePath}`, '--', tool('setpriv'), ...powerless, ...node]
-    const stdio = ['ignore', 'ignore', 'ignore', 'ipc'] as const
+    using opened = new DisposableStack()
+    const program = opened.adopt(openSync('/proc/self/exe', 'r'), closeSync)
+    // From inside a user namespace, this process's links in /proc cannot be followed.
+    const file = names.userNamespaces === undefined ? `/proc/${process.pid}/exe` : '/proc/self/fd/4'
+    const node = [file, '--disable-sigusr1', '--input-type=commonjs', '-e', HELPER]
+    const argv = [...inNetwork(names), '--', tool('setpriv'), ...powerless, ...node]
+    const stdio = ['ignore', 'ignore', 'ignore', 'ipc', program] as const
     this.#child = spawn(tool('nsenter'), argv, { cwd: '/', env: {}, detached: true, stdio: [...stdio] })
     const onEnd = (): void => {
       this.#isEnded = true

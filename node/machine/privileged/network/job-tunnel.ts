@@ -143,7 +143,7 @@ export class JobTunnel {
 
   /** The shell in the namespace. If it was killed, another one is started. */
   #liveShell(): NetShell {
-    if (!this.#shell.isAlive) this.#shell = new NetShell(this.#names.namespacePath)
+    if (!this.#shell.isAlive) this.#shell = new NetShell(this.#names.namespacePath, this.#names.userNamespaces)
     return this.#shell
   }
 }

@@ -5,6 +5,7 @@
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { Helper } from '../host/helper.ts'
+import { inNetwork, type UserNamespaces } from '../names.ts'
 
 /** A tool with its arguments and its input. */
 export interface ShellCommand {
@@ -15,8 +16,16 @@ export interface ShellCommand {
 /** The shell of one namespace. It does one run after the other. A namespace exists as long as a process is in it. */
 export class NetShell extends Helper {
   /** @param namespacePath a path of the namespace, which has to exist only now */
-  constructor(namespacePath: string) {
-    super(['nsenter', `--net=${namespacePath}`, '--', tool('setpriv'), '--pdeathsig=KILL', '--', tool('sh')])
+  constructor(namespacePath: string, userNamespaces?: UserNamespaces) {
+    super([
+      'nsenter',
+      ...inNetwork({ namespacePath, userNamespaces }),
+      '--',
+      tool('setpriv'),
+      '--pdeathsig=KILL',
+      '--',
+      tool('sh')
+    ])
   }
 
   /** Runs commands in order, up to the first that fails. Rejects with `tool-failed` and the last lines of output. */

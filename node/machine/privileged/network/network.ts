@@ -48,7 +48,12 @@ export async function buildNetwork(
   // To move a device there takes 20-30 ms, all of it waiting for the kernel. It is down at first.
   if (kind === 'wireguard-go') await run(['ip', 'link', 'set', names.link, 'netns', names.namespace])
   if (kind === 'kernel') await createKernelDevice(names)
-  const shell = new NetShell(names.namespacePath)
+  return await raiseLinks(kind, names)
+}
+
+/** Brings up the links of a new namespace. Returns a shell that waits inside. */
+export async function raiseLinks(kind: DeviceKind, names: Names): Promise<NetShell> {
+  const shell = new NetShell(names.namespacePath, names.userNamespaces)
   const link = { kernel: [], 'wireguard-go': [`link set ${names.link} name ${TUNNEL_LINK}`], none: DEAD_END }[kind]
   const lines = [...link, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
   try {

@@ -11,7 +11,7 @@ import type { Duplex, Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
 import { lastLines, tool, TOOL_ENVIRONMENT } from '../host/command.ts'
-import { type Names, TUNNEL_LINK } from '../names.ts'
+import { inNetwork, type Names, TUNNEL_LINK } from '../names.ts'
 import type { OpenStream } from '../verbs.ts'
 import type { ShellCommand } from './net-shell.ts'
 import { splice } from './splice.ts'
@@ -43,7 +43,7 @@ export class StreamRoutes {
     this.#port = (listener.address() as AddressInfo).port
     listener.on('connection', (socket) => this.#onConnection(socket)).on('error', () => {})
     const python = [tool('python3'), '-I', '-S', join(import.meta.dirname, 'syn.py'), String(LOG_GROUP)]
-    this.#helper = spawn(tool('nsenter'), [`--net=${names.namespacePath}`, '--', ...python], {
+    this.#helper = spawn(tool('nsenter'), [...inNetwork(names), '--', ...python], {
       cwd: '/',
       env: TOOL_ENVIRONMENT,
       detached: true,

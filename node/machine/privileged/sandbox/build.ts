@@ -3,10 +3,12 @@
  * a memory limit, and sees no folder but its own. Unlike a job it runs in the node's own network, because it downloads
  * from the host's package index.
  */
-import { chownSync, existsSync, realpathSync } from 'node:fs'
-import type { Cgroups } from '../cgroup.ts'
+import { existsSync, realpathSync } from 'node:fs'
+import type { ProcessGroups } from '../cgroup.ts'
 import { checkExists } from '../check.ts'
-import type { Names } from '../names.ts'
+import { tool } from '../host/command.ts'
+import { giveToJob } from '../host/user.ts'
+import { asRoot, type Names } from '../names.ts'
 import { launch } from './launch.ts'
 import { APART, bindArguments, folderArguments, systemArguments } from '../system-files.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
@@ -23,15 +25,16 @@ export async function startBuild(
   names: Names,
   uid: number,
   spec: BuildSpec,
-  cgroups: Cgroups
+  cgroups: ProcessGroups
 ): Promise<SandboxProcess> {
   for (const path of [...spec.readOnly, spec.folder]) checkExists(path)
-  chownSync(spec.folder, uid, uid)
+  giveToJob(spec.folder, uid)
   cgroups.create(names.cgroup, spec.limits, [])
   const { argv, env, logFile } = spec
   const args = bwrapArguments(spec, await bwrapTakesSize())
   const first = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
-  return (await launch(cgroups, names.cgroup, { before: [], args, logFile }, first)).process
+  const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...asRoot(names), '--']
+  return (await launch(cgroups, names, { before, args, logFile }, first)).process
 }
 
 function bwrapArguments(spec: BuildSpec, isSized: boolean): string[] {

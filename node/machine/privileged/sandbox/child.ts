@@ -8,10 +8,11 @@ import { constants } from 'node:os'
 import { type Duplex, PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
-import type { Cgroups } from '../cgroup.ts'
+import type { ProcessGroups } from '../cgroup.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { childrenOf, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { asRoot, type Names } from '../names.ts'
 import { seccompProgram } from './seccomp.ts'
 import { spawnClosed } from './spawn-closed.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
@@ -66,19 +67,31 @@ export interface Program
  * environment comes over a descriptor, so that neither a command line nor a privileged process ever has it: with
  * LD_PRELOAD, a job could run its code as root.
  */
-export function enter(cgroups: Cgroups, path: string, init: ProcessId, program: Program): Promise<Started> {
+export function enter(cgroups: ProcessGroups, names: Names, init: ProcessId, program: Program): Promise<Started> {
   const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdin, stdout, stderr } = program
   const [python = '', ...words] = task === 'serve' ? argv : [tool('python3'), ...argv]
   const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
   // Only modules of Swarm need further packages, without which Python starts in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
-  return start(cgroups, path, {
-    argv: [tool('nsenter'), '-t', String(init.pid), '-p', '--', python, ...flags, ENTER, ...place, ...words],
+  const nsenter = [tool('nsenter'), ...asRoot(names), '-t', String(init.pid), '-p', '--']
+  const inner = names.userNamespaces?.innerFd
+  return start(cgroups, names.cgroup, {
+    argv: [
+      ...nsenter,
+      ...(inner === undefined ? [] : [tool('unshare'), '--mount', '--']),
+      python,
+      ...flags,
+      ENTER,
+      inner === undefined ? 'root' : 'userns',
+      ...place,
+      ...words
+    ],
     env: variableBlock(env),
     stdin,
     stdout,
     stderr,
-    more: [seccompProgram() ?? '']
+    more: [seccompProgram() ?? ''],
+    last: inner
   })
 }
 
@@ -114,6 +127,8 @@ export interface Start {
   stderr: string | number
   /** Descriptors 4 and up: the content that bwrap reads, or undefined for a pipe that this process reads. */
   more?: (string | Buffer | undefined)[]
+  /** A descriptor that stays the caller's, and comes after those of `more`. */
+  last?: number | undefined
 }
 
 /** The exit code of a program, or the signal that ended it. */
@@ -138,7 +153,7 @@ export interface Started {
  * program runs in a session of its own: it has no controlling terminal to type into, and Ctrl+C at the node does not
  * reach it.
  */
-export async function start(cgroups: Cgroups, path: string, what: Start): Promise<Started> {
+export async function start(cgroups: ProcessGroups, path: string, what: Start): Promise<Started> {
   const opened: number[] = []
   const open = (output: string | number): number | 'pipe' | 'ignore' => {
     if (typeof output === 'number' || output === 'pipe' || output === 'ignore') return output
@@ -154,7 +169,8 @@ export async function start(cgroups: Cgroups, path: string, what: Start): Promis
       what.stdin ?? 'pipe',
       ...outputs,
       'pipe',
-      ...more.map(() => 'pipe' as const)
+      ...more.map(() => 'pipe' as const),
+      ...(what.last === undefined ? [] : [what.last])
     ])
     child.stdin?.on('error', () => {})
     const ended = new Promise<Ending>((resolve) => {

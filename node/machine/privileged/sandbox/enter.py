@@ -4,9 +4,12 @@ It starts as root outside of the sandbox, in whose PID namespace it already is, 
 every right before it reads or runs anything that belongs to the job. All that it needs of Python is imported before, since a
 job can have a root folder of its own, with other libraries at the places of the host's.
 
-Arguments: a task, pid and start time of the sandbox's first process, the program's root folder, its user, further groups separated by
-commas, its working directory, and the program with its arguments. Descriptor 3 gives it its environment and takes its
-confirmation, and descriptor 4 gives it the filter of system calls.
+Arguments: `root` or `userns`, a task, pid and start time of the sandbox's first process, the program's root folder, its user,
+further groups separated by commas, its working directory, and the program with its arguments. Descriptor 3 gives it its
+environment and takes its confirmation, and descriptor 4 gives it the filter of system calls.
+
+With `userns` it is root only in a user namespace, and starts in a copy of the host's mount namespace. It becomes the job's user
+by joining the user namespace of descriptor 5.
 
 The task is `run`, `find`, which only looks for the program, or `serve`. Then the program is a file of Swarm's on the host whose
 function `main` runs here, and its arguments are further folders with modules. It imports everything before, so the job's root
@@ -20,11 +23,14 @@ import os
 import signal
 import sys
 
-ENVIRONMENT, FILTER = 3, 4
+ENVIRONMENT, FILTER, USER_NAMESPACE = 3, 4, 5
 # The mount namespace comes last, because /proc is the host's until then.
 NAMESPACES = ("net", "ipc", "uts", "cgroup", "time", "mnt")
 SET_PARENT_DEATH_SIGNAL, SET_SECCOMP, DROP_BOUNDING, SET_NO_NEW_PRIVILEGES = 1, 22, 24, 38
 SECCOMP_FILTER = 2
+SET_DUMPABLE = 4
+REMOUNT_READ_ONLY = 0x1021
+LANDLOCK_CREATE, LANDLOCK_RESTRICT, SCOPE_ABSTRACT_SOCKETS = 444, 446, 1
 CAPABILITIES_VERSION = 0x20080522
 # What shells return for a folder that cannot be entered, for a program that cannot be executed, and for one that does not exist.
 NOT_STARTED, NOT_EXECUTABLE, NOT_FOUND = 125, 126, 127
@@ -51,10 +57,16 @@ def start_time(pid):
         return file.read().rpartition(")")[2].split()[19]
 
 
+def is_shared(pid, name):
+    """Whether the sandbox has no namespace of this kind of its own. Kernels without the kind have no file for it."""
+    own = f"/proc/self/ns/{name}"
+    return not os.path.exists(own) or os.path.samefile(own, f"/proc/{pid}/ns/{name}")
+
+
 def join(pid, started):
-    """Joins the namespaces of the sandbox. Kernels without one of a kind have no file for it."""
-    paths = [f"/proc/{pid}/ns/{name}" for name in NAMESPACES]
-    namespaces = [os.open(path, os.O_RDONLY) for path in paths if os.path.exists(path)]
+    """Joins the namespaces of the sandbox."""
+    paths = [f"/proc/{pid}/ns/{name}" for name in NAMESPACES if not is_shared(pid, name)]
+    namespaces = [os.open(path, os.O_RDONLY) for path in paths]
     if start_time(pid) != started:
         raise ProcessLookupError("the sandbox has ended")
     for namespace in namespaces:
@@ -79,12 +91,39 @@ def take_profile(pid):
             file.write(b"changeprofile " + profile)
 
 
-def give_up_rights(user, groups):
+def protect_python():
+    """The job can reach this Python through /proc/self/exe, and its file may belong to the node's user, which is the job's."""
+    with open("/proc/self/exe", "rb") as python, open(f"/proc/self/fdinfo/{python.fileno()}", "rb") as info:
+        number = info.read().split(b"mnt_id:")[1].split()[0]
+    with open("/proc/self/mountinfo", "rb") as mounts:
+        escaped = next(line.split()[4] for line in mounts if line.split()[0] == number)
+    place = escaped.decode("unicode_escape").encode("latin1")
+    # A user namespace may not clear these.
+    kept = os.statvfs(place).f_flag & (os.ST_NOSUID | os.ST_NODEV)
+    check("remount", libc.mount(None, place, None, ctypes.c_ulong(REMOUNT_READ_ONLY | kept), None))
+
+
+def hide_abstract_sockets():
+    """In the host's network, its X server and D-Bus would take the job for the node's user. It takes Linux 6.12 to stop that."""
+    scope = (ctypes.c_uint64 * 3)(0, 0, SCOPE_ABSTRACT_SOCKETS)
+    rules = libc.syscall(LANDLOCK_CREATE, scope, ctypes.c_size_t(ctypes.sizeof(scope)), 0)
+    if rules >= 0:
+        check("Landlock", libc.syscall(LANDLOCK_RESTRICT, rules, 0))
+        os.close(rules)
+
+
+def give_up_rights(user, groups, is_userns):
     """Becomes the job's user, for good."""
+    if is_userns:
+        # Otherwise the job could write to this process before it has its filter. A change of the uid has the same effect.
+        prctl("not dumpable", SET_DUMPABLE, 0)
+        check("setns", libc.setns(USER_NAMESPACE, 0))
+        os.close(USER_NAMESPACE)
+    else:
+        os.setgroups(groups)
     for capability in range(64):
         if libc.prctl(DROP_BOUNDING, ctypes.c_ulong(capability), *[ctypes.c_ulong(0)] * 3) < 0:
             break
-    os.setgroups(groups)
     os.setresgid(user, user, user)
     os.setresuid(user, user, user)
     header, nothing = (ctypes.c_uint32 * 2)(CAPABILITIES_VERSION, 0), (ctypes.c_uint32 * 6)()
@@ -152,15 +191,20 @@ def become(argv, environment):
     sys.exit(NOT_FOUND if is_missing else NOT_EXECUTABLE)
 
 
-def main(task, pid, started, root, user, groups, folder, *argv):
+def main(level, task, pid, started, root, user, groups, folder, *argv):
     module = load(*argv) if task == "serve" else None
     try:
+        if level == "userns":
+            protect_python()
+        is_exposed = level == "userns" and is_shared(pid, "net")
         take_profile(pid)
         join(int(pid), started)
         if root != "/":
             os.chroot(root)
         os.chdir("/")
-        give_up_rights(int(user), [int(group) for group in groups.split(",") if group])
+        give_up_rights(int(user), [int(group) for group in groups.split(",") if group], level == "userns")
+        if is_exposed:
+            hide_abstract_sockets()
     except OSError as error:
         sys.exit(f"cannot enter the sandbox as the job's user: {error.strerror or error}")
     variables = read_all(ENVIRONMENT).split(b"\0")[:-1]

@@ -4,7 +4,7 @@
  */
 import { closeSync } from 'node:fs'
 import { IMAGE_ROOT } from '../mounts/attach.ts'
-import type { Cgroups } from '../cgroup.ts'
+import type { ProcessGroups } from '../cgroup.ts'
 import { enter, sandboxProcess, type Started } from './child.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
@@ -22,7 +22,7 @@ export async function execIn(
   uid: number,
   { init, program: firstProgram, process: first, groups }: Sandbox,
   spec: ExecSpec,
-  cgroups: Cgroups
+  cgroups: ProcessGroups
 ): Promise<SandboxProcess> {
   const ended = (cause?: unknown): PrivilegedError =>
     new PrivilegedError('no-sandbox', `the sandbox of job ${names.name} has ended`, cause)
@@ -39,7 +39,7 @@ export async function execIn(
   }
   let started: Started
   try {
-    started = await enter(cgroups, names.cgroup, init, {
+    started = await enter(cgroups, names, init, {
       ...spec,
       uid,
       groups,

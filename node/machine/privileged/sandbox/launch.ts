@@ -5,11 +5,12 @@
  */
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import type { Cgroups } from '../cgroup.ts'
+import type { ProcessGroups } from '../cgroup.ts'
 import { enter, type Program, sandboxProcess, start, type Started } from './child.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { identify, type ProcessId } from '../host/process-table.ts'
+import type { Names } from '../names.ts'
 import { seccompProgram } from './seccomp.ts'
 import type { SandboxProcess } from '../verbs.ts'
 
@@ -42,16 +43,21 @@ export interface Bubblewrap {
   logFile: string
 }
 
-/** Makes a sandbox in the cgroup at `path`, and resolves once the first program has its environment. */
-export async function launch(cgroups: Cgroups, path: string, bwrap: Bubblewrap, first: Program): Promise<Launched> {
-  const keeper = await startBwrap(cgroups, path, bwrap)
+/** Makes a sandbox in the job's cgroup, and resolves once the first program has its environment. */
+export async function launch(
+  cgroups: ProcessGroups,
+  names: Names,
+  bwrap: Bubblewrap,
+  first: Program
+): Promise<Launched> {
+  const keeper = await startBwrap(cgroups, names, bwrap)
   const close = async (): Promise<void> => {
     keeper.child.stdin?.end()
     await keeper.ended
   }
   try {
     const init = await readInit(keeper.pipes[INFO_FD - ARGS_FD] as Duplex)
-    const started = await enter(cgroups, path, init, first)
+    const started = await enter(cgroups, names, init, first)
     const program = started.program()
     const running = sandboxProcess(started, program, init)
     const exited = Promise.allSettled([running.exited])
@@ -64,11 +70,13 @@ export async function launch(cgroups: Cgroups, path: string, bwrap: Bubblewrap, 
   }
 }
 
-function startBwrap(cgroups: Cgroups, path: string, { before, args, logFile }: Bubblewrap): Promise<Started> {
+function startBwrap(cgroups: ProcessGroups, names: Names, { before, args, logFile }: Bubblewrap): Promise<Started> {
   const filter = seccompProgram()
   const all = [...args, '--cap-drop', 'ALL', '--info-fd', String(INFO_FD)]
+  // With one uid, what bwrap makes belongs to the job.
+  if (names.userNamespaces !== undefined) all.push('--remount-ro', '/dev', '--remount-ro', '/')
   if (filter !== undefined) all.push('--seccomp', String(SECCOMP_FD))
-  return start(cgroups, path, {
+  return start(cgroups, names.cgroup, {
     argv: [...before, tool('bwrap'), '--args', String(ARGS_FD), '--', '/bin/sh', '-c', KEEP_OPEN],
     env: '',
     stdout: 'ignore',

@@ -3,10 +3,11 @@
  * a file of root or with the sockets that Node calls pipes, and would truncate a file of their own.
  */
 import { randomUUID } from 'node:crypto'
-import { appendFileSync, chownSync, closeSync, constants, openSync, readSync, rmSync } from 'node:fs'
+import { appendFileSync, closeSync, constants, openSync, readSync, rmSync } from 'node:fs'
 import { Socket, type SocketConstructorOpts } from 'node:net'
 import { join } from 'node:path'
 import { run } from '../host/command.ts'
+import { giveToJob } from '../host/user.ts'
 import { openLog } from './child.ts'
 
 const READ_BYTES = 64 * 1024
@@ -30,7 +31,7 @@ export async function openLogPipe(logFile: string, folder: string, uid: number):
     return descriptor
   }
   try {
-    chownSync(path, uid, uid)
+    giveToJob(path, uid)
     const log = keep(openLog(logFile))
     const output = keep(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
     return { input: keep(openSync(path, constants.O_WRONLY)), flush: copyToLog(output, log) }

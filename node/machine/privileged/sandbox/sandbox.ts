@@ -4,12 +4,12 @@
  * without any capability.
  */
 import { ATTACHABLE, IMAGE_CHANGES, IMAGE_ROOT } from '../mounts/attach.ts'
-import type { Cgroups } from '../cgroup.ts'
+import type { ProcessGroups } from '../cgroup.ts'
 import { checkExists } from '../check.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuAccess } from '../gpu/gpu.ts'
-import { type Names, TUNNEL_LINK } from '../names.ts'
+import { inNetwork, type Names, TUNNEL_LINK } from '../names.ts'
 import { launch, type Launched } from './launch.ts'
 import { APART, bindArguments, etcArguments, folderArguments, makeRayFolder, systemArguments } from '../system-files.ts'
 import { newClocks, unnamedArguments } from './unnamed.ts'
@@ -32,7 +32,7 @@ export async function createSandbox(
   names: Names,
   uid: number,
   spec: SandboxSpec,
-  cgroups: Cgroups,
+  cgroups: ProcessGroups,
   nameServer?: string
 ): Promise<Sandbox> {
   const gpu = await gpuAccess(spec.gpus, names.folder)
@@ -40,13 +40,13 @@ export async function createSandbox(
   const inSys = [...gpu.args, ...limitArguments(cgroups, names)]
   const args = bwrapArguments(names, uid, spec, inSys, await bwrapTakesSize(), nameServer)
   const { argv, env, logFile } = spec
-  const before = [tool('nsenter'), `--net=${names.namespacePath}`, ...newClocks()]
+  const before = [tool('nsenter'), ...inNetwork(names), ...newClocks()]
   const first = { argv, env, cwd: '/ray', uid, groups: gpu.groups, stdout: logFile, stderr: logFile }
-  return { ...(await launch(cgroups, names.cgroup, { before, args, logFile }, first)), groups: gpu.groups, spec }
+  return { ...(await launch(cgroups, names, { before, args, logFile }, first)), groups: gpu.groups, spec }
 }
 
 /** Shows a job its own cgroup, read-only. */
-function limitArguments(cgroups: Cgroups, names: Names): string[] {
+function limitArguments(cgroups: ProcessGroups, names: Names): string[] {
   const folders = cgroups.visibleFolders(names.cgroup)
   const parents = folderArguments('/sys', '/sys/fs', '/sys/fs/cgroup')
   return [...parents, ...folders.flatMap(({ hostDir, inside }) => ['--ro-bind', hostDir, inside])]
@@ -76,15 +76,18 @@ function bwrapArguments(
   const { binds = [] } = spec
   for (const path of [...spec.readOnly, ...binds.map(({ hostDir }) => hostDir), spec.workDir]) checkExists(path)
   for (const { inside } of binds) checkInside(inside)
+  // Nothing can be mounted through a link.
+  const usesVarTmp = [...spec.readOnly, ...(spec.writable ?? [])].some((path) => path.startsWith('/var/tmp/'))
   return [
     ...APART,
     ...['--hostname', names.hostname],
     ...systemArguments(),
     ...tmpfs('/tmp', spec.limits.tmpMib, isSized),
     ...folderArguments('/var', '/run'),
-    ...['--symlink', '/tmp', '/var/tmp'],
+    ...(usesVarTmp ? tmpfs('/var/tmp', spec.limits.tmpMib, isSized) : ['--symlink', '/tmp', '/var/tmp']),
     ...etcArguments(names, uid, nameServer),
     ...bindArguments('--ro-bind', spec.readOnly),
+    ...bindArguments('--bind', spec.writable ?? []),
     ...['--proc', '/proc', ...unnamedArguments(names), '--dev', '/dev'],
     ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
     ...inSys,

@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { tool } from '../host/command.ts'
+import { readText } from '../host/read.ts'
 import type { Names } from '../names.ts'
 
 /** What a sandbox reads in the place of the host's files. */
@@ -34,7 +35,7 @@ export function unnamedArguments({ folder }: Names): string[] {
 
 /** A command whose children count the time since now, and not since the host's start. Empty if the kernel cannot do that. */
 export function newClocks(): string[] {
-  if (!existsSync('/proc/self/ns/time')) return []
+  if (!existsSync('/proc/self/ns/time') || readText('/proc/sys/user/max_time_namespaces') === '0\n') return []
   // The monotonic clock stands still while a laptop sleeps.
   const monotonic = process.hrtime.bigint() / 1_000_000_000n
   return [tool('unshare'), '--time', `--monotonic=-${monotonic}`, `--boottime=-${Math.floor(uptime())}`, '--']

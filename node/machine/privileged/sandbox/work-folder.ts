@@ -3,11 +3,12 @@
  * others may use them too: an overlay keeps what the job changes in the job's own folder. Where the kernel or the disk has
  * no such overlays, the job's own user copies the files inside the sandbox.
  */
-import { chmodSync, chownSync, mkdirSync } from 'node:fs'
+import { chmodSync, mkdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { join } from 'node:path'
 import type { Attacher } from '../mounts/attach.ts'
 import { lastLines } from '../host/command.ts'
+import { giveToJob } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import type { ProcessId } from '../host/process-table.ts'
@@ -44,7 +45,7 @@ export async function fillWork({ names, uid, init, sent, attacher, exec }: WorkF
     await attacher.call('attach_work', init, names.folder, sent, uid)
   } catch {
     // The job has not seen this folder yet but as root's, and cannot replace it.
-    chownSync(copyOf(names), uid, uid)
+    giveToJob(copyOf(names), uid)
     const copy = await exec({ argv: ['/bin/sh', '-c', COPY], env: { PATH: '/usr/bin:/bin' }, cwd: '/', stdout: 'pipe' })
     copy.stdin.end()
     const [said, { code }] = await Promise.all([copy.stdout === undefined ? '' : text(copy.stdout), copy.exited])

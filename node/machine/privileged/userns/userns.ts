@@ -1,0 +1,152 @@
+/** Implements the verbs of `verbs.ts` without root. Root's sandbox runs in user namespaces, and streams are its network. */
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { checkCidr, checkHost, checkPort } from '../check.ts'
+import { PrivilegedError } from '../error.ts'
+import { gpuProblem } from '../gpu/gpu.ts'
+import { runAny } from '../host/command.ts'
+import { namesIn } from '../host/read.ts'
+import { emptyTrash } from '../host/remove-folder.ts'
+import { Attacher } from '../mounts/attach.ts'
+import { checkOwner, type JobName, NAME_PATTERN, namesOf } from '../names.ts'
+import { HostShell } from '../network/host-shell.ts'
+import type { PrivilegedOptions } from '../privileged.ts'
+import { Records } from '../record.ts'
+import { sharedNetworkProblem } from '../shared-network/shared-network.ts'
+import { trashOf } from '../teardown.ts'
+import { Queue, Turns } from '../turns.ts'
+import type { Capabilities, Privileged } from '../verbs.ts'
+import { probe } from './probe.ts'
+import { UserJob } from './user-job.ts'
+
+/** Makes the verbs of one node. They touch nothing on the host before the first call. */
+export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOptions): Privileged {
+  checkOwner(owner)
+  const attacher = new Attacher()
+  const host = {
+    stateDir,
+    attacher,
+    hostShell: new HostShell(),
+    records: new Records(stateDir),
+    egressQueue: new Queue()
+  }
+  const jobs = new Map<JobName, UserJob>()
+  const turns = new Turns()
+  let probed: Promise<Capabilities> | undefined
+
+  const newJob = (name = randomBytes(5).toString('hex')): UserJob => new UserJob(host, namesOf(owner, name, stateDir))
+  const capabilities = (): Promise<Capabilities> => (probed = probe(stateDir, newJob))
+  const sharesNetwork = async (): Promise<boolean> =>
+    (await (probed ?? capabilities())).isolation?.hasOwnNetwork === false
+
+  function get(name: JobName): UserJob {
+    const job = jobs.get(name)
+    if (job !== undefined) return job
+    throw new PrivilegedError('no-network', `job ${name} has no network here: it was not made, or is destroyed`)
+  }
+
+  function inTurn<T>(name: JobName, work: (job: UserJob) => Promise<T>): Promise<T> {
+    return turns.take(name, async () => await work(get(name)))
+  }
+
+  async function create<T>(name: JobName, begin: (job: UserJob) => Promise<T>): Promise<T> {
+    if (jobs.has(name)) throw new PrivilegedError('bad-argument', `job ${name} exists already`)
+    const job = newJob(name)
+    try {
+      await job.open()
+      const result = await begin(job)
+      jobs.set(name, job)
+      return result
+    } catch (error) {
+      await job.destroy()
+      throw error
+    }
+  }
+
+  /** Jobs whose processes may not all be gone yet. No verb but `destroy` finds them. */
+  const ending = new Map<JobName, UserJob>()
+  const destroy = (name: JobName): Promise<void> =>
+    turns.take(name, async () => {
+      const job = jobs.get(name) ?? ending.get(name) ?? newJob(name)
+      jobs.delete(name)
+      ending.set(name, job)
+      await job.destroy()
+      ending.delete(name)
+    })
+
+  return {
+    capabilities,
+    keepReady: (count) => attacher.keepReady(count > 0),
+
+    createNetwork: ({ name }) =>
+      turns.take(name, async () => {
+        if (jobs.has(name)) return
+        await create(
+          name,
+          async (job) => await ((await sharesNetwork()) ? job.useSharedNetwork() : job.useOwnNetwork())
+        )
+      }),
+    assignAddresses(name, cidrs) {
+      cidrs.forEach(checkCidr)
+      return inTurn(name, (job) => job.assignAddresses(cidrs))
+    },
+    async setPeers(_name, peers) {
+      if (peers.length > 0) throw new PrivilegedError('device-failed', 'WireGuard tunnels need root')
+    },
+    peerStats: async () => [],
+    routeStreams(name, addresses, open) {
+      addresses.forEach(checkHost)
+      return inTurn(name, (job) => job.routeStreams(addresses, open))
+    },
+    egressMissing: () => sharedNetworkProblem(stateDir),
+    openEgress: (name) => inTurn(name, async (job) => void (await job.useSharedNetwork())),
+    async connect(name, port, address = '127.0.0.1', from) {
+      checkPort(port)
+      checkHost(address)
+      if (from !== undefined) checkHost(from)
+      return await get(name).connect(port, address, from)
+    },
+    async listen(name, address, port) {
+      checkPort(port)
+      checkHost(address)
+      return await get(name).listen(address, port)
+    },
+    nameHosts: (name, hosts) => inTurn(name, (job) => job.nameHosts(hosts)),
+
+    prepareGpu: gpuProblem,
+    powerProblem: async () => 'only root can set its power limit',
+
+    createSandbox: (spec) => inTurn(spec.name, (job) => job.createSandbox(spec)),
+    exec: async (name, spec) => await get(name).exec(spec),
+    attach: (name, ...rest) => inTurn(name, ({ job }) => job.attach(...rest)),
+    attachVenv: (name, ...rest) => inTurn(name, ({ job }) => job.attachVenv(...rest)),
+    attachWork: (name) => inTurn(name, (job) => job.attachWork()),
+    attachImage: (name, image) => inTurn(name, (job) => job.attachImage(image)),
+    attachVolume: (name, ...rest) => inTurn(name, ({ job }) => job.attachVolume(...rest)),
+    attachPackages: (name, packages) => inTurn(name, ({ job }) => job.attachPackages(packages)),
+    // What a build makes belongs to the node's user already.
+    adopt: async () => {},
+    build: (spec) =>
+      turns.take(spec.name, async () => {
+        // Where network namespaces are forbidden, a build reaches what the jobs reach anyway.
+        const isOffline = spec.isOffline === true && (!(await sharesNetwork()) || (await canBeOffline()))
+        return await create(spec.name, (job) => job.build({ ...spec, isOffline }))
+      }),
+
+    oomKills: async (name) => get(name).processes.oomKills(),
+    usage: async (name) => get(name).job.usage(),
+    diskUsageMib: async (name) => await get(name).job.diskUsageMib(),
+
+    destroy,
+    async sweep(keep) {
+      const names = namesIn(join(stateDir, 'jobs')).filter((name) => NAME_PATTERN.test(name) && !keep.includes(name))
+      await Promise.all(names.map(destroy))
+      await emptyTrash(trashOf(stateDir))
+      return names
+    }
+  }
+}
+
+async function canBeOffline(): Promise<boolean> {
+  return (await runAny(['unshare', '--user', '--net', 'true'])).code === 0
+}
