@@ -1,8 +1,8 @@
 /** Compiles and loads the C code in `native/`. The npm package brings it compiled; a clone compiles it on first use. */
 import { execFile } from 'node:child_process'
-import { createHash, randomUUID } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, open, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -15,13 +15,20 @@ const COMPILE_MS = 120_000
 export const LIBRARY = 'libswarm-net.so'
 const ADDON = 'owner.node'
 
-const FLAGS = ['-std=gnu11', '-D_GNU_SOURCE', '-U_FORTIFY_SOURCE', '-O1', '-fno-strict-aliasing', '-fvisibility=hidden']
+const FLAGS = [
+  '-std=gnu11',
+  '-D_GNU_SOURCE',
+  '-U_FORTIFY_SOURCE',
+  '-O1',
+  '-fno-strict-aliasing',
+  '-fvisibility=hidden',
+  '-shared',
+  '-fPIC',
+  '-s',
+  '-Wl,-z,now,-Bsymbolic'
+]
 const INPUTS = {
-  [LIBRARY]: [
-    ...['addresses.c', 'children.c', 'lease.c', 'links.c', 'names.c', 'owner.c', 'sockets.c'],
-    // Before glibc 2.34, dlsym is in a library of its own.
-    ...['-Wl,-z,now,-Bsymbolic,--no-as-needed', '-l:libdl.so.2']
-  ],
+  [LIBRARY]: ['addresses.c', 'children.c', 'lease.c', 'links.c', 'names.c', 'owner.c', 'sockets.c'],
   [ADDON]: ['addon.c', 'owner.c']
 }
 
@@ -46,18 +53,23 @@ export function findCompiler(arch: string = process.arch): string | undefined {
 /** Writes the library and the addon to a folder. Several processes may do so at once. */
 export async function compile(compiler: string, folder: string, moreFlags: string[] = []): Promise<void> {
   await mkdir(folder, { recursive: true })
-  const env = { PATH: TOOL_FOLDERS.join(':'), ...(process.geteuid?.() === 0 ? {} : process.env), TMPDIR: folder }
-  for (const [name, inputs] of Object.entries(INPUTS)) {
-    const partial = join(folder, randomUUID())
-    try {
-      const args = [...FLAGS, ...moreFlags, '-shared', '-fPIC', '-s', '-o', partial, ...inputs]
-      await promisify(execFile)(compiler, args, { cwd: SOURCES, env, timeout: COMPILE_MS })
-      await using file = await open(partial)
+  const scratch = await mkdtemp(join(folder, 'build-'))
+  const env = { PATH: TOOL_FOLDERS.join(':'), ...(process.geteuid?.() === 0 ? {} : process.env), TMPDIR: scratch }
+  const build = async (name: string, inputs: string[]): Promise<string> => {
+    const args = [...FLAGS, ...moreFlags, '-o', join(scratch, name), ...inputs]
+    await promisify(execFile)(compiler, args, { cwd: SOURCES, env, timeout: COMPILE_MS })
+    return join(scratch, name)
+  }
+  try {
+    const libdl = await build('libdl.so', ['libdl.c', '-Wl,-soname,libdl.so.2'])
+    for (const [name, sources] of Object.entries(INPUTS)) {
+      const built = await build(name, [...sources, libdl])
+      await using file = await open(built)
       await file.sync()
-      await rename(partial, join(folder, name))
-    } finally {
-      await rm(partial, { force: true })
+      await rename(built, join(folder, name))
     }
+  } finally {
+    await rm(scratch, { recursive: true, force: true })
   }
 }
 

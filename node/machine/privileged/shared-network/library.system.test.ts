@@ -112,6 +112,7 @@ test(`the compiled files need no glibc newer than 2.17 ${NEEDS}`, async (t) => {
   t.is(await sharedNetworkProblem(stateDir), undefined)
   const cwd = join((await loadNative(stateDir)).library, '..')
   const { stdout } = await execa('objdump', ['-T', ...readdirSync(cwd)], { cwd })
+  t.notRegex(stdout, /GLIBC.* dl(sym|addr)/, 'an old libc.so lacks these')
   t.is(Math.max(...[...stdout.matchAll(/GLIBC_2\.([0-9]+)/g)].map(([, minor]) => Number(minor))), 17)
 })
 

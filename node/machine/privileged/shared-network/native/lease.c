@@ -9,13 +9,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-// The default versions of these, and of fstat, would need glibc 2.34.
-#if defined(__x86_64__)
-__asm__(".symver dlsym,dlsym@GLIBC_2.2.5\n.symver dladdr,dladdr@GLIBC_2.2.5");
-#elif defined(__aarch64__)
-__asm__(".symver dlsym,dlsym@GLIBC_2.17\n.symver dladdr,dladdr@GLIBC_2.17");
-#endif
-
 // In a user namespace, all other users have this uid.
 #define OVERFLOW_UID 65534
 
@@ -35,6 +28,7 @@ __attribute__((constructor)) static void load(void) {
   struct stat file;
   loaded.library = dladdr(&loaded, &self) ? self.dli_fname : "";
   int fd = open_beside("state", O_RDONLY);
+  // The function fstat would need glibc 2.33.
   bool is_open = fd >= 0 && syscall(SYS_fstat, fd, &file) == 0;
   void *state = is_open ? mmap(NULL, file.st_size, PROT_READ, MAP_SHARED, fd, 0) : MAP_FAILED;
   if (state == MAP_FAILED) {
