@@ -107,7 +107,7 @@ export class Provider {
       await this.call('keepReady', 0)
     } finally {
       this.node.kill()
-      rmSync(this.folder, { recursive: true, force: true })
+      rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
     }
   }
 }

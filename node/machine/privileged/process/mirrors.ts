@@ -3,14 +3,13 @@
  * gets a mirror of them. The owner's folders keep their modes.
  */
 import { execFile } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { PrivilegedError } from '../error.ts'
 import { lastLines } from '../host/command.ts'
 import { isPublic, SUPERVISOR } from './host.ts'
-import type { Traces } from './traces.ts'
+import { spareName, type Traces } from './traces.ts'
 import { pythonParts } from './rules.ts'
 
 /** A dataset may have to be copied to another disk. */
@@ -69,7 +68,7 @@ export class PythonMirrors {
   }
 
   async #make(python: string, task: string, source: string, args: string[]): Promise<string> {
-    const name = `w${randomBytes(5).toString('hex').slice(1)}`
+    const name = spareName()
     const root = this.#traces.rootOf(name)
     this.names.add(name)
     this.#traces.write(name, { root })

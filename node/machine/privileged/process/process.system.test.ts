@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { jobName, sandboxSpec } from '../_lab.ts'
@@ -85,6 +85,7 @@ for (const [label, level] of Object.entries(LEVELS)) {
     const [venv, folder] = [join(provider.home, 'venv'), join(provider.home, 'build')]
     execFileSync('/usr/bin/python3', ['-m', 'venv', '--without-pip', venv])
     provider.write({ 'venv/old': '', 'build/tool': `#!${venv}/bin/python\nimport sys; print(sys.prefix)` })
+    provider.write({ [`venv/lib/${readdirSync(join(venv, 'lib')).join()}/site-packages/shared/__init__.py`]: '' })
     const build = { ...sandboxSpec(jobName(), folder), folder, readOnly: [venv] }
     const argv = ['/bin/sh', '-c', 'umask 22; "$0" -c 1 && mkdir -p out/bin && cp tool out/bin', `${venv}/bin/python`]
     t.like(await provider.call<Ran>('build', { ...build, argv }), { code: 0 })
@@ -94,6 +95,8 @@ for (const [label, level] of Object.entries(LEVELS)) {
 
     const job = await provider.job({ venv, readOnly: [venv] })
     await provider.call('attachVenv', job.name, { path: join(folder, 'out'), replaced: ['old'] })
+    const replace = 'import os, shared; os.remove(shared.__file__)'
+    t.like(await job.sh(`python -c '${replace}' pip`), { output: '', code: 0 }, 'an installer can replace a package')
     t.like(await job.sh('tool && test ! -e ../env/old && rm -r ../env/*'), { output: `${job.root}/env\n`, code: 0 })
     t.is(readFileSync(join(venv, 'old'), 'utf8'), '')
     t.is(statSync(provider.home).mode & 0o777, 0o700)

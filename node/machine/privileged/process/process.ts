@@ -15,7 +15,7 @@ import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from
 import { adopt } from './layout.ts'
 import { PythonMirrors } from './mirrors.ts'
 import { ProcessSandbox } from './sandbox.ts'
-import { Traces } from './traces.ts'
+import { isSpare, Traces } from './traces.ts'
 
 /** Makes the verbs of one node. They change nothing on the host before the first call. */
 export function createProcessSandboxes(options: ProcessOptions): Privileged {
@@ -53,7 +53,7 @@ export function createProcessSandboxes(options: ProcessOptions): Privileged {
     createSandbox: (spec) => all.inTurn(spec.name, (sandbox) => sandbox.create(spec)),
     exec: async (name, spec) => await all.get(name).exec(spec),
     attach: (name, hostDir, inside) => all.inTurn(name, (sandbox) => sandbox.attach(hostDir, inside)),
-    attachVenv: (name, layer) => all.inTurn(name, (sandbox) => sandbox.attachVenv(layer)),
+    attachVenv: (name, ...rest) => all.inTurn(name, (sandbox) => sandbox.attachVenv(...rest)),
     attachWork: (name) => all.inTurn(name, (sandbox) => sandbox.attachWork()),
     refreshBind: (name, inside) => all.inTurn(name, ({ layout }) => layout.refresh(inside.slice(1))),
     build: (spec) => all.add(spec.name, (sandbox) => sandbox.build(spec)),
@@ -149,7 +149,7 @@ class ProcessSandboxes {
     const names = this.traces.names().filter((name) => !keep.includes(name) && !this.#pythons.names.has(name))
     const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
     for (const result of results) if (result.status === 'rejected') throw result.reason
-    return names
+    return names.filter((name) => !isSpare(name))
   }
 
   async #remove(name: JobName): Promise<void> {

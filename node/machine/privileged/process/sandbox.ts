@@ -1,5 +1,5 @@
 /** One job or build in a process sandbox. */
-import { appendFileSync, closeSync } from 'node:fs'
+import { appendFileSync, chmodSync, closeSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { checkExists } from '../check.ts'
@@ -24,6 +24,9 @@ const NOT_READY = 0o1755
 /** Entry by entry, since `cp -a sent/. work` would clear that bit. */
 const COPY_WORK =
   'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} + && chmod 0755 work'
+
+/** Installers in the job run it too. */
+const LINKED_VENV = new URL('./supervisor/linked_venv.py', import.meta.url)
 
 const READING_MS = 500
 
@@ -60,6 +63,8 @@ export class ProcessSandbox {
     for (const name of ['changes', 'env-changes']) layout.folder(name)
     layout.makeTemporaryFolders()
     layout.makeLayerFolder()
+    writeFileSync(layout.path('linked_venv.py'), readFileSync(LINKED_VENV))
+    chmodSync(layout.path('linked_venv.py'), 0o644)
     layout.show(spec.workDir, 'sent')
     await layout.allow(spec.readOnly)
     if (venv !== undefined) layout.show(layout.relocate(venv), 'runtime')
@@ -106,9 +111,9 @@ export class ProcessSandbox {
     await this.#once('layer', () => this.layout.mirror(hostDir, this.layout.path('layer')))
   }
 
-  /** The venv is the job's own from the start, so only a layer is left to add. */
-  async attachVenv(layer?: VenvLayer): Promise<void> {
-    if (layer === undefined) return
+  /** The venv is the job's own from the start, so only a layer is left to add, or its packages to expand. */
+  async attachVenv(layer?: VenvLayer, onlyIfQuick = false): Promise<void> {
+    if (layer === undefined) return onlyIfQuick ? undefined : await this.#linkVenv(null, [])
     await this.attach(layer.path, '/layer')
     await this.#once('env', () => this.#linkVenv('layer', layer.replaced))
   }
@@ -185,8 +190,8 @@ export class ProcessSandbox {
     return this.#first
   }
 
-  async #linkVenv(source: string, replaced: readonly string[]): Promise<void> {
-    const venv = { source: this.layout.path(source), venv: this.layout.path('env'), replaced }
+  async #linkVenv(source: string | null, replaced: readonly string[]): Promise<void> {
+    const venv = { source: source && this.layout.path(source), venv: this.layout.path('env'), replaced }
     await this.#runInside("make the job's venv", { argv: [], venv })
   }
 

@@ -18,7 +18,7 @@ import { SUPERVISOR } from './host.ts'
 
 export interface Program extends ExecSpec {
   /** Arguments of `link_venv`, which then runs in place of `argv`. */
-  venv?: { source: string; venv: string; replaced: readonly string[] }
+  venv?: { source: string | null; venv: string; replaced: readonly string[] }
 }
 
 interface Message {

@@ -1,8 +1,12 @@
 /** Records what a process sandbox has on the host before it is made, and removes it, also after a crash. */
-import { lstatSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, lstatSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { PrivilegedError } from '../error.ts'
-import { runAny } from '../host/command.ts'
+import { runAny, TOOL_ENVIRONMENT } from '../host/command.ts'
 import { allPids, childrenOf, identifyAll, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { namesIn, readText } from '../host/read.ts'
 import { until } from '../host/wait.ts'
@@ -11,7 +15,15 @@ import { findScratch } from './host.ts'
 import { findFilesOf, userOf } from './users.ts'
 
 const END_MS = 30_000
+const SOON_MS = 100
 const REMOVE = ['-rf', '--one-file-system', '--']
+
+/** It changes the modes only of folders, since files can be hard links into the node's caches. */
+const DELETE = `for folder; do
+  rm ${REMOVE.join(' ')} "$folder" && continue
+  find "$folder" -type d ! -perm -700 -execdir chmod u+rwx {} ';'
+  rm ${REMOVE.join(' ')} "$folder" || exit
+done`
 
 export interface Trace {
   root: string
@@ -28,6 +40,7 @@ export function shmOf(root: string): string {
 export class Traces {
   readonly scratch = findScratch()
   readonly #folder: string
+  readonly #deleting = new Set<string>()
 
   constructor(stateDir: string) {
     this.#folder = join(stateDir, 'sandboxes')
@@ -43,7 +56,7 @@ export class Traces {
   }
 
   names(): JobName[] {
-    return namesIn(this.#folder).filter((name) => NAME_PATTERN.test(name))
+    return namesIn(this.#folder).filter((name) => NAME_PATTERN.test(name) && !this.#deleting.has(name))
   }
 
   write(name: JobName, trace: Trace): void {
@@ -80,13 +93,35 @@ export class Traces {
   }
 
   async remove(name: JobName): Promise<void> {
+    if (!existsSync(this.folderOf(name))) return
     const { root, uid } = this.#read(name)
     await this.endProcesses(name)
     if (holdsUid(root, uid)) await runAny([...findFilesOf(uid), '-exec', 'rm', ...REMOVE, '{}', '+'])
+    // Many files can take minutes, for which no result should wait. The job's name is free at once.
+    const trash = isSpare(name) ? name : spareName()
+    const moved = join(dirname(root), basename(this.rootOf(trash)))
+    // Only renames, since the disk may be full.
+    if (trash !== name) renameSync(this.folderOf(name), this.folderOf(trash))
     // Another user may have taken these names.
-    await removeAll([root, shmOf(root)].filter(isOwn))
-    await removeAll([this.folderOf(name)])
+    if (isOwn(root) && !existsSync(moved)) renameSync(root, moved)
+    if (isOwn(shmOf(root)) && !existsSync(shmOf(moved))) renameSync(shmOf(root), shmOf(moved))
+    const folders = [...[shmOf(moved), moved].filter(isOwn), this.folderOf(trash)]
+    const options = { cwd: '/', env: TOOL_ENVIRONMENT, detached: true, stdio: 'ignore' } as const
+    const child = spawn('/bin/sh', ['-c', DELETE, 'sh', ...folders], options)
+    child.unref()
+    this.#deleting.add(trash)
+    const deleted = once(child, 'exit').catch(() => {})
+    await Promise.race([deleted.then(() => this.#deleting.delete(trash)), delay(SOON_MS)])
   }
+}
+
+/** A name for a folder that belongs to no job. */
+export function spareName(): string {
+  return `w${randomBytes(5).toString('hex').slice(1)}`
+}
+
+export function isSpare(name: string): boolean {
+  return name.startsWith('w')
 }
 
 function checked(name: JobName): JobName {
@@ -102,12 +137,4 @@ function holdsUid(root: string, uid: number | undefined): uid is number {
 function isOwn(folder: string): boolean {
   const stats = lstatSync(folder, { throwIfNoEntry: false })
   return stats?.isDirectory() === true && stats.uid === process.getuid?.()
-}
-
-async function removeAll(folders: string[]): Promise<void> {
-  if (folders.length === 0 || (await runAny(['rm', ...REMOVE, ...folders])).code === 0) return
-  // Only folders, since files can be hard links into the node's caches.
-  await runAny(['find', ...folders, '-type', 'd', '!', '-perm', '-700', '-execdir', 'chmod', 'u+rwx', '{}', ';'])
-  if ((await runAny(['rm', ...REMOVE, ...folders])).code !== 0)
-    throw new PrivilegedError('destroy-incomplete', `cannot remove ${folders.join(' and ')}`)
 }

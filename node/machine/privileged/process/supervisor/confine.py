@@ -29,6 +29,8 @@ ACCESS = {
 }
 # Abstract Unix sockets and signals.
 SCOPES, SCOPES_SINCE = 3, 6
+# A version, then tag, rights and id of the owner, the group and others.
+ACL_755 = struct.pack("=I" + "HHi" * 3, 2, 1, 7, -1, 4, 5, -1, 32, 5, -1)
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -77,6 +79,14 @@ def become_user(uid: int, groups: list[int], pids: int) -> None:
     os.setresuid(uid, uid, uid)
 
 
+def keep_files_private(own_folders: list[str]) -> None:
+    """Other users share /tmp and /dev/shm. In the job's own folders, a default ACL gives results the usual modes."""
+    os.umask(0o027)
+    for folder in own_folders:
+        with suppress(OSError):
+            os.setxattr(folder, "system.posix_acl_default", ACL_755)
+
+
 def confine(config: dict[str, Any]) -> None:
     ruleset = make_ruleset(config["landlock"], config["rules"]) if config["landlock"] else None
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -88,10 +98,10 @@ def confine(config: dict[str, Any]) -> None:
     with suppress(OSError):
         for capability in range(64):
             prctl(DROP_BOUNDING, capability)
+    os.umask(0o022)
     if "uid" in config:
         become_user(config["uid"], config["groups"], config["pids"])
-    # /tmp and /dev/shm are shared with other users.
-    os.umask(0o027)
+        keep_files_private(config["rules"]["own"])
     call(libc.capset, (ctypes.c_uint32 * 2)(CAPABILITIES_VERSION, 0), (ctypes.c_uint32 * 6)())
     prctl(NO_NEW_PRIVILEGES, 1)
     if ruleset is not None:
