@@ -36,6 +36,7 @@ export const RELEASE: readonly string[] = [
   'node/app/cli/run/bucket-output.system.test.ts',
   'node/app/cli/run/buckets.system.test.ts',
   'testnet/examples/examples.system.test.ts',
+  'testnet/rootless/levels.system.test.ts',
   'testnet/local/churn.system.test.ts',
   'testnet/local/debug.system.test.ts',
   'testnet/local/dev.system.test.ts',

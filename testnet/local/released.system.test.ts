@@ -1,38 +1,19 @@
 /** Nodes of earlier releases in one network with nodes of this version. Their code comes from the repository's history. */
-import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
-import ava, { type ExecutionContext } from 'ava'
+import ava from 'ava'
 import { createIdentity } from '../../node/network/p2p/identity.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
+import { missingCommits as missing, unpackRelease } from './_releases.ts'
 
-const RELEASES = { '0.1.0': 'cff2485', '0.2.0': 'b63b89d5', '0.3.0': 'ce02738c' }
-const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
-const missing = Object.values(RELEASES).filter(
-  (commit) => spawnSync('git', ['-C', REPOSITORY, 'cat-file', '-e', `${commit}^{commit}`]).status !== 0
-)
 const it = missing.length === 0 ? canRun : ava.skip
 const TITLE =
   missing.length === 0
     ? NEEDS
     : `[needs the commits ${missing.join(', ')}: this copy of the repository has no history of them]`
-
-/** Unpacks a release, and returns its entry point. It uses the packages of this version. */
-function unpackRelease(t: ExecutionContext, release: keyof typeof RELEASES): string {
-  const dir = mkdtempSync(join(tmpdir(), 'swarm-release-'))
-  t.teardown(() => rmSync(dir, { recursive: true }))
-  chmodSync(dir, 0o755)
-  const parts = ['node', 'protocol', 'proto', 'package.json']
-  const input = execFileSync('git', ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts], { maxBuffer: 2 ** 28 })
-  execFileSync('tar', ['-x', '-C', dir], { input })
-  symlinkSync(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
-  return join(dir, release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
-}
 
 /** Gives nodes their keys, so that each of them initiates the tunnels to those after it. */
 function orderInitiators(nodes: readonly NodePlan[]): void {

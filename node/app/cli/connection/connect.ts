@@ -1,4 +1,5 @@
 /** Finds the node that a command talks to, and connects to it. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config, LoadedConfig } from '../../../core/config/index.ts'
 import type { Command } from 'commander'
@@ -99,6 +100,9 @@ export async function noteRootsNode(command: Command): Promise<void> {
   const place = await findNode(command.optsWithGlobals<CommonFlags>(), process.env).catch(() => undefined)
   const roots = place && rootsNodeBeside(place)
   if (place === undefined || roots === undefined) return
+  // A flag may have made her own node a provider, now or at its start.
+  const hasHosted = ['userns', 'process'].some((sandbox) => existsSync(join(place.dataDir, 'host', sandbox)))
+  if (hasHosted || (command.getOptionValue('sandbox') ?? 'full') !== 'full') return
   if (ABOUT_THE_MACHINE.test(words) || !(await isAlive(place.socket)))
     warn(processOutput(false).err, rootsNodeNote(roots, process.argv.at(-1) === command.name() ? words : `${words} …`))
 }
