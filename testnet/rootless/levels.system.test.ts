@@ -25,7 +25,7 @@ test(`a container offers only after consent, only to friends, and only what it h
 
   await pod.invite(laptop)
   const ran = await laptop.swarm(...RUN, '--egress', 'internet', '--', 'echo', 'hello')
-  t.like(ran, { code: 0, stdout: 'hello\n' }, ran.stderr)
+  t.like(ran, { code: 0, stdout: '[pod] hello\n' }, ran.stderr)
   t.regex(ran.stderr, /pod: process sandbox, without network isolation/)
   for (const [words, why] of [
     ['--isolation full -- true', /asked full, have the process sandbox/],
@@ -37,7 +37,7 @@ test(`a container offers only after consent, only to friends, and only what it h
 
   // Although it costs more.
   await laptop.ok('provider', 'set', '--offer', '--price', '5')
-  t.is(await laptop.ok(...RUN, '--isolation', 'paths', '--', 'pwd'), '/work\n')
+  t.is(await laptop.ok(...RUN, '--isolation', 'paths', '--', 'pwd'), '[laptop] /work\n')
 
   await pod.ok('provider', 'set', '--sandbox', 'full')
   t.false((await pod.json<NodeStatus>('status')).provider.settings.offering)
@@ -50,7 +50,7 @@ test(`root without WireGuard runs jobs in the full sandbox, but only after conse
   t.false((await root.json<NodeStatus>('status')).provider.settings.offering)
   await root.ok('provider', 'set', '--sandbox', 'auto')
   t.regex(await root.ok('status'), /sandbox +full; network: streams/)
-  t.is(await root.ok(...RUN, '--isolation', 'full', '--', 'pwd'), '/work\n')
+  t.is(await root.ok(...RUN, '--isolation', 'full', '--', 'pwd'), '[server] /work\n')
 })
 
 const withHistory = missingCommits.length === 0 ? test : ava.serial.skip

@@ -44,11 +44,14 @@ const installedPackages = (): string[] => readLists(noteFile(), { packages: [] a
 export async function setUp({
   python,
   condaMirror,
-  sandbox = 'full'
-}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox'>> = {}): Promise<SetUp> {
+  sandbox = 'full',
+  dataDir: ownDir = defaultDataDir()
+}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {}): Promise<SetUp> {
   if (process.platform !== 'linux')
     throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
-  if (!isWritable(defaultDataDir())) throw new SetupError(`${defaultDataDir()} cannot be written: ${USE_LOCAL_DISK}`)
+  // A node also finds the environment in its own data directory.
+  const dataDir = [defaultDataDir(), ownDir].find(isWritable)
+  if (dataDir === undefined) throw new SetupError(`${ownDir} cannot be written: ${USE_LOCAL_DISK}`)
   const problems: string[] = []
   const note = (error: unknown): undefined => {
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
@@ -61,7 +64,7 @@ export async function setUp({
     saveLists(noteFile(), { packages })
   }
   const onProgress = (line: string): void => say(`  ${line}`)
-  const environment = await ensureEnvironment({ python, condaMirror, onProgress }).catch(note)
+  const environment = await ensureEnvironment({ dataDir, python, condaMirror, onProgress }).catch(note)
   if (environment === undefined || problems.length > 0) throw new SetupError(problems.join('\n\n'))
   const warning = python === undefined ? otherPythonWarning(environment) : undefined
   if (warning !== undefined)
