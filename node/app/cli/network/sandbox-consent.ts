@@ -20,7 +20,7 @@ export async function offersMachine(
   const isOpen = config.offer && sources.sandbox === 'default' && !existsSync(join(config.dataDir, 'identity.key'))
   if (!isOpen || !canAsk(output) || 'yes' in flags) return offers
   const { findParts } = await import('../../../machine/privileged/capabilities.ts')
-  if ((await findParts()).root) return offers
+  if ((await findParts()).missing.every((line) => !line.startsWith('root:'))) return offers
   const { err } = output
   err.line(err.colors.bold('Also run jobs on this machine? It lacks the privileges for the full sandbox.'))
   for (const line of CONSENT) err.line(`  ${line}`)
