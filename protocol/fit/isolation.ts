@@ -1,6 +1,7 @@
 /** What the full sandbox guarantees, which a provider without root may lack and a job may require. */
-import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { Egress, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
+import { hasOwnSystem } from './image.ts'
 
 export const GUARANTEES = ['network', 'memory', 'paths', 'user', 'files'] as const
 export type Guarantee = (typeof GUARANTEES)[number]
@@ -23,12 +24,18 @@ export function withGuarantee<N extends Asked>(needs: N, guarantee: Guarantee): 
 
 /** Why a provider's sandbox is too weak for a job. Only the full sandbox meets a guarantee that this version does not know. */
 export function isolationMismatch(
-  { isolation = ANY_SANDBOX }: Asked,
+  { isolation = ANY_SANDBOX, egress, image }: Asked & Partial<Pick<Requirements, 'egress' | 'image'>>,
   versions: Pick<Versions, 'sandbox' | 'lacks'>
 ): Mismatch | undefined {
   const { sandbox = FULL_SANDBOX } = versions
+  // There, a job gets the internet by running in the host's network, which images cannot do.
+  const isInHostNetwork = sandbox === 'userns' && egress === Egress.internet
+  if (isInHostNetwork && hasOwnSystem(image))
+    return mismatch(RefusalCode.image, 'image', 'an image with internet access', 'the userns sandbox')
   if (isolation === ANY_SANDBOX || sandbox === FULL_SANDBOX) return undefined
-  const given: string[] = GUARANTEES.filter((guarantee) => !lacks(versions, guarantee))
+  const given: string[] = GUARANTEES.filter(
+    (guarantee) => !lacks(versions, guarantee) && !(isInHostNetwork && guarantee === 'network')
+  )
   const unmet = isolation.split(',').filter((word) => !given.includes(word))
   return unmet.length === 0
     ? undefined

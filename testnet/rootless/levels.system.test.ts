@@ -17,7 +17,7 @@ test(`a container offers only after consent, only to friends, and only what it h
 
   await pod.ok('provider', 'set', '--sandbox', 'auto')
   t.regex(await pod.ok('status'), /sandbox +process \(separate user.*network: streams/)
-  t.regex(await pod.ok('doctor'), /the \w+ sandbox needs.*can host jobs: yes/s)
+  t.regex(await pod.ok('doctor'), /the full sandbox needs.*can host jobs: yes/s)
 
   await laptop.start('--no-offer', '--bootstrap', `${pod.place.env['SWARM_LISTEN']}/p2p/${before.peer}`)
   t.regex((await laptop.swarm('providers')).stderr, /pod: process sandbox, without .*images, --apt, volumes/)

@@ -13,8 +13,7 @@ export const images = checkOf('images', 'container images', 'provider', async ({
   const weaker = (await weakerSandbox(config))?.capabilities
   if (weaker === undefined && (process.platform !== 'linux' || process.getuid?.() !== 0))
     return warn('not checked: images need Linux, and root or user namespaces', asRoot('doctor'))
-  if (weaker?.imagesMissing !== undefined)
-    return warn(`jobs with an image, --apt or --volume are refused: ${weaker.imagesMissing}`, '')
+  if (weaker?.imagesMissing !== undefined) return warn(`jobs with an image are refused: ${weaker.imagesMissing}`, '')
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const why = weaker
     ? undefined

@@ -122,9 +122,10 @@ export const internet = checkOf('egress', 'internet for jobs', 'provider', async
   if (config.egress === 'none' && !isOffered && !isBlocked)
     return fine('none; jobs reach only each other (--egress internet allows internet access)')
   if (weaker !== undefined)
-    return isOffered
-      ? fine('jobs that request it reach public addresses')
-      : warn('not offered now', `${TYPED.swarm} status   (a running node says why)`)
+    return warn(
+      "jobs that request it also reach the local network and this machine's ports",
+      'to prevent that, start with --egress none'
+    )
   if (process.getuid?.() !== 0)
     return warn('jobs may reach the internet; only root can check whether that works', asRoot('doctor'))
   const { canCountConnections } = await import('../../machine/privileged/egress/egress.ts')

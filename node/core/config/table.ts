@@ -416,7 +416,7 @@ const provider = {
     default: 'none',
     topic: 'environment',
     description:
-      "Outbound network access for jobs that request it: internet allows public addresses, never this machine's own networks"
+      "Outbound network access for jobs that request it: internet allows public addresses; only the full sandbox then blocks this machine's own networks"
   }),
   egressNameServers: setting<string[]>({
     kind: addressKinds.nameServers,

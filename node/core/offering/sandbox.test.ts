@@ -46,3 +46,11 @@ test('older requesters get only the full sandbox with WireGuard', (t) => {
     [FULL_ISOLATION]
   )
 })
+
+test('in user namespaces, internet access rules out network isolation and images', (t) => {
+  const image = { list: '', sizeBytes: 1, diskBytes: 1, host: '', arch: 'x64' }
+  for (const needs of [{ isolation: 'network' }, { image }]) {
+    t.falsy(isolationMismatch(needs, sandboxVersions(USERNS)))
+    t.truthy(isolationMismatch({ ...needs, egress: 'internet' }, sandboxVersions(USERNS)))
+  }
+})

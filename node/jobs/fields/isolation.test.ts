@@ -8,6 +8,8 @@ test('a job that names a fixed path requires it', (t) => {
     t.is(isolationOf({ ...JOB, command: ['sh', word] }), 'paths', word)
   for (const word of [
     './data',
+    '/data/model',
+    '$(pwd)/work',
     '$HOME/data',
     '"$PWD"/data',
     '/usr/bin/env',

@@ -8,12 +8,15 @@ interface Job {
   setup?: string | undefined
 }
 
+/** `swarm serve` passes this word to its engine, and providers adapt it. */
+const MODEL_FOLDER = '/data/model'
 const FIXED_PATH = /(?<![\w.~})/*-]|(?:\$\w+|[})])")\/(work|data|ray|env|swarm)(?![\w.-])/
 
 /** A job that names a path like /data needs it, unless its user says `any`. Providers adapt PYTHONPATH and Swarm's variables. */
 export function isolationOf({ needs, command, env, setup = '' }: Job): string {
   const values = Object.entries(env).flatMap(([name, value]) => (/^(PYTHONPATH$|SWARM_)/.test(name) ? [] : value))
+  const words = command.filter((word) => word !== MODEL_FOLDER)
   const namesPath =
-    needs.isolation !== ANY_SANDBOX && [...command, setup, ...values].some((text) => FIXED_PATH.test(text))
+    needs.isolation !== ANY_SANDBOX && [...words, setup, ...values].some((text) => FIXED_PATH.test(text))
   return (namesPath ? withGuarantee(needs, 'paths') : needs).isolation ?? ANY_SANDBOX
 }

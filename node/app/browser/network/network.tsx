@@ -71,7 +71,12 @@ function rowOf(
     </span>,
     <>
       <Theirs>{units(offered)}</Theirs> <span class="muted">{coresAndMemory(offered)}</span>
-      {sandbox !== '' && <div class="muted">{sandbox}</div>}
+      {sandbox !== '' && (
+        <details class="muted">
+          <summary>Weaker sandbox</summary>
+          {sandbox}
+        </details>
+      )}
     </>,
     `${freeUnits} of ${offered.length}`,
     price === 0 ? 'free' : credits(price),

@@ -16,9 +16,11 @@ const GUARANTEE_NAMES: Record<Guarantee, string> = {
 }
 
 /** What jobs can reach that the full sandbox keeps from them. Empty if nothing. */
-function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation): string {
+function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation, hasEgress: boolean): string {
+  const network = "the internet, the local network and this machine's ports"
   return [
-    ...(hasOwnNetwork ? [] : ["the internet, the local network and this machine's ports"]),
+    ...(hasOwnNetwork ? [] : [network]),
+    ...(hasOwnNetwork && hasEgress && sandbox === 'userns' ? [`${network}, if they request --egress internet`] : []),
     ...(hidesFiles ? [] : [hasOwnUser ? 'files that every user can read' : "all your files, including the node's key"]),
     ...(sandbox === 'process' && !hasOwnUser ? ['possibly your Unix sockets, such as tmux and ssh-agent'] : [])
   ].join('; ')
@@ -43,7 +45,7 @@ export function sandboxFields({ isolation, unavailable, settings }: ProviderView
     sandbox: isolationText(isolation),
     because: better === undefined ? '' : `--sandbox ${better.sandbox} needs ${plain(better.missing.join('; '))}`,
     lacks: lacksText(settings.versions),
-    'jobs can reach': reachText(isolation)
+    'jobs can reach': reachText(isolation, settings.egress === 'internet')
   }
 }
 

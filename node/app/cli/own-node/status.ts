@@ -169,7 +169,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
         : 'none; jobs with requirements are refused',
     images: imagesText(provider),
     internet:
-      settings.egress === 'internet' && provider.isolation?.hasOwnNetwork !== false
+      settings.egress === 'internet' && (provider.isolation?.sandbox ?? 'full') === 'full'
         ? 'public addresses only, for jobs that request it'
         : '',
     'job access':

@@ -87,6 +87,8 @@ export class Levels {
     for (const level of this.#table) {
       const { sandbox, device } = level
       if (setting !== 'auto' && (setting !== sandbox || device !== undefined)) continue
+      // Root cannot use them, and gains more from the advice for the full sandbox.
+      if (setting === 'auto' && sandbox === 'userns' && this.#isRoot) continue
       if (sandbox === 'full' && !this.#isRoot) {
         if (device === undefined) rejected.push({ sandbox, missing: [NO_ROOT] })
         continue

@@ -68,7 +68,8 @@ export function hostSettings(
       forgets: true,
       features: [
         Feature.dev,
-        Feature.mpi,
+        // mpirun starts the same paths on every member.
+        ...(isolation.sandbox === 'process' ? [] : [Feature.mpi]),
         ...(packs ? [Feature.packing] : []),
         Feature.slurm,
         Feature.sync,
