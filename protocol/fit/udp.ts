@@ -40,8 +40,9 @@ export function hasStreams({ versions }: Pick<Bid, 'versions'>): boolean {
   return versions.features?.includes(Feature.streams) === true
 }
 
-export function hasWireguard({ versions }: Pick<Bid, 'versions'>): boolean {
-  return !lacks(versions, 'wireguard')
+/** Whether two providers both have WireGuard, or both have streams. */
+export function shareCarrier(a: Pick<Bid, 'versions'>, b: Pick<Bid, 'versions'>): boolean {
+  return (hasStreams(a) && hasStreams(b)) || !(lacks(a.versions, 'wireguard') || lacks(b.versions, 'wireguard'))
 }
 
 function isBehindRouter({ udp }: UdpWord): boolean {

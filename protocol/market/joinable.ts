@@ -1,5 +1,5 @@
 /** Chooses providers of which any two can be joined, since a gang has a tunnel for each pair. */
-import { canMesh, hasStreams, hasWireguard, localAddresses, mayShareNetwork } from '../fit/udp.ts'
+import { canMesh, hasStreams, localAddresses, mayShareNetwork, shareCarrier } from '../fit/udp.ts'
 import type { PeerId } from '../messages/messages.ts'
 import type { ReceivedBid } from './bid.ts'
 
@@ -25,8 +25,7 @@ export interface JoinTest {
  */
 export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): JoinTest[] {
   const canStream: CanJoin = (a, b) => hasStreams(a.bid) && hasStreams(b.bid)
-  const mayTry: CanJoin = (a, b) =>
-    (canStream(a, b) || (hasWireguard(a.bid) && hasWireguard(b.bid))) && !areApart(a.peer, b.peer)
+  const mayTry: CanJoin = (a, b) => shareCarrier(a.bid, b.bid) && !areApart(a.peer, b.peer)
   const sure: CanJoin = (a, b) => canMesh(a.bid, b.bid) && mayTry(a, b)
   const local = new Map(bids.map(({ peer, bid }) => [peer, localAddresses(bid.addrs)]))
   const perhaps: CanJoin = (a, b) =>

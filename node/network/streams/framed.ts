@@ -33,8 +33,7 @@ export class FramedStream extends Duplex {
     })
   }
 
-  /** Reads exactly this many bytes. */
-  async take(count: number): Promise<Buffer> {
+  async readExactly(count: number): Promise<Buffer> {
     for (;;) {
       const bytes = this.read(count) as Buffer | null
       if (bytes?.length === count) return bytes

@@ -140,7 +140,7 @@ export class Link implements Acceptor {
     const stream = await this.#request(await dial(), Target.ping, 0)
     using _ = deadline(stream)
     const sentAt = performance.now()
-    await stream.end(Buffer.of(0)).take(1)
+    await stream.end(Buffer.of(0)).readExactly(1)
     stream.resume()
     return performance.now() - sentAt
   }
@@ -150,7 +150,7 @@ export class Link implements Acceptor {
     using _ = deadline(stream)
     stream.write(Buffer.of(target, port >> 8, port & 255))
     try {
-      const [answer] = await stream.take(1)
+      const [answer] = await stream.readExactly(1)
       if (answer === ACCEPTED) return stream
       throw new StreamError(`nothing listens on port ${port}`)
     } catch (error) {
@@ -161,11 +161,11 @@ export class Link implements Acceptor {
 
   async #serve(stream: FramedStream): Promise<void> {
     using _ = deadline(stream)
-    const request = await stream.take(3)
+    const request = await stream.readExactly(3)
     await this.#options.onStream()
     if (request[0] === Target.ping) {
       stream.write(Buffer.of(ACCEPTED))
-      return void stream.end(await stream.take(1)).resume()
+      return void stream.end(await stream.readExactly(1)).resume()
     }
     const socket = await this.#options.connect(request.readUInt8(0), request.readUInt16BE(1)).catch(() => undefined)
     if (socket === undefined) return void stream.end(Buffer.of(REFUSED)).resume()

@@ -167,13 +167,13 @@ export class StreamMesh {
   async #applyRoutes(): Promise<void> {
     const { privileged, name } = this.#options
     await this.#changes.run(async () => {
-      const before = new Set(this.#routes.keys())
+      const before = [...this.#routes.keys()]
       this.#routes.delete(HEAD_ADDRESS)
       for (const { peer, ipv4 } of this.#inUse()) {
         this.#routes.set(ipv4, peer)
         if (peer === this.#head) this.#routes.set(HEAD_ADDRESS, peer)
       }
-      if (before.symmetricDifference(this.#routes).size === 0) return
+      if (before.length === this.#routes.size && before.every((address) => this.#routes.has(address))) return
       await privileged.routeStreams?.(name, [...this.#routes.keys()], (address, port) => this.#open(address, port))
     })
   }

@@ -118,7 +118,9 @@ for (const carrier of ['tls', 'libp2p'] as const) {
     let received = ''
     client.on('data', (chunk) => (received += chunk))
     server.write('last words', () => server.resetAndDestroy())
-    await t.throwsAsync(once(client, 'end'), { code: 'ECONNRESET' })
+    // libuv hides a reset that it finds together with data, until the next write.
+    client.on('end', () => client.write(''))
+    t.like(await once(client, 'error'), [{ code: 'ECONNRESET' }])
     t.is(received, 'last words')
 
     const ends = (await connection()).map((end) => t.throwsAsync(buffer(end), { code: 'ECONNRESET' }))

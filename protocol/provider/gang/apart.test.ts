@@ -82,3 +82,14 @@ test('the responder counts from its last answer, because the initiator may not h
   net.report(b, { type: 'tunnelUp', ...net.node(b).about(), peer: a })
   t.deepEqual(net.phases(), ['running', 'running'])
 })
+
+test('a pair that falls back to streams gets its time once more', (t) => {
+  const net = apart(a, c)
+  net.wait(TUNNEL_MS - 2000)
+  net.report(a, { type: 'tunnelOpen', ...net.node(a).about(), peer: c })
+  net.report(c, { type: 'tunnelOpen', ...net.node(c).about(), peer: a })
+  net.wait(TUNNEL_MS - 2000)
+  t.deepEqual(net.phases(), ['leased', 'leased', 'leased'])
+  net.wait(4000)
+  t.deepEqual(net.phases(), ['ended', 'ended', 'ended'])
+})

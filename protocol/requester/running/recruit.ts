@@ -1,4 +1,5 @@
 /** Leases replacements for a running attempt, one at a time (README, section 9.6). */
+import { shareCarrier } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
 import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_ASKED } from '../../limits.ts'
 import type { Report } from '../../machine.ts'
@@ -123,6 +124,8 @@ export function onRecruitBid(turn: Turn, { from: peer, body: bid }: MessageOf<'b
   if (found === undefined) return
   const { job, gang, search } = found
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
+  const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
+  if (!present.every(({ grant }) => shareCarrier(grant.body, bid))) return
   if (!hasArch || bidFault(pinned(job, gang).spec.needs, bid) !== undefined) return
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: turn.at.monoMs }]
   turn.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_ASKED) } })

@@ -151,6 +151,8 @@ export function hostWarnings(
     warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)
   if (isFull && imagesMissing !== undefined && !config.images.includes(NO_IMAGE))
     warnings.push(`jobs with a container image are rejected on this node: ${imagesMissing}`)
+  if (config.mesh === 'streams' && host.streamsMissing !== undefined)
+    warnings.push(`--mesh streams has no effect: ${host.streamsMissing}`)
   if (egressMissing !== undefined) warnings.push(`jobs cannot reach the internet from here: ${egressMissing}`)
   return warnings
 }

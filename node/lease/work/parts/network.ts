@@ -12,6 +12,7 @@ import {
 } from '../../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../../core/shared-work.ts'
 import { settleWithin } from '../../../core/waiting.ts'
+import { bindUdp } from '../../../network/paths/datagram-port.ts'
 import { askMappedAddress, askMirrors } from '../../../network/paths/mirror.ts'
 import type { JoinRelay } from '../../../network/paths/pair-relays.ts'
 import { openProbeSocket, type ProbeSocket } from '../../../network/paths/probe-socket.ts'
@@ -87,6 +88,8 @@ export class LeaseNetwork {
   /** What this member has told the others. */
   #told: Side = { endpoints: [] }
   #port: number | undefined
+  /** Without WireGuard, this keeps other nodes of the machine from choosing the same port. */
+  #reservation: { close: () => void } | undefined
   #probes: ProbeSocket | undefined
   /** The relays that this member has named to the others. */
   #relays: RelayPoint[] = []
@@ -181,6 +184,7 @@ export class LeaseNetwork {
       signal.throwIfAborted()
       const listenPort = await ports.take()
       try {
+        if (!this.#mode.hasWireguard) this.#reservation = (await bindUdp(listenPort))?.on('error', () => {})
         await privileged.createNetwork({ name, privateKey, listenPort })
         this.#port = listenPort
         if (this.#mode.hasWireguard) await this.#openProbes()
@@ -317,6 +321,8 @@ export class LeaseNetwork {
       this.#options.meetingPoints?.returnPort?.(this.#port)
     }
     this.#port = undefined
+    this.#reservation?.close()
+    this.#reservation = undefined
     this.#probes?.close()
     this.#probes = undefined
   }
