@@ -1,4 +1,4 @@
-/** A second seccomp filter, for jobs with the node's own uid. It hands calls that Landlock lacks to `supervisor/broker.py`. */
+/** A second seccomp filter, which hands calls for which Landlock has no rule to `supervisor/broker.py`. */
 import { ALLOW, ARG0, encode, errno, type Instruction, JEQ, JSET, LOAD, NR, RETURN } from '../sandbox/seccomp.ts'
 import type { ProcessHost } from './host.ts'
 
@@ -18,6 +18,13 @@ const METADATA: Call[] = [
   ['utimes', 235],
   ['utimensat', 280, 88]
 ]
+const MOVES: Call[] = [
+  ['rename', 82],
+  ['renameat', 264, 38],
+  ['renameat2', 316, 276],
+  ['link', 86],
+  ['linkat', 265, 37]
+]
 const TRUNCATE: Call = ['truncate', 76, 45]
 const KILL: Call = ['kill', 62, 129]
 const CONNECT: Call = ['connect', 42, 203]
@@ -32,7 +39,7 @@ const OPENAT: Numbers = [257, 56]
 const OPENAT2: Numbers = [437, 437]
 
 /** The versions of Landlock's ABI from which it covers these itself. */
-export const LANDLOCK_SINCE = { truncate: 3, signals: 6, sockets: 9 }
+export const LANDLOCK_SINCE = { moves: 2, truncate: 3, signals: 6, sockets: 9 }
 
 const NOTIFY = 0x7fc00000
 const TIOCGPTPEER = 0x5441
@@ -48,23 +55,28 @@ export interface Broker {
 
 /** The first filter refuses the calls of other architectures. */
 export function brokerFor({ uids, landlock, broker }: ProcessHost): Broker | undefined {
-  if (uids !== undefined || landlock === 0 || !broker.includes('listener')) return undefined
+  if (landlock === 0 || !broker.includes('listener')) return undefined
+  const moves = landlock < LANDLOCK_SINCE.moves && broker.includes('memory') ? MOVES : []
+  if (uids !== undefined) return moves.length === 0 ? undefined : holding(moves, [])
   const truncates = landlock < LANDLOCK_SINCE.truncate
   const held = [
+    ...moves,
     ...(broker.includes('memory') ? [...METADATA, ...(truncates ? [TRUNCATE] : [])] : []),
     ...(landlock < LANDLOCK_SINCE.signals ? [KILL] : []),
     ...(landlock < LANDLOCK_SINCE.sockets && broker.includes('descriptors') ? [CONNECT] : [])
   ]
   const [, ...ioctl] = IOCTL
-  const filter = encode([
-    [LOAD, 0, 0, NR],
-    ...held.flatMap(([, ...numbers]) => on(numbers, end(NOTIFY))),
+  return holding(held, [
     ...XATTR.flatMap((numbers) => on(numbers, end(errno(EOPNOTSUPP)))),
     ...[...VARIANTS, ...(truncates ? [OPENAT2] : [])].flatMap((numbers) => on(numbers, end(errno(ENOSYS)))),
     ...(truncates ? [...on(OPEN, ...onlyWritersTruncate(1)), ...on(OPENAT, ...onlyWritersTruncate(2))] : []),
-    ...on(ioctl, argument(1), [JEQ, 0, 1, TIOCGPTPEER], end(NOTIFY)),
-    end(ALLOW)
+    ...on(ioctl, argument(1), [JEQ, 0, 1, TIOCGPTPEER], end(NOTIFY))
   ])
+}
+
+function holding(held: Call[], more: Instruction[]): Broker {
+  const notifying = held.flatMap(([, ...numbers]) => on(numbers, end(NOTIFY)))
+  const filter = encode([[LOAD, 0, 0, NR], ...notifying, ...more, end(ALLOW)])
   const calls = [...held, IOCTL].map(([handler, ...numbers]) => [numberOf(numbers) ?? -1, handler] as const)
   return { filter: filter.toString('hex'), calls: Object.fromEntries(calls) }
 }

@@ -10,9 +10,10 @@ import type { JobUsage } from '../usage.ts'
 
 const test = process.getuid?.() === 0 && existsSync('/usr/bin/python3') ? ava.serial : ava.serial.skip
 
+/** With the oldest Landlock, the supervisor has the most to do. */
 const LEVELS: Record<string, Level> = {
-  'another uid': { sandbox: 'process', isRoot: true },
-  'the same uid': { sandbox: 'process', isRoot: false, maxLandlock: 4 }
+  'another uid': { sandbox: 'process', isRoot: true, maxLandlock: 1 },
+  'the same uid': { sandbox: 'process', isRoot: false, maxLandlock: 1 }
 }
 
 const ORDINARY = `import multiprocessing, os, socket
@@ -29,6 +30,7 @@ for family, address in (socket.AF_UNIX, "socket"), (socket.AF_UNIX, "\\0" + os.g
 os.chmod("train.py", 0o600)
 os.utime("train.py", (1, 2))
 assert (os.stat("train.py").st_mode & 0o777, os.stat("train.py").st_mtime) == (0o600, 2)
+os.link("train.py", os.environ["TMPDIR"] + "/linked")
 os.rename("train.py", os.environ["TMPDIR"] + "/moved")`
 
 /** Five processes with the same 100 MiB. */

@@ -1,7 +1,7 @@
-"""Decides system calls that Landlock does not cover, for a job with the node's own uid.
+"""Decides system calls that Landlock does not cover, mostly for a job with the node's own uid.
 
 Seccomp holds such a call and asks here. A job can change its memory and descriptors meanwhile, so a call that depends on
-them is never let through: this process makes it, with a copy of the arguments that it has checked.
+them is never let through on its word: this process makes it, with a copy of the arguments that it has checked.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from contextlib import ExitStack, suppress
 from typing import Any
 
 import tree
-from confine import NO_NEW_PRIVILEGES, Filter, call, libc, prctl
+from confine import DUMPABLE, NO_NEW_PRIVILEGES, Filter, call, libc, prctl
 
 SECCOMP = {"x86_64": 317, "aarch64": 277}
 PIDFD_OPEN, PIDFD_GETFD = 434, 438
@@ -59,6 +59,7 @@ class HeldCall(ExitStack):
         self.id, self.thread, self.number, *self.args = struct.unpack("=QI4xi12x6Q", notification)
 
     def answer(self, name: str) -> None:
+        self.name = name
         try:
             with self:
                 result = getattr(self, f"on_{name}")(*self.args)
@@ -87,8 +88,8 @@ class HeldCall(ExitStack):
         mode = os.O_PATH | (os.O_NOFOLLOW if path and flags & AT_SYMLINK_NOFOLLOW else 0)
         name = f"/proc/self/fd/{self.keep(os.open(os.path.join(start, path) if path else start, mode))}"
         place, found = os.readlink(name), os.stat(name)
-        is_shared_memory = os.path.dirname(place) == "/dev/shm" and stat.S_ISREG(found.st_mode)
-        require(f"{place}/".startswith(self.folders) or is_shared_memory or found.st_nlink == 0)
+        is_scratch = stat.S_ISREG(found.st_mode) and (os.path.dirname(place) == "/dev/shm" or found.st_nlink == 0)
+        require(f"{place}/".startswith(self.folders) or is_scratch)
         return name.encode()
 
     def on_fchmodat(self, at: int, path: int, mode: int, *_: int) -> int:
@@ -124,6 +125,33 @@ class HeldCall(ExitStack):
 
     def on_truncate(self, path: int, length: int, *_: int) -> int:
         return call(libc.truncate, self.own_file(AT_FDCWD, path), length)
+
+    def own_entry(self, at: int, pointer: int) -> bytes:
+        folder, name = os.path.split(self.read(pointer, MAX_PATH_BYTES).partition(b"\0")[0].rstrip(b"/"))
+        require(name)
+        return self.own_file(at, folder or b".") + b"/" + name
+
+    def on_renameat2(self, at: int, old: int, to: int, new: int, flags: int, *_: int) -> int | None:
+        """Before Linux 5.19, Landlock lets no file move to another directory. Outside the job's folders it still decides."""
+        try:
+            source, target = self.own_entry(at, old), self.own_entry(to, new)
+        except OSError:
+            return None
+        if self.name.startswith("link"):
+            return call(libc.link, source, target)
+        return call(libc.renameat2, AT_FDCWD, source, AT_FDCWD, target, flags)
+
+    def on_renameat(self, at: int, old: int, to: int, new: int, *_: int) -> int | None:
+        return self.on_renameat2(at, old, to, new, 0)
+
+    def on_rename(self, old: int, new: int, *_: int) -> int | None:
+        return self.on_renameat2(AT_FDCWD, old, AT_FDCWD, new, 0)
+
+    on_link = on_rename
+
+    def on_linkat(self, at: int, old: int, to: int, new: int, flags: int, *_: int) -> int | None:
+        # Its flags follow links, which may lead anywhere.
+        return None if signed(flags) else self.on_renameat2(at, old, to, new, 0)
 
     def on_kill(self, target: int, *_: int) -> None:
         pid = signed(target)
@@ -202,7 +230,12 @@ def probe() -> list[str]:
 
 
 def serve(listener: int, config: dict[str, Any]) -> None:
-    folders = tuple(f"{os.path.realpath(path)}/" for path in config["rules"]["own"])
+    folders = tuple(f"{os.path.realpath(path)}/" for path in config["rules"]["own"] + config["rules"]["shared"])
+    if "uid" in config:
+        # For this thread only, which then has the job's rights to files.
+        libc.setfsgid(config["uid"])
+        libc.setfsuid(config["uid"])
+        prctl(DUMPABLE, 1)
     waiting = select.poll()
     waiting.register(listener, select.POLLIN)
     while waiting.poll()[0][1] & select.POLLIN:
