@@ -35,6 +35,7 @@ export const QUICK: readonly string[] = [
 export const RELEASE: readonly string[] = [
   'node/app/cli/run/bucket-output.system.test.ts',
   'node/app/cli/run/buckets.system.test.ts',
+  'node/machine/privileged/levels/escapes.system.test.ts',
   'testnet/examples/examples.system.test.ts',
   'testnet/rootless/levels.system.test.ts',
   'testnet/local/churn.system.test.ts',

@@ -4,9 +4,10 @@ import { text } from 'node:stream/consumers'
 import { createPrivileged } from '../privileged.ts'
 import type { ProcessOptions } from '../process/host.ts'
 import { createProcessSandboxes } from '../process/process.ts'
+import { createUserNamespaceSandboxes } from '../userns/userns.ts'
 import type { SandboxProcess } from '../verbs.ts'
 
-const CREATE = { full: createPrivileged, process: createProcessSandboxes }
+const CREATE = { full: createPrivileged, userns: createUserNamespaceSandboxes, process: createProcessSandboxes }
 
 const options = JSON.parse(process.argv[2] ?? '') as ProcessOptions & { sandbox: keyof typeof CREATE }
 const verbs = CREATE[options.sandbox](options) as unknown as Record<string, (...args: unknown[]) => unknown>
