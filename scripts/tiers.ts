@@ -45,6 +45,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/faults.system.test.ts',
   'testnet/local/homes-lab.system.test.ts',
   'testnet/local/leaving.system.test.ts',
+  'testnet/local/proxy.system.test.ts',
   'testnet/local/ray-libraries.system.test.ts',
   'testnet/local/setup.system.test.ts',
   'testnet/local/streams.system.test.ts',

@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram'
 import { connect, createServer, isIPv6, type Server } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { PortRange } from '../../core/config/index.ts'
+import { usesWebSocket } from '../../core/text/websocket-address.ts'
 import { hasBbr } from '../../machine/privileged/network/congestion.ts'
 import { resolveList } from '../../network/p2p/names.ts'
 import { checkOf, fail, fine, type Finding, warn } from './check.ts'
@@ -91,6 +92,7 @@ export const bootstrap = checkOf('bootstrap', 'bootstrap', 'requester', async ({
 /** Empty if it answers. */
 async function tryBootstrap(address: string): Promise<Finding[]> {
   if (address.startsWith('/dnsaddr/')) return await tryList(address)
+  if (usesWebSocket(address)) return await tryWebSocket(address)
   const { host, port } = parts(address)
   const { promise, resolve } = Promise.withResolvers<string | undefined>()
   const socket = connect({ host, port, timeout: DIAL_TIMEOUT_MS })
@@ -104,6 +106,17 @@ async function tryBootstrap(address: string): Promise<Finding[]> {
         `${address}: ${error}`,
         'ask its owner whether it is running, and for the address that `swarm start` prints there; this node starts without it'
       )
+}
+
+async function tryWebSocket(address: string): Promise<Finding[]> {
+  const { openWebSocket } = await import('../../network/p2p/websocket/dial.ts')
+  try {
+    const socket = await openWebSocket(multiaddr(address), process.env, AbortSignal.timeout(DIAL_TIMEOUT_MS))
+    socket.terminate()
+    return []
+  } catch (error) {
+    return warn(`${address}: ${(error as Error).message}`, 'docs/proxies.md describes the settings')
+  }
 }
 
 /** A name that stands for a list of nodes is well if one of them answers. */

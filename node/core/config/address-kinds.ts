@@ -4,9 +4,11 @@ import * as z from 'zod'
 import { PEER_ID } from '../text/peer-id.ts'
 import { type Kind, list } from './kinds.ts'
 
-/** Whether a multiaddr is one that this node's transport, TCP, can use. `needsPeer` also demands a peer id at its end. */
+const WEBSOCKET = /(?<=\/tcp\/\d+)(\/tls)?\/ws(?=\/|$)/
+
+/** Whether a multiaddr is one that this node's transports can use. `needsPeer` also demands a peer id at its end. */
 export function isAddress(value: string, needsPeer: boolean): boolean {
-  const [empty, net, host = '', tcp, port = '', p2p, peer = '', ...rest] = value.split('/')
+  const [empty, net, host = '', tcp, port = '', p2p, peer = '', ...rest] = value.replace(WEBSOCKET, '').split('/')
   const hosts: Record<string, boolean> = {
     ip4: isIPv4(host),
     ip6: isIPv6(host),
@@ -41,7 +43,7 @@ function isHostName(host: string): boolean {
 /** Addresses to listen on or to announce. */
 export const addresses: Kind<string[]> = list(
   z.string().refine((value) => isAddress(value, false)),
-  'addresses like /ip4/0.0.0.0/tcp/4101, /ip6/::/tcp/4101 or /dns/gpu.example.org/tcp/4101, separated by commas (TCP only)',
+  'addresses like /ip4/0.0.0.0/tcp/4101, /ip6/::/tcp/4101 or /dns/gpu.example.org/tcp/4101, separated by commas (TCP, or WebSockets with /ws or /tls/ws at the end)',
   'ADDR,…'
 )
 

@@ -135,7 +135,7 @@ test('addresses are what this node can dial and listen on', (t) => {
     '/ip4/1.2.3.4/tcp/',
     '/dns/-a/tcp/1',
     '/ip4/1.2.3.4/tcp/1/p2p/x',
-    '/ip4/1.2.3.4/tcp/1/ws'
+    '/ip4/1.2.3.4/tcp/1/tls'
   ]) {
     t.false(isAddress(bad, false), bad)
   }

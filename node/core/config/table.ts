@@ -122,13 +122,23 @@ const network = {
     kind: addressKinds.addresses,
     default: () => ['/ip4/0.0.0.0/tcp/4101', ...(hasIpv6() ? ['/ip6/::/tcp/4101'] : [])],
     defaultText: '/ip4/0.0.0.0/tcp/4101, and /ip6/::/tcp/4101 if the machine has IPv6',
-    description: 'Addresses to listen on; port 0 selects a free port'
+    description: 'Addresses to listen on; port 0 selects a free port, and /ws or /tls/ws at the end accepts WebSockets'
   }),
   announce: setting<string[]>({
     kind: addressKinds.addresses,
     default: [],
     defaultText: 'detected automatically',
     description: 'Addresses that other nodes use to dial this node; set them if you forward ports manually'
+  }),
+  tlsCert: optional<string>({
+    kind: kinds.path,
+    defaultText: 'none',
+    description: 'PEM file with the certificate chain for listening on /tls/ws; it is reloaded every ten minutes'
+  }),
+  tlsKey: optional<string>({
+    kind: kinds.path,
+    defaultText: 'none',
+    description: 'PEM file with the private key for `--tls-cert`'
   }),
   bootstrap: setting<string[]>({
     kind: addressKinds.peerAddresses,

@@ -9,6 +9,7 @@ import { toString } from 'uint8arrays/to-string'
 import { checkClosedName, type ClosedNetwork, NetworkError, NetworkErrorCode } from './networks.ts'
 import { SECRET_BYTES } from '../disk/secrets-file.ts'
 import { pastedToken } from '../text/pasted.ts'
+import { usesWebSocket } from '../text/websocket-address.ts'
 
 /** Who begins a network: its name, and what takes others in. */
 export interface NetworkInvitation extends ClosedNetwork {
@@ -17,17 +18,24 @@ export interface NetworkInvitation extends ClosedNetwork {
 
 export const NETWORK_BEGINNING = 'swarm://join/'
 export const MAX_TEXT_CHARS = 100
+/** With a WebSocket address, whose name can have 253 characters. Version 0.3.0 reads only `MAX_TEXT_CHARS`. */
+const MAX_READ_CHARS = 500
 const MAX_ADDRESSES = 3
 const SUM_BYTES = 2
 
-/** Leaves out the last addresses if the text would get too long. A name of 32 characters leaves room for none. */
+/**
+ * Leaves out the last TCP addresses if the text would get too long. A name of 32 characters leaves room for none. One
+ * WebSocket address is added whatever its length.
+ */
 export function writeNetworkText({ name, secret, addresses }: NetworkInvitation): string {
-  for (let count = Math.min(addresses.length, MAX_ADDRESSES); ; count--) {
-    const doors = addresses.slice(0, count).map((address) => multiaddr(address).bytes)
+  const textWith = (chosen: string[]): string => {
+    const doors = chosen.map((address) => multiaddr(address).bytes)
     const body = Buffer.concat([secret, sumOf(name, Buffer.concat([secret, ...doors])), ...doors])
-    const text = `${NETWORK_BEGINNING}${name}#${toString(body, 'base58btc')}`
-    if (text.length <= MAX_TEXT_CHARS || count === 0) return text
+    return `${NETWORK_BEGINNING}${name}#${toString(body, 'base58btc')}`
   }
+  const tcp = addresses.filter((address) => !usesWebSocket(address)).slice(0, MAX_ADDRESSES)
+  while (tcp.length > 0 && textWith(tcp).length > MAX_TEXT_CHARS) tcp.pop()
+  return textWith([...tcp, ...addresses.filter(usesWebSocket).slice(0, 1)])
 }
 
 /** @throws NetworkError */
@@ -48,19 +56,19 @@ export function readNetworkText(text: string): NetworkInvitation {
 
 function bytesOf(word: string): Buffer {
   try {
-    return word.length > MAX_TEXT_CHARS ? Buffer.alloc(0) : Buffer.from(fromString(word, 'base58btc'))
+    return word.length > MAX_READ_CHARS ? Buffer.alloc(0) : Buffer.from(fromString(word, 'base58btc'))
   } catch {
     return Buffer.alloc(0)
   }
 }
 
-/** One multiaddr after the other is itself a multiaddr. Each of ours ends with its port. */
+/** One multiaddr after the other is itself a multiaddr. Each of ours ends with its port or with /ws. */
 function addressesIn(bytes: Uint8Array): string[] {
   if (bytes.length === 0) return []
   return (
     multiaddr(bytes)
       .toString()
-      .match(/.+?\/tcp\/\d+/g) ?? []
+      .match(/.+?\/tcp\/\d+(?:(?:\/tls)?\/ws)?/g) ?? []
   )
 }
 

@@ -36,7 +36,10 @@ export class Invited {
   /** An invitation to this node. */
   invite(about: Pick<Invitation, 'key' | 'service' | 'expiresAt'>): string {
     const { network, p2p, sign } = this.#options
-    return sealInvitation({ ...about, network, peer: p2p.self, addrs: p2p.addrs().slice(0, MAX_ADDRS) }, sign)
+    return sealInvitation(
+      { ...about, network, peer: p2p.self, addrs: p2p.addrs('invitation').slice(0, MAX_ADDRS) },
+      sign
+    )
   }
 
   /** What an invitation says. @throws InvitationError */

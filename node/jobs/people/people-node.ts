@@ -281,7 +281,7 @@ export class PeopleNode {
   }
 
   #addrs(): string[] {
-    return this.#options.p2p.addrs().slice(0, MAX_ADDRS).map(withoutPeer)
+    return this.#options.p2p.addrs('invitation').slice(0, MAX_ADDRS).map(withoutPeer)
   }
 }
 

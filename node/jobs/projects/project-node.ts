@@ -105,7 +105,7 @@ export class ProjectNode {
   add({ name, unitMs, endsAt }: Pick<OwnProject, 'name' | 'unitMs' | 'endsAt'>): string {
     const { network, secret, own, people, p2p, sign, clock, stateOf } = this.#options
     const friends = people.view.friends.flatMap((friend) => friend.machines)
-    const self = { peer: p2p.self, addrs: p2p.addrs().map(withoutPeer) }
+    const self = { peer: p2p.self, addrs: p2p.addrs('invitation').map(withoutPeer) }
     const entrances: Machine[] = [self, ...friends]
       .slice(0, MAX_MACHINES)
       .map(({ peer, addrs }) => ({ peer, addrs: addrs.slice(0, MAX_ADDRS) }))

@@ -160,7 +160,9 @@ export class ReachWatch {
   #list(isPublic: boolean): void {
     const { config, p2p, publicDht } = this.#options
     const isOpen = isPublic || config.profile === 'testnet'
-    const port = isOpen ? /^\/(?:ip4|dns4?)\/[^/]+\/tcp\/(\d+)/.exec(p2p.joinAddresses()[0] ?? '')?.[1] : undefined
+    const port = isOpen
+      ? /^\/(?:ip4|dns4?)\/[^/]+\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(p2p.joinAddresses()[0] ?? '')?.[1]
+      : undefined
     publicDht?.announce(port === undefined ? undefined : Number(port))
   }
 
@@ -190,7 +192,9 @@ export class ReachWatch {
 
   /** The port that others shall dial. Undefined if the node takes any free one, since nobody is meant to find it then. */
   #tcpPort(): number | undefined {
-    const ports = this.#options.config.listen.map((address) => Number(/^\/ip4\/[^/]+\/tcp\/(\d+)/.exec(address)?.[1]))
+    const ports = this.#options.config.listen.map((address) =>
+      Number(/^\/ip4\/[^/]+\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1])
+    )
     return ports.find((port) => port > 0)
   }
 }

@@ -85,7 +85,7 @@ export class TokenNode {
         `a token lets its holder into the private network ${config.network}, where this machine accepts jobs from everyone; first run: ${LET_FRIENDS_IN}`
       )
     // A relay can be reached where this node cannot, and knows where this node is by then.
-    const direct = p2p.addrs().map((address) => address.replace(/\/p2p-circuit.*/, ''))
+    const direct = p2p.addrs('invitation').map((address) => address.replace(/\/p2p-circuit.*/, ''))
     const addrs = [...new Set([...direct, ...config.bootstrap, ...p2p.joinAddresses()])]
       .filter((address) => multiaddr(address).bytes.length <= MAX_ADDR_BYTES)
       .slice(0, MAX_ADDRS)

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { getNetConfig } from '@libp2p/utils'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { usesWebSocket, withWebSocketSecond } from '../../core/text/websocket-address.ts'
 import { type IpKind, ipKind, type IpList, ipList, JOB_ADDRESSES } from '../ip-kinds.ts'
 import { AddressError, reasonOf } from './errors.ts'
 import { listName } from './names.ts'
@@ -29,6 +30,25 @@ export function hostOf(address: Multiaddr): { host: string; port: number; isName
 /** Whether an address leads through a relay (`/p2p-circuit`). */
 export function isRelayed(address: Multiaddr): boolean {
   return address.getComponents().some(({ name }) => name === 'p2p-circuit')
+}
+
+/** Whether an address is a node's own `/ws` or `/tls/ws`. */
+export function isWebSocket(address: Multiaddr): boolean {
+  return usesWebSocket(address) && !isRelayed(address)
+}
+
+export function hasTls(address: Multiaddr): boolean {
+  return address.getComponents().some(({ name }) => name === 'tls')
+}
+
+/** Whether this node has reached others only over WebSockets, as from behind a proxy. */
+export function isWebSocketOnly(connections: readonly Connection[]): boolean {
+  const dialed = connections.filter(({ direction, remoteAddr }) => direction === 'outbound' && !isRelayed(remoteAddr))
+  // Neighbors in the same network say nothing about the way out.
+  const isOutside = ({ remoteAddr }: Connection): boolean => ['public', 'name'].includes(addressKind(remoteAddr))
+  const { web = [], tcp = [] } = Object.groupBy(dialed, ({ remoteAddr }) => (usesWebSocket(remoteAddr) ? 'web' : 'tcp'))
+  const hasNoTcp = ({ remotePeer }: Connection): boolean => !tcp.some((other) => other.remotePeer.equals(remotePeer))
+  return web.some(hasNoTcp) && !tcp.some(isOutside)
 }
 
 /** Kind of a multiaddr. Names of this host or link, and everything that is not TCP, are `unusable`. */
@@ -114,7 +134,7 @@ export function createAddressRules(
   const allowed = (address: Multiaddr): boolean => {
     const kind = addressKind(address)
     if (kind === 'public' || kind === 'name') return true
-    if (kind === 'unusable') return hostOf(address)?.isName === true && trusted.has(withoutPeer(address))
+    if (kind === 'unusable') return hostOf(address)?.isName === true && trusted.has(withoutPeer(firstHop(address)))
     if (kind === 'overlay') return vpn.has(hostOf(address)?.host ?? '')
     if (profile === 'testnet' || trusted.has(withoutPeer(firstHop(address)))) return true
     return kind === 'private' && near(hostOf(address)?.host ?? '')
@@ -130,10 +150,11 @@ export function createAddressRules(
     },
     /** The addresses of this node that others are told, best first, and not more than there is room for in an advert. */
     announce: (addresses: Multiaddr[]) =>
-      [...new Map(addresses.map((address) => [address.toString(), address])).values()]
-        .filter((address) => first.has(withoutPeer(address)) || allowed(address))
-        .sort((a, b) => place(a) - place(b))
-        .slice(0, MAX_ANNOUNCED)
+      withWebSocketSecond(
+        [...new Map(addresses.map((address) => [address.toString(), address])).values()]
+          .filter((address) => first.has(withoutPeer(address)) || allowed(address))
+          .sort((a, b) => place(a) - place(b))
+      ).slice(0, MAX_ANNOUNCED)
   }
 }
 
@@ -162,8 +183,9 @@ export function publicInterfaceAddresses(
   const own = Object.values(interfaces)
     .flatMap((rows) => rows ?? [])
     .filter(({ family, address }) => family === 'IPv4' && ipKind(address) === 'public')
-  const ports = listen.map(hostOf).filter((host) => host?.host === '0.0.0.0' && host.port !== 0)
-  return ports.flatMap((host) => own.map(({ address }) => multiaddr(`/ip4/${address}/tcp/${host?.port}`)))
+  return listen
+    .filter((any) => hostOf(any)?.host === '0.0.0.0' && hostOf(any)?.port !== 0 && !hasTls(any))
+    .flatMap((any) => own.map(({ address }) => multiaddr(withoutPeer(any).replace('0.0.0.0', address))))
 }
 
 /** Tells whether an IP lies in the network of one of this host's interfaces, which are read at most every 10 s. */

@@ -3,7 +3,7 @@ import type { Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { createAdvertStore } from '../../../protocol/advert/store.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { createAddressRules, parseAddress, publicInterfaceAddresses, originOf } from './addresses.ts'
+import { createAddressRules, parseAddress, publicInterfaceAddresses, originOf, withoutPeer } from './addresses.ts'
 import { createAdvertHolder, createAdvertReader } from './adverts/advert-holder.ts'
 import { ADVERT_PROTOCOL } from './adverts/advert-wire.ts'
 import { createAdverts } from './adverts/adverts.ts'
@@ -26,6 +26,7 @@ import { createLimiter } from './limiter.ts'
 import { createPublicAddresses } from './reach/public-addresses.ts'
 import { createGossipRepair } from './gossip/gossip-repair.ts'
 import type { P2p, StreamHandler, Verdict } from './p2p.ts'
+import { usesWebSocket } from '../../core/text/websocket-address.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import { createOwnAddresses } from './reach/own-addresses.ts'
 import { createPeerMemory } from './peers/memory.ts'
@@ -38,6 +39,7 @@ import { createReach } from './reach/reach.ts'
 import { createRelayTransport } from './relay/relay-transport.ts'
 import { createTableRefresh } from './table-refresh.ts'
 import { createTopicPeering } from './gossip/topic-peering.ts'
+import { createWebSockets } from './websocket/transport.ts'
 
 /** Limits for stopping everything above libp2p, and libp2p itself. */
 const STOP_PARTS_MS = 6000
@@ -71,6 +73,13 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const hangUp = (peer: PeerId): void => void node.hangUp(peerIdFromString(peer)).catch(() => undefined)
   const bans = createBans({ onBan: hangUp })
   const relaying = options.transport === undefined ? createRelayTransport() : undefined
+  const webSockets = await createWebSockets(options.webSockets ?? {}, {
+    listen: listening,
+    announce,
+    maxSockets: maxConnections * 2
+  })
+  // libp2p tries the addresses of one peer in turn, and behind a proxy those over TCP only time out.
+  if (webSockets.isProxied) bootstrap.sort((a, b) => Number(usesWebSocket(b)) - Number(usesWebSocket(a)))
   const remembered =
     typeof options.datastore === 'string'
       ? createPeerStore(options.datastore, options.onUnwritten, options.onStoreError)
@@ -90,6 +99,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     registry: options.registry,
     version: options.version ?? '0.0.0',
     transport: options.transport,
+    webSocketTransport: relaying && webSockets.transport,
+    isProxied: webSockets.isProxied,
     relayTransport: relaying?.transport
   })
   options.onComposed?.(node)
@@ -203,7 +214,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
 
   return {
     self: identity.peer,
-    addrs: () => node.getMultiaddrs().map(String),
+    addrs: (purpose) => (purpose === 'invitation' ? reach.invitationAddresses() : node.getMultiaddrs().map(String)),
     publicAddresses: () => publicAddresses.list(node.getMultiaddrs()),
     start: async () => {
       await remembered?.open()
@@ -290,7 +301,11 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     joinAddresses: () => reach.joinAddresses(),
     mirrors: () => publicPeers.mirrors(),
     tunnelRelays: () => publicPeers.tunnelRelays(),
-    joinFailures: () => joiner.failures(),
+    joinFailures: () => {
+      // The addresses in invitations are no bootstraps, but a node that is alone has to say what its proxy answered.
+      const all = [...joiner.failures(), ...(node.getPeers().length === 0 ? webSockets.failures() : [])]
+      return [...new Map(all.map((failure) => [withoutPeer(failure.address), failure])).values()]
+    },
     joining: () => joiner.view(),
     openStream: (to, signal) => openBulkStream(to, JOB_PROTOCOL, signal),
     handleStream: (handler) => {

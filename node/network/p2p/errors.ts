@@ -32,6 +32,9 @@ export class IdentityError extends errorsWith('IdentityError', 'ERR_IDENTITY') {
 /** An address in the settings is not valid, or cannot be used. */
 export class AddressError extends errorsWith('AddressError', 'ERR_ADDRESS') {}
 
+/** A WebSocket cannot be opened. The message says why, and what helps. */
+export class WebSocketError extends errorsWith('WebSocketError', 'ERR_UNREACHABLE') {}
+
 /** An error's message without stacks. For an `AggregateError`, those of the errors in it. */
 export function reasonOf(error: unknown): string {
   if (error instanceof AggregateError && error.errors.length > 0) {

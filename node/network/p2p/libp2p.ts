@@ -10,7 +10,8 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2pOptions } from 'libp2p'
 import type { Registry } from 'prom-client'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { type AddressRules, dialRank, isRelayed } from './addresses.ts'
+import { usesWebSocket } from '../../core/text/websocket-address.ts'
+import { type AddressRules, dialRank, isRelayed, isWebSocketOnly } from './addresses.ts'
 import type { Bans } from './peers/bans.ts'
 import { WINDOW_BYTES } from './frames.ts'
 import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
@@ -47,12 +48,17 @@ export interface CompositionOptions {
   version: string
   /** Replaces TCP. */
   transport?: TransportFactory | undefined
+  webSocketTransport?: TransportFactory | undefined
+  /** Whether a proxy is set. */
+  isProxied?: boolean
   /** Connections through relays (`relay-transport.ts`). */
   relayTransport?: TransportFactory | undefined
 }
 
 /** Most connections that come through one relay. A dishonest relay could otherwise make up as many peers as it likes. */
 const MAX_THROUGH_RELAY = 128
+/** More than any `dialRank`. */
+const AHEAD_OF_ALL = 10
 /**
  * Networks are separated in the handshake: the name of the network, and its secret if it has one, are Noise's prologue, so the handshake with a peer of
  * another one fails. The DHT runs in server mode from the start and filters addresses by this node's own rules. With
@@ -67,7 +73,13 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
   const dialPlace = (address: Multiaddr): number => {
     const relay = isRelayed(address) ? address.getComponents().find(({ name }) => name === 'p2p')?.value : undefined
     const isAtHand = relay !== undefined && node.getConnections(peerIdFromString(relay)).length > 0
-    return dialRank(address) - (isAtHand ? 0.5 : 0)
+    const rank = dialRank(address) - (isAtHand ? 0.5 : 0)
+    if (!usesWebSocket(address) && !isAtHand) return rank
+    // Where a firewall drops TCP, each such address would use up most of the time for a dial.
+    const connections = node.getConnections()
+    const isConfined = connections.length === 0 ? options.isProxied === true : isWebSocketOnly(connections)
+    if (isConfined) return rank - AHEAD_OF_ALL
+    return usesWebSocket(address) ? rank + 0.25 : rank
   }
   const node: Libp2p = await createLibp2p({
     start: false,
@@ -84,7 +96,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
     peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     transports: [
       options.transport ?? packedTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }),
-      ...(relayTransport === undefined ? [] : [relayTransport])
+      ...[options.webSocketTransport, relayTransport].filter((transport) => transport !== undefined)
     ],
     connectionEncrypters: [noise({ prologueBytes: prologueOf(network), crypto: noiseCrypto })],
     streamMuxers: [

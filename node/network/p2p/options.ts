@@ -7,6 +7,7 @@ import type { PeerSource } from './peer-source.ts'
 import type { Profile, ProfileName } from './profile.ts'
 import type { UdpProbe } from './reach/reach.ts'
 import type { Datastore, SwarmLibp2p, TransportFactory } from './swarm-libp2p.ts'
+import type { WebSocketOptions } from './websocket/transport.ts'
 
 export interface P2pOptions {
   /** Name of the network. The handshake with peers of another one fails. */
@@ -23,6 +24,7 @@ export interface P2pOptions {
   listen?: string[]
   /** More addresses that lead to this node, such as forwarded ports. They are announced first. */
   announce?: string[]
+  webSockets?: WebSocketOptions
   /** Multiaddrs of peers to join through, with or without `/p2p/<id>`. */
   bootstrap?: string[]
   /** More places to learn addresses from, besides bootstraps, remembered peers and the local network. */

@@ -79,8 +79,8 @@ export type StreamHandler = (stream: Stream, from: PeerId) => Promise<void>
 
 export interface P2p {
   readonly self: PeerId
-  /** This node's multiaddrs with `/p2p/<id>`, best first. */
-  addrs(): string[]
+  /** This node's multiaddrs with `/p2p/<id>`, best first. An invitation also gets a WebSocket address of a relay. */
+  addrs(purpose?: 'invitation'): string[]
   /** Public IPv4 addresses of this node's internet connection: its own, or those of its router. */
   publicAddresses(): string[]
   start(): Promise<void>

@@ -9,6 +9,7 @@ import { waitForMembers } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
 import { findNode } from '../connection/connect.ts'
 import { UsageError } from '../command/errors.ts'
+import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
 import { printJson } from '../terminal/output.ts'
 import { enterNetwork, type Target } from './enter.ts'
@@ -49,6 +50,7 @@ export async function joinNetwork(invocation: Invocation<object>, typed: string)
   err.line(
     `this node is now in the network ${name}, ${company}${name === USUAL_NETWORK ? '' : '; to go back: swarm network leave'}`
   )
+  if (connectedPeers === 0) for (const { address, reason } of joinFailures) err.line(plain(`  ${address}: ${reason}`))
   if (connectedPeers === 0 && name !== USUAL_NETWORK) err.line(howToMeet(status))
   const { offering, allow } = status.provider.settings
   if (name === OPEN_NETWORK && offering && allow.includes(EVERYBODY))

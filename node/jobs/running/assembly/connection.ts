@@ -61,6 +61,7 @@ export async function connect(
     profile: config.profile,
     listen: config.listen,
     announce: config.announce,
+    webSockets: { env: process.env, tlsCert: config.tlsCert, tlsKey: config.tlsKey },
     bootstrap: config.bootstrap,
     datastore: peersFolder(config.dataDir, config.network),
     onUnwritten: (reason) =>

@@ -10,7 +10,7 @@ import type { Candidate } from '../../../../protocol/network/joining-candidates.
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { shuffled } from '../../../core/shuffled.ts'
 import { createRng } from '../../../../protocol/rng.ts'
-import { reasonOf } from '../errors.ts'
+import { reasonOf, WebSocketError } from '../errors.ts'
 import type { JoinerMemory } from './memory.ts'
 import { candidateOf, peerIn } from './places.ts'
 import { listName, resolveList, type ResolveTxt } from '../names.ts'
@@ -168,6 +168,7 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
 /** The reason of a failed dial, in words that help. */
 function dialProblem(error: unknown): string {
   const reason = reasonOf(error)
+  if (error instanceof WebSocketError) return reason
   const text = `${(error as Error)?.name ?? ''} ${reason}`
   if (/ECONNREFUSED/.test(text)) return 'connection refused: no node is listening there'
   if (/EHOSTUNREACH|ENETUNREACH/.test(text)) return 'no route to that address'

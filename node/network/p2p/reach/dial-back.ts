@@ -9,7 +9,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../../core/recent-map.ts'
-import { hostOf, isRelayed } from '../addresses.ts'
+import { hostOf, isRelayed, isWebSocket } from '../addresses.ts'
 import { readFrames, sendFrame, serveFrames } from '../frames.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
@@ -46,7 +46,8 @@ export function createDialBack(node: SwarmLibp2p) {
   }
   const serve = async (stream: Stream, { remoteAddr }: Connection): Promise<void> =>
     await serveFrames(stream, { maxBytes: REQUEST_BYTES, withinMs: CONNECT_MS }, async (frame) => {
-      const host = isRelayed(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
+      // A WebSocket comes from a proxy, or names its origin in a header. Neither is a host to probe.
+      const host = isRelayed(remoteAddr) || isWebSocket(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
       const port = frame.length === REQUEST_BYTES ? Buffer.from(frame).readUInt16BE() : 0
       if (host === undefined || port === 0 || !mayTry(host)) throw new Error('not now, or not there')
       tries += 1

@@ -4,9 +4,10 @@
  */
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { usesWebSocket, withWebSocketSecond } from '../../../core/text/websocket-address.ts'
 import { Queue } from '../../../core/turns.ts'
 import type { Endpoint, PeerId, UdpReach } from '../../../../protocol/messages/common.ts'
-import { addressKind, hostOf, isRelayed, nearby } from '../addresses.ts'
+import { addressKind, hostOf, isRelayed, isWebSocket, isWebSocketOnly, nearby } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { createDialBack, DIAL_BACK_PROTOCOL } from './dial-back.ts'
@@ -66,7 +67,8 @@ export interface ReachOptions {
 
 export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps } = options
-  const evidence = createReachability({ profile: profileName, announced, isListening: listen.length > 0 })
+  const isConfined = (): boolean => !listen.some(isWebSocket) && isWebSocketOnly(node.getConnections())
+  const evidence = createReachability({ profile: profileName, announced, isConfined, isListening: listen.length > 0 })
   const stopped = new AbortController()
   const server = createRelayServer(node, {
     maxReservations: Math.floor(profile.maxConnections * RESERVED_SHARE),
@@ -78,7 +80,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     reservations &&
     createRelayManager({
       reservations,
-      peers: publicPeers.list,
+      peers: publicPeers.all,
       ping: (peer, signal) => node.services.ping.ping(peerIdFromString(peer), { signal }),
       hangUp: (peer) => void node.hangUp(peerIdFromString(peer)).catch(() => undefined),
       search: createRelaySearch(node, options.closest)
@@ -127,6 +129,8 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   /** Has peers outside try the ports of this node, as soon as one can, when its address changes, and now and then. */
   const tryPorts = async (): Promise<void> => {
     const seenAs = evidence.seenAs()
+    // A closed TCP port says nothing about a node that is reached through its WebSocket address.
+    if (announced().some(isWebSocket)) return
     if (listen.length === 0 || isProven() || (performance.now() < tryAt && seenAs === triedAs)) return
     const triers = publicPeers
       .list()
@@ -202,7 +206,11 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   /** Ports at which this node listens for connections. */
   const ports = (): number[] => {
     const own = node.getMultiaddrs().filter((address) => !isRelayed(address) && addressKind(address) !== 'public')
-    return [...new Set([...listen, ...own].map((address) => hostOf(address)?.port ?? 0))].filter((port) => port !== 0)
+    return [
+      ...new Set(
+        [...listen, ...own].filter((address) => !isWebSocket(address)).map((address) => hostOf(address)?.port ?? 0)
+      )
+    ].filter((port) => port !== 0)
   }
 
   return {
@@ -212,18 +220,32 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       const seenAs = evidence.seenAs()
       const isPublic = evidence.place() === 'public'
       const relays = reservations?.relays() ?? []
-      return { udp: udpReach, ...(seenAs === undefined ? {} : { seenAs }), isPublic, relays }
+      // Without a mirror, no hole can be punched.
+      const hasNoUdp = udpReach === '' && isConfined() && publicPeers.mirrors().length === 0
+      return { udp: hasNoUdp ? 'none' : udpReach, ...(seenAs === undefined ? {} : { seenAs }), isPublic, relays }
     },
     report: () => evidence.report(reservations?.relays() ?? []),
     /** Whether others can only reach this node through that peer, or through nobody yet. */
     needsRelay: (peer: PeerId) =>
       evidence.place() === 'private' && (reservations?.relays() ?? []).every((relay) => relay === peer),
+    invitationAddresses: (): string[] => {
+      const relayed = publicPeers
+        .withWebSocket()
+        .filter(({ peer }) => reservations?.relays().includes(peer))
+        .map(({ multiaddr }) => `${multiaddr.toString()}/p2p-circuit/p2p/${node.peerId.toString()}`)
+      return withWebSocketSecond([...new Set([...node.getMultiaddrs().map(String), ...relayed])])
+    },
     joinAddresses: (): string[] => {
-      const own = node.getMultiaddrs().slice(0, 1).map(String)
+      const all = node.getMultiaddrs()
+      const web = [...all.filter(isWebSocket), ...publicPeers.withWebSocket().map(({ multiaddr }) => multiaddr)].slice(
+        0,
+        1
+      )
+      const own = [...all.filter((address) => !usesWebSocket(address)).slice(0, 1), ...web].map(String)
       if (evidence.place() !== 'private') return own
       const relays = new Set(reservations?.relays())
       const others = publicPeers.list().sort((a, b) => Number(relays.has(b.peer)) - Number(relays.has(a.peer)))
-      return others.length === 0 ? own : others.slice(0, MAX_JOIN_ADDRESSES).map((peer) => addressOf(peer).toString())
+      return others.length === 0 ? own : [...others.slice(0, MAX_JOIN_ADDRESSES).map(addressOf), ...web].map(String)
     },
     start: async (): Promise<void> => {
       if (reservations === undefined) return

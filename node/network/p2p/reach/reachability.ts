@@ -22,6 +22,8 @@ export interface ReachabilityOptions {
   announced: () => readonly Multiaddr[]
   /** Whether the node listens on any address. */
   isListening: boolean
+  /** Whether it gets out only over WebSockets. What peers see is then a proxy's address. */
+  isConfined?: () => boolean
   interfaces?: typeof networkInterfaces
 }
 
@@ -72,6 +74,7 @@ export function createReachability(options: ReachabilityOptions) {
   const place = (): Place => {
     if (!isListening) return 'private'
     if (proof !== undefined) return proof ? 'public' : 'private'
+    if (options.isConfined?.() === true) return 'private'
     if (isAnnounced()) return 'public'
     if (seenAs() !== undefined) return 'private'
     return profile === 'testnet' && observed.size + inbound.size > 0 ? 'public' : 'unknown'

@@ -4,7 +4,7 @@ import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint, PeerId } from '../../../../protocol/messages/common.ts'
 import { ipKind } from '../../ip-kinds.ts'
-import { hostOf, isRelayed } from '../addresses.ts'
+import { addressKind, hostOf, isRelayed, isWebSocket, withoutPeer } from '../addresses.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 import type { ProfileName } from '../profile.ts'
 import { measureRoundTrip, roundTripOf } from '../connections/round-trip.ts'
@@ -21,6 +21,11 @@ export interface PublicPeer extends Endpoint {
   protocols: readonly string[]
   /** Absent until it was measured. */
   rttMs?: number
+}
+
+/** A connected node that accepts WebSockets. Its host may be a reverse proxy, so it is no mirror or relay for UDP. */
+export interface WebSocketPeer extends Pick<PublicPeer, 'peer' | 'address' | 'protocols'> {
+  multiaddr: Multiaddr
 }
 
 export type PublicPeers = ReturnType<typeof createPublicPeers>
@@ -70,15 +75,43 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
     const wide = peers.filter(({ address }) => ipKind(address) === 'public')
     return (wide.length > 0 ? wide : peers).sort((a, b) => (a.rttMs ?? Infinity) - (b.rttMs ?? Infinity))
   }
+  const withWebSocket = (): WebSocketPeer[] =>
+    [...Map.groupBy(node.getConnections(), ({ remotePeer }) => remotePeer.toString())].flatMap(
+      ([peer, connections]) => {
+        const { listenAddrs = [], protocols = [] } = identified.get(peer) ?? {}
+        const dialed = connections
+          .filter(({ direction }) => direction === 'outbound')
+          .map(({ remoteAddr }) => remoteAddr)
+        const isWide = (address: Multiaddr): boolean =>
+          profile === 'testnet' || ['public', 'name'].includes(addressKind(address))
+        const found = dialed.find(isWebSocket) ?? listenAddrs.filter(isWebSocket).find(isWide)
+        if (found === undefined) return []
+        return [
+          {
+            peer,
+            protocols,
+            address: hostOf(found)?.host ?? '',
+            multiaddr: multiaddr(`${withoutPeer(found)}/p2p/${peer}`)
+          }
+        ]
+      }
+    )
+  const all = (): Array<PublicPeer | WebSocketPeer> => {
+    const withTcp = list()
+    return [...withTcp, ...withWebSocket().filter(({ peer }) => !withTcp.some((other) => other.peer === peer))]
+  }
 
   return {
+    withWebSocket,
+    /** `list`, and then those that accept only WebSockets. */
+    all,
     /** The nearest first. Those whose round trip is not known come last. */
     list,
     /** Addresses of those that relay connections. */
     relays: () =>
-      list()
+      all()
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
-        .map(addressOf),
+        .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
     // Nodes of version 0.1.0 are no mirrors. Their silence would look as if UDP were blocked here. They are known by
     // taking no relayed connections.
     /** Addresses of those that tell a UDP socket how they see it (`node/network/paths/mirror.ts`). */
@@ -96,5 +129,5 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
 
 function endpointIn(address: Multiaddr): Endpoint[] {
   const host = hostOf(address)
-  return host === undefined || host.isName ? [] : [{ address: host.host, port: host.port }]
+  return host === undefined || host.isName || isWebSocket(address) ? [] : [{ address: host.host, port: host.port }]
 }

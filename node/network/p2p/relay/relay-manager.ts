@@ -23,7 +23,7 @@ const MAX_PAUSE_MS = 600_000
 export interface RelayManagerOptions {
   reservations: Reservations
   /** Connected public nodes, the nearest first. */
-  peers: () => PublicPeer[]
+  peers: () => Array<Pick<PublicPeer, 'peer' | 'address' | 'protocols'>>
   /** Rejects if a peer does not answer before the signal aborts. */
   ping: (peer: PeerId, signal: AbortSignal) => Promise<unknown>
   hangUp: (peer: PeerId) => void

@@ -14,7 +14,7 @@ import {
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
-import { addressKind, withoutPeer } from '../addresses.ts'
+import { addressKind, isWebSocket, withoutPeer } from '../addresses.ts'
 import type { TransportFactory } from '../swarm-libp2p.ts'
 import { HOP_PROTOCOL, MAX_RELAYED, STOP_PROTOCOL } from './relay-wire.ts'
 
@@ -137,7 +137,9 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
  */
 function addressThrough(relay: PeerId, addrs: readonly Uint8Array[] = []): Multiaddr | undefined {
   const known = addrs.map((bytes) => multiaddr(bytes))
-  const best = known.find((address) => addressKind(address) === 'public') ?? known[0]
+  const isWide = (address: Multiaddr): boolean => ['public', 'name'].includes(addressKind(address))
+  const isPublicTcp = (address: Multiaddr): boolean => addressKind(address) === 'public' && !isWebSocket(address)
+  const best = known.find(isPublicTcp) ?? (known.some(isWebSocket) ? known.find(isWide) : undefined) ?? known[0]
   return best && multiaddr(`${withoutPeer(best)}/p2p/${relay}/p2p-circuit`)
 }
 
