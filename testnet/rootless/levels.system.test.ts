@@ -38,9 +38,6 @@ test(`a container offers only after consent, only to friends, and only what it h
   // Although it costs more.
   await laptop.ok('provider', 'set', '--offer', '--price', '5')
   t.is(await laptop.ok(...RUN, '--isolation', 'paths', '--', 'pwd'), '[laptop] /work\n')
-
-  await pod.ok('provider', 'set', '--sandbox', 'full')
-  t.false((await pod.json<NodeStatus>('status')).provider.settings.offering)
 })
 
 test(`root without WireGuard runs jobs in the full sandbox, but only after consent ${NEEDS}`, async (t) => {
@@ -51,6 +48,9 @@ test(`root without WireGuard runs jobs in the full sandbox, but only after conse
   await root.ok('provider', 'set', '--sandbox', 'auto')
   t.regex(await root.ok('status'), /sandbox +full; network: streams/)
   t.is(await root.ok(...RUN, '--isolation', 'full', '--', 'pwd'), '[server] /work\n')
+
+  await root.ok('provider', 'set', '--sandbox', 'full')
+  t.false((await root.json<NodeStatus>('status')).provider.settings.offering)
 })
 
 const withHistory = missingCommits.length === 0 ? test : ava.serial.skip
