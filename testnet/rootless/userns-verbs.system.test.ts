@@ -9,6 +9,7 @@ import { after, limited } from './_limited.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 import { verbsOn } from './_userns-verbs.ts'
 import { output, run } from './command.ts'
+import { Machine } from './machine.ts'
 
 const NETWORK = { privateKey: new Uint8Array(), listenPort: 0 }
 
@@ -147,4 +148,26 @@ test(`${NEEDS} root gets no such sandbox, since its jobs would be root`, async (
   const privileged = createUserNamespaceSandboxes({ owner: 'test', stateDir: siteOf(t).folder })
   t.regex((await privileged.capabilities()).missing.join(), /other than root/)
   await t.throwsAsync(privileged.createNetwork({ name: jobName(), ...NETWORK }), { message: /other than root/ })
+})
+
+/** A /dev in which /dev/zero stands in for three GPUs. Only root may open the last one. */
+const WITH_GPUS = `mount -t tmpfs dev /mnt; cd /mnt; mkdir dri
+for node in null zero full random urandom tty; do cp -a /dev/$node .; done
+for node in kfd dri/renderD128 dri/renderD129 dri/renderD130; do cp -a zero $node; done
+chmod 600 dri/renderD130; mount --bind /mnt /dev; exec "$@"`
+
+test(`${NEEDS} a job gets only its own GPU, and one that the user may not open is refused`, async (t) => {
+  const { place } = await siteOf(t).user('lab', { isBare: true })
+  const enter = () => ['unshare', '-m', 'sh', '-ec', WITH_GPUS, 'sh', ...place.enter()]
+  const { call } = verbsOn(t, new Machine({ ...place, enter }))
+  const gpu = (minor: number) => ({ uuid: `GPU-${minor}`, minor, driver: 'amd' as const })
+  t.regex((await call('prepareGpu', gpu(130))) ?? '', /you may not open \/dev\/dri\/renderD130/)
+  const name = jobName()
+  await call('createNetwork', { name, ...NETWORK })
+  await call('createSandbox', sandboxSpec(name, place.home, { gpus: [gpu(129)] }))
+  const argv = ['/bin/sh', '-ec', 'for node in /dev/kfd /dev/dri/*; do echo $node 3<>$node; done']
+  t.like(await call('exec', name, { argv, env: {}, cwd: '/', stdout: 'pipe' }), {
+    code: 0,
+    output: '/dev/kfd\n/dev/dri/renderD129\n'
+  })
 })
