@@ -45,6 +45,10 @@ export const TRAIN_BENCHES: Entry[] = [
     names: ['tcp_with_loss_over_link', 'reno_with_loss_over_link'],
     load: async () => (await import('./lossy-link.ts')).bench
   },
+  {
+    names: ['all_reduce_streams_over_wireguard_go', 'all_reduce_streams_ms'],
+    load: async () => (await import('./streams.ts')).bench
+  },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],

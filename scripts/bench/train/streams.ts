@@ -1,0 +1,70 @@
+/**
+ * `all_reduce_streams_over_wireguard_go`: the time of Gloo's all-reduce of 4 MB between two providers without root, over
+ * direct streams, divided by that between two providers with root and wireguard-go. The two jobs take turns.
+ */
+import { cpus } from 'node:os'
+import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
+import type { Machine } from '../../../testnet/rootless/machine.ts'
+import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
+import type { Bench } from '../bench.ts'
+
+const TURNS = 3
+
+const PROGRAM = `import statistics, time, torch, torch.distributed as dist
+torch.set_num_threads(1)
+dist.init_process_group("gloo")
+times = []
+for _ in range(45):
+    numbers = torch.ones(1_000_000)
+    dist.barrier()
+    start = time.perf_counter()
+    dist.all_reduce(numbers)
+    times.append(time.perf_counter() - start)
+    assert numbers.eq(2).all()
+if dist.get_rank() == 0:
+    print("median", statistics.median(times[5:]) * 1000)
+dist.destroy_process_group()
+`
+
+export const bench: Bench = {
+  figures: [
+    { name: 'all_reduce_streams_over_wireguard_go', unit: 'ratio', goal: 0.5, better: 'less' },
+    { name: 'all_reduce_streams_ms', unit: 'ms', better: 'less' }
+  ],
+  missing: async () => siteMissing()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
+  run: async (report) => {
+    const [users, roots] = [new Site(), new Site()]
+    try {
+      const user = await startPair((name) => users.user(name, { env: { SWARM_SANDBOX: 'process' } }))
+      const root = await startPair((name) => roots.root(name, { env: { SWARM_MESH: 'wireguard' } }))
+      const [times, ratios]: [number[], number[]] = [[], []]
+      for (let turn = 1; turn <= TURNS; turn++) {
+        const [streams, wireguard] = [await allReduceMs(user), await allReduceMs(root)]
+        report(`turn ${turn} of ${TURNS}: streams ${streams.toFixed(1)} ms, wireguard-go ${wireguard.toFixed(1)} ms`)
+        times.push(streams)
+        ratios.push(streams / wireguard)
+      }
+      return { all_reduce_streams_over_wireguard_go: ratios, all_reduce_streams_ms: times }
+    } finally {
+      await Promise.all([users.close(), roots.close()])
+    }
+  }
+}
+
+/** Starts two providers, and returns the one that submits the jobs. */
+async function startPair(make: (name: string) => Promise<Machine>): Promise<Machine> {
+  const [first, second] = [await make('first'), await make('second')]
+  await first.start()
+  await second.start()
+  await second.invite(first)
+  await first.write({ 'main.py': PROGRAM, 'requirements.txt': 'torch==2.13.0\n' })
+  return first
+}
+
+async function allReduceMs(requester: Machine): Promise<number> {
+  const flags = ['-y', '--nodes', '2', '--per-node', '--ray', 'none', '--cpus', String(cpus().length)]
+  const output = await requester.ok('run', ...flags, '--', 'torchrun', 'main.py')
+  const ms = /median ([0-9.]+)/.exec(output)?.[1]
+  if (ms === undefined) throw new Error(`the job printed no time: ${output}`)
+  return Number(ms)
+}
