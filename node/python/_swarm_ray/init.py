@@ -30,6 +30,9 @@ def in_job(ray):
         if address not in (None, "auto"):
             return original(address, **settings)
         sizes = {name: settings.pop(name) for name in _SIZES if settings.get(name) is not None}
+        if root := os.environ.get("SWARM_ROOT"):
+            # Without a PID namespace, Ray also sees the raylets of other members on this machine.
+            settings.setdefault("_temp_dir", f"{root}/ray/t")
         context = original(address, **settings)
         if sizes:
             _compare(ray, sizes)

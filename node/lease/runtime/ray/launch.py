@@ -289,6 +289,8 @@ def skip_wait_for_head(node):
             gcs_client, "session_name", node.ray_constants.KV_NAMESPACE_SESSION, num_retries=SESSION_NAME_RETRIES
         )
         folder = next(arg for arg in sys.argv if arg.startswith("--temp-dir=")).partition("=")[2]
+        # Ray would spill to the head's folder, which has another path if either sandbox has no mount namespace.
+        os.environ.setdefault("RAY_object_spilling_directory", os.path.join(folder, name.decode(), "spill"))
         state = node.GcsNodeInfo.GcsNodeState.ALIVE
         return [types.SimpleNamespace(state=state, temp_dir=folder, session_dir=os.path.join(folder, name.decode()))]
 
