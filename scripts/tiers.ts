@@ -50,6 +50,7 @@ export const RELEASE: readonly string[] = [
   'testnet/local/setup.system.test.ts',
   'testnet/local/streams.system.test.ts',
   'testnet/local/uploads.system.test.ts',
+  'testnet/rootless/features.system.test.ts',
   'testnet/local/volumes.system.test.ts',
   'testnet/local/weather.system.test.ts',
   'testnet/rootless/userns-verbs.system.test.ts',

@@ -43,13 +43,13 @@ export function pythonPackages(minor: string): CondaPackage[] {
     {
       name: 'python',
       version: `${minor}.0`,
-      files: { 'bin/.python-post-link.sh': '/runtime/bin/python -m venv --without-pip "$PREFIX"' }
+      files: { 'bin/.python-post-link.sh': '$SWARM_ROOT/runtime/bin/python -m venv --without-pip "$PREFIX"' }
     },
     {
       name: 'pip',
       version: '1',
       depends: ['python'],
-      files: { 'bin/.pip-post-link.sh': `mkdir -p ${site} && ln -s /runtime/${site}/pip ${site}` }
+      files: { 'bin/.pip-post-link.sh': `mkdir -p ${site} && ln -s $SWARM_ROOT/runtime/${site}/pip ${site}` }
     }
   ]
 }

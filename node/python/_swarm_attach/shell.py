@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(1, os.path.dirname(sys.path[0]))
 
 import session
+
 from _swarm_root import placed
 
 HEAD = struct.Struct(">cI")

@@ -96,7 +96,11 @@ export function mountLines(task: Conversion, place: string, target: string, writ
       `the files that ${rules} excludes would be uploaded; to allow that, pass --data ${shellWord(`${name}=${source}`)}`
     )
   const isFile = stats?.isFile() === true
-  if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) return []
+  if (!isFile && target.replace(/\/$/, '') === `/data/${name}`) {
+    // The program reads it at this very path.
+    task.job.isolation = 'paths'
+    return []
+  }
   if (/^\/data(\/|$)/.test(target) || (!task.hasImage && /^\/(?!(tmp|work)\/)/.test(target)))
     return refuse(
       `a job cannot create ${target}; use a path below ~ or /tmp, or /data/${name} for a read-only directory`
