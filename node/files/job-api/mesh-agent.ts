@@ -37,7 +37,8 @@ export class MeshAgent {
     // Connections begin inside of the job's namespace.
     this.#agent.createConnection = ({ host, port }, done) => {
       privileged.connect(name, Number(port), host ?? '').then(
-        (socket) => done?.(null, socket),
+        // The HTTP client does not resume a paused socket.
+        (socket) => done?.(null, socket.resume()),
         (error: Error) => done?.(error, undefined as never)
       )
       return undefined
