@@ -283,7 +283,7 @@ for (const hasConda of [false, true])
         members.map(() => `task.out=1 2 70000000 ${hasConda ? 'True' : 'False'}`)
       )
     },
-    [...PROVIDERS, 'box,lab', PROVIDERS.join()]
+    [...PROVIDERS, 'box,lab', 'full,lab']
   )
 
 feature(
