@@ -38,6 +38,7 @@ export const RELEASE: readonly string[] = [
   'node/machine/privileged/levels/escapes.system.test.ts',
   'testnet/examples/examples.system.test.ts',
   'testnet/rootless/levels.system.test.ts',
+  'testnet/rootless/tokens.system.test.ts',
   'testnet/local/churn.system.test.ts',
   'testnet/local/debug.system.test.ts',
   'testnet/local/dev.system.test.ts',

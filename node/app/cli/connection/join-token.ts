@@ -19,8 +19,8 @@ import { UsageError } from '../command/errors.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 
-/** Sandboxes show these to jobs, which may run as the node's user. */
-const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt)\//
+/** Sandboxes show parts of these to jobs, which may run as the node's user. */
+const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt|dev\/shm)\//
 
 /** @returns whether the settings have changed by it @throws UsageError */
 export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {

@@ -179,7 +179,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
         ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
         : owner === undefined
           ? allowText(settings.allow, peer, settings.friends?.length, provider.isolation)
-          : ownersAllowText(settings, peer),
+          : ownersAllowText(provider, peer),
     banned: (settings.banned ?? []).join('\n')
   }
 }
@@ -212,9 +212,12 @@ export function allowText(allow: readonly string[], self: string, machines = 0, 
 }
 
 /** The same for a machine that joined with a token. */
-function ownersAllowText({ allow, friends = [] }: NodeStatus['provider']['settings'], self: string): string {
-  if (allow.includes(EVERYBODY)) return 'everybody'
-  const people = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}, on ${count(friends.length, 'machine')}`
+function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provider'], self: string): string {
+  const audience = sandboxAudience(isolation)
+  if (audience === 'owner') return 'only its owner, because jobs can read your files here'
+  if (audience === 'anyone' && allow.includes(EVERYBODY)) return 'everybody'
+  const people = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}`
+  if (audience === 'friends') return people
   return [people, ...allow.filter((entry) => ![self, ME, FRIENDS].includes(entry))].join('\n')
 }
 
