@@ -240,7 +240,8 @@ export class PeopleNode {
     const { name, own, friends } = ownerLink.roster
     if (own.includes(peer)) return name
     if (friends.includes(peer)) return `a friend of ${name}`
-    return ownTokens.machines.find((machine) => machine.peer === peer)?.token
+    const joined = ownTokens.machines.find((machine) => machine.peer === peer)
+    return joined && `you (${joined.token})`
   }
 
   /** The machines of friends that are connected now, with their owners' names. */

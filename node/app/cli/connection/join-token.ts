@@ -1,7 +1,7 @@
 /** Moves a join token from the environment into the data directory, which no job can read, before a node starts. */
 import { closeSync, existsSync, openSync, readFileSync, realpathSync, statSync, writeSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { LoadedConfig } from '../../../core/config/index.ts'
+import type { Config, LoadedConfig } from '../../../core/config/index.ts'
 import {
   type Membership,
   readMembership,
@@ -46,6 +46,13 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   makeFolderSync(dataDir, 0o700)
   saveMembership(dataDir, token)
   return true
+}
+
+/** Nobody is at such a machine to read that `swarm setup` is needed. @throws SetupError */
+export async function setUpIfFresh(config: Config): Promise<void> {
+  if (!config.offer || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
+  const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
+  if ((await environmentOfNode(config)) === undefined) await (await import('../../setup/setup.ts')).setUp(config)
 }
 
 function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {

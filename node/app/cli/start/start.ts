@@ -23,7 +23,7 @@ import { identity, offer } from '../own-node/status.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { swarmVersion, TYPED } from '../../../core/installation.ts'
 import { isStartedAgain, startAgain } from './again.ts'
-import { takeJoinToken } from '../connection/join-token.ts'
+import { setUpIfFresh, takeJoinToken } from '../connection/join-token.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
 import { createNodeLog } from './log.ts'
 import { nodeOutput } from './log-file.ts'
@@ -57,7 +57,8 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
   if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
-  if (canAsk(output) && !isStartedAgain(env) && membershipIn(loaded.config) === undefined) {
+  if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config)
+  else if (canAsk(output) && !isStartedAgain(env)) {
     const { askBeforeStart } = await import('../network/questions.ts')
     if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
   }
