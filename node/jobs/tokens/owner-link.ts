@@ -11,8 +11,7 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import { type Answer, answering, AnswerSchema, ask, CHECK_IN, type CheckIn, PROMPT, rosterDigest } from './check-in.ts'
 import { JoinTokenError } from './token.ts'
 
-/** How long a start waits for the owner's answer, and a stop for her to take note. */
-const START_MS = 8000
+/** How long a stop waits for the owner to take note. */
 const LEAVE_MS = 2000
 const FIRST_RETRY_MS = 250
 const NOBODY: Roster = { name: '', own: [], friends: [], banned: [] }
@@ -98,7 +97,7 @@ export class OwnerLink {
   async start(): Promise<void> {
     if (this.#membership === undefined) return
     void this.#run()
-    const timer = setTimeout(this.#answered.resolve, Math.min(START_MS, 10 * this.#options.checkInMs))
+    const timer = setTimeout(this.#answered.resolve, this.#options.checkInMs / 2)
     const refusal = await Promise.race([this.refused, this.#answered.promise])
     clearTimeout(timer)
     if (refusal !== undefined) throw refusal

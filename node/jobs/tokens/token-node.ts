@@ -190,7 +190,7 @@ export class TokenNode {
   #dropGone(): void {
     const gone = [...this.#missed].flatMap(([peer, missed]) => (missed >= GONE_AFTER ? peer : []))
     if (gone.length === 0) return
-    const jobs = Object.values(this.#options.stateOf().requester.jobs).filter(({ phase }) => phase !== 'ended')
+    const jobs = Object.values(this.#options.stateOf().requester.jobs).filter(({ state }) => state !== 'ended')
     this.#options.own.drop(gone.filter((peer) => jobs.every((job) => memberOf(gangOf(job), peer) === undefined)))
   }
 

@@ -78,6 +78,16 @@ test("machines serve the owner and her friends, and get none of the owner's righ
   t.regex((await rented.ownerLink.refused).message, /banned/)
 })
 
+test('two machines share a job, and leave the list after it', async (t) => {
+  const { network, owner, create, machine, stop } = await setUp(t)
+  const token = create(true)
+  for (const name of ['a', 'b']) await machine(name, token)
+  const { job } = await owner.submit(await network.submission(undefined, { only: 'mine' }))
+  t.is((await owner.wait(job)).members.length, 2)
+  await stop('a')
+  t.deepEqual(listed(owner), ['b'])
+})
+
 test('an expired token admits only the machines that have joined before', async (t) => {
   const { owner, create, machine, stop, time, dir } = await setUp(t)
   const token = create()
