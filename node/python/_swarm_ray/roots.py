@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pkgutil
 import re
 import sys
 from typing import Any
@@ -36,8 +37,6 @@ def _finder(path: str) -> Any:
     own = _own(path)
     if own == path:
         raise ImportError
-    import pkgutil
-
     sys.path[:] = [own if each == path else each for each in sys.path]
     root = re.match(ANY_ROOT, path)
     _guard(root[0] if root else "")
