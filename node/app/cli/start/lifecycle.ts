@@ -10,6 +10,7 @@ import { formatDuration } from '../../../core/text/duration.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { JobPhase } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
+import { readText } from '../../../machine/privileged/host/read.ts'
 import { printLeases } from '../own-node/drain.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { listed } from '../format/units.ts'
@@ -26,7 +27,7 @@ const SAME_INTERRUPT_MS = 250
 const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
 
 /** The end of `--for` is polled, because timers stand still while a machine sleeps. */
-const LIFETIME_POLL_MS = 500
+const POLL_MS = 1000
 
 /** A node that is late exits this long before its deadline, so that it can say why. */
 const LAST_WORDS_MS = 200
@@ -96,14 +97,13 @@ export function lifecycle(
     onTerminate()
   }
   const onStopSignal = (signal: string): void => leave(signal, times.shutdownTimeout)
-  const lifetime = lifetimeOf(times)
-  const watch: NodeJS.Timeout | undefined =
-    lifetime &&
-    setInterval(() => {
-      if (Date.now() < lifetime.jobsEndAt) return
-      clearInterval(watch)
-      leave('the time of --for is almost over', Math.max(LEAST_SHUTDOWN_MS, lifetime.exitsAt - Date.now()))
-    }, LIFETIME_POLL_MS)
+  let lifetime = lifetimeOf(times)
+  const watch = setInterval(() => {
+    if (isSigusr1Pending()) onStopSignal('SIGUSR1')
+    if (lifetime === undefined || Date.now() < lifetime.jobsEndAt) return
+    leave('the time of --for is almost over', Math.max(LEAST_SHUTDOWN_MS, lifetime.exitsAt - Date.now()))
+    lifetime = undefined
+  }, POLL_MS).unref()
   const onHangup = (): void => {
     if (sink.isFile) return
     const { settings, leases, closed } = node.provider.view()
@@ -138,6 +138,12 @@ export function lifecycle(
       setImmediate(onTerminate)
     }
   }
+}
+
+/** `--disable-sigusr1` keeps Node's inspector closed by blocking the signal, so no handler runs. Linux shows it as pending. */
+function isSigusr1Pending(): boolean {
+  const mask = /^ShdPnd:\s*([0-9a-f]+)$/m.exec(readText('/proc/self/status'))?.[1] ?? '0'
+  return (BigInt(`0x${mask}`) & (1n << BigInt(constants.signals.SIGUSR1 - 1))) !== 0n
 }
 
 function exitLate(sink: Sink): never {
