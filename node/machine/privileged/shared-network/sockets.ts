@@ -70,10 +70,10 @@ export class JobSockets {
     return server
   }
 
-  /** The socket is paused. */
+  /** The socket flows once it has a reader. */
   async connect(host: string, port: number, localAddress?: string): Promise<Socket> {
     this.checkOpen()
-    const socket = new Socket().pause().setNoDelay()
+    const socket = new Socket().setNoDelay()
     this.track(socket)
     using _ = new AwakeTimer(() => socket.destroy(systemError('ETIMEDOUT')), CONNECT_MS)
     await once(socket.connect({ host, port, ...(localAddress === undefined ? {} : { localAddress }) }), 'connect')
