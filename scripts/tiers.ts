@@ -54,6 +54,7 @@ export const RELEASE: readonly string[] = [
   'testnet/rootless/features.system.test.ts',
   'testnet/local/volumes.system.test.ts',
   'testnet/local/weather.system.test.ts',
+  'testnet/rootless/process.system.test.ts',
   'testnet/rootless/userns-verbs.system.test.ts',
   'testnet/rootless/userns.system.test.ts',
   'testnet/rootless/shared-network.system.test.ts',

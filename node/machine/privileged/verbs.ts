@@ -407,6 +407,8 @@ export interface Privileged {
   attachVolume?(name: JobName, hostDir: string, path: string): Promise<void>
   /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
   adopt?(folder: string): Promise<void>
+  /** Where `readOnly` can be copies: makes that of a managed environment before a job waits for it. */
+  prepareVenv?(path: string): Promise<void>
   /** Where `binds` can be copies: adds the files that the host folder has gained since. */
   refreshBind?(name: JobName, inside: string): Promise<void>
   /** Where folders of running builds that belong below this one are. Until `destroy`, links take their places. */

@@ -212,6 +212,17 @@ export class Hosting {
         `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
       ]
     })
+    // If this fails, the first job tries again and reports why.
+    void this.#prepareVenv().catch(() => {})
+  }
+
+  async #prepareVenv(): Promise<void> {
+    const { privileged, environment } = this.#host
+    if (privileged?.prepareVenv === undefined || environment === undefined) return
+    const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
+    const { Inside } = await import('../../../lease/sandbox/spec.ts')
+    await addStartupFiles(environment, Inside.swarm)
+    await privileged.prepareVenv(environment.path)
   }
 
   /** Tests the GPUs that have failed their test, and resolves when that is done. */

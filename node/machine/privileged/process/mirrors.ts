@@ -3,7 +3,7 @@
  * gets a mirror of them. The owner's folders keep their modes.
  */
 import { execFile } from 'node:child_process'
-import { chmodSync, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs'
+import { chmodSync, existsSync, globSync, mkdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { PrivilegedError } from '../error.ts'
@@ -28,6 +28,7 @@ export async function runMirror(python: string, args: string[], signal?: AbortSi
 export class PythonMirrors {
   readonly #traces: Traces
   readonly #made = new Map<string, Promise<string>>()
+  #clearing = new AbortController()
   /** Their names among the traces. */
   readonly names = new Set<string>()
 
@@ -48,6 +49,8 @@ export class PythonMirrors {
 
   async clear(): Promise<void> {
     const [making, names] = [[...this.#made.values()], [...this.names]]
+    this.#clearing.abort()
+    this.#clearing = new AbortController()
     this.#made.clear()
     this.names.clear()
     await Promise.allSettled(making)
@@ -57,7 +60,8 @@ export class PythonMirrors {
   async #once(python: string, task: string, path: string, args: string[]): Promise<string> {
     const source = realpathSync(path)
     // An environment can be set up anew while the node runs.
-    const key = [source, statSync(join(source, 'bin')).ctimeMs, ...args].join('\0')
+    const watched = task === 'mirror_venv' ? globSync(['bin', 'lib/*/site-packages'], { cwd: source }).sort() : []
+    const key = [source, ...watched.map((folder) => statSync(join(source, folder)).mtimeMs), ...args].join('\0')
     const made = this.#made.get(key) ?? this.#make(python, task, source, args)
     this.#made.set(key, made)
     made.catch(() => this.#made.delete(key))
@@ -74,7 +78,7 @@ export class PythonMirrors {
     this.#traces.write(name, { root })
     try {
       mkdirSync(root, 0o700)
-      await runMirror(python, [task, source, root, ...args])
+      await runMirror(python, [task, source, root, ...args], this.#clearing.signal)
       chmodSync(root, 0o755)
       return root
     } catch (error) {

@@ -24,6 +24,7 @@ export function createProcessSandboxes(options: ProcessOptions): Privileged {
   const verbs: Privileged = {
     capabilities: () => processCapabilities(verbs, all.host(), all.traces.scratch, options.stateDir),
     keepReady: (count) => all.keepReady(count),
+    prepareVenv: (path) => all.prepareVenv(path),
 
     createNetwork: ({ name }) => all.createNetwork(name),
     async assignAddresses(name, cidrs) {
@@ -136,6 +137,11 @@ class ProcessSandboxes {
   async keepReady(count: number): Promise<void> {
     this.#keepsMirrors = count > 0
     await this.#dropMirrors()
+  }
+
+  async prepareVenv(path: string): Promise<void> {
+    const { uids, python } = await this.host()
+    if (uids !== undefined && this.#keepsMirrors) await this.#pythons.find(python, path)
   }
 
   async destroy(name: JobName): Promise<void> {

@@ -80,6 +80,8 @@ export class ProcessSandbox {
     if (spec.isOffline === true) throw new PrivilegedError('bad-argument', 'a process sandbox cannot be offline')
     layout.makeTemporaryFolders()
     await layout.allow(spec.readOnly)
+    // As in the full sandbox, since pip's settings name files there.
+    layout.readable.push('/etc')
     await layout.borrow(spec.folder)
     await this.#confine(spec.limits, [])
     return await this.#startFirst({ argv, env, cwd: layout.path('build'), stdout: 'pipe', stderr: logFile }, logFile)
