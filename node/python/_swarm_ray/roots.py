@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pkgutil
+import pkgutil
 import re
 import sys
 from typing import Any
