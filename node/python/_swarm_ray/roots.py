@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pkgutil
-import pkgutil
 import re
 import sys
 from typing import Any
