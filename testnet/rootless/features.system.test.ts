@@ -296,7 +296,7 @@ echo 1 > step.out; echo 2 > $SWARM_OUTPUT/model.out; echo saved; exec sleep 200`
     const running = start(command('swarm', ...submit, ...PLAIN, '--min-nodes', '1', '--', 'sh', 'main.sh'))
     await running.waitFor('stdout', /saved/)
     await running.waitFor('stderr', /program runs on \w+ /)
-    await swarm('job', 'replace', name, /program runs on (\w+)/.exec(running.stderr)![1]!)
+    await swarm('job', 'replace', '--now', name, /program runs on (\w+)/.exec(running.stderr)![1]!)
     t.like(await running.ended, { code: 0 })
     t.deepEqual(returned(), ['model.out=2', 'resumed.out=2', 'step.out=1'])
   },
