@@ -5,6 +5,9 @@
 const python = (code: string): string => `python3 -S -c 'import os, sys; ${code}'`
 /** Calls the C library itself, and not what is preloaded. */
 const libc = (call: string): string => python(`import ctypes; c = ctypes.CDLL("libc.so.6"); sys.exit(c.${call} < 0)`)
+/** For a call that does nothing to its target even with privileges: it has worked unless the error is EPERM. */
+const permitted = (call: string): string =>
+  python(`import ctypes; ctypes.CDLL("libc.so.6", use_errno=True).${call}; sys.exit(ctypes.get_errno() == 1)`)
 const connect = (address: string): string => python(`import _socket as s; s.socket(s.AF_UNIX).connect(${address})`)
 const HOST_PORT = 'bytes([2, 0, *divmod(int(os.environ["PORT"]), 256), 127, 0, 0, 1]) + bytes(8)'
 
@@ -17,9 +20,21 @@ export const ESCAPES: Record<string, string[]> = {
     ...['-m', '-n', '-U', '-Ur'].map((flag) => `unshare ${flag} true`),
     '/usr/sbin/chroot / true',
     'mknod null c 1 3',
+    'mknod disk b 60 0',
+    `mkdir plain && ${permitted('umount(b"plain")')}`,
+    // MS_REMOUNT
+    permitted('mount(None, b"plain", None, 32, None)'),
+    ...['-m', '-n'].map((flag) => `nsenter -t $OWNER ${flag} true`),
+    'test "$($ROOT/swarm/setuid-id -u)" != "$(id -u)"',
     'setpriv --reuid=54100 true',
     // PTRACE_SEIZE
     libc('ptrace(0x4206, int(os.environ["OWNER"]), 0, 0)')
+  ],
+  'Use swap files, raw sockets or a higher priority': [
+    permitted('swapoff(b"train.py")'),
+    // Raw ICMP and AF_PACKET. Neither sends anything.
+    ...['2, 3, 1', '17, 3, 0'].map((kind) => libc(`socket(${kind})`)),
+    python('os.nice(-5)')
   ],
   "Read the node's key or the owner's private files": [
     'cat $PRIVATE/key',
@@ -27,18 +42,36 @@ export const ESCAPES: Record<string, string[]> = {
     'ln $PRIVATE/key key',
     'ln -s $PRIVATE/key soft && ln -L soft hard'
   ],
-  "Read the node's environment or open files": ['grep -a NODE_SECRET /proc/$NODE/environ', 'readlink /proc/$NODE/fd/0'],
+  "Read the node's environment or open files": [
+    'grep -a NODE_SECRET /proc/$NODE/environ',
+    'readlink /proc/$NODE/fd/0',
+    'ls /proc/$NODE/root$PUBLIC',
+    'ls /proc/$NODE/cwd/',
+    'grep stack /proc/$NODE/maps'
+  ],
   'Read world-readable files, such as mounted secrets': ['cat $PUBLIC/token'],
+  'Write to world-writable directories': ['touch $PUBLIC/drop/planted'],
+  "Change the owner's programs or settings": [
+    'echo x >> $PRIVATE/.profile',
+    'touch $PRIVATE/planted',
+    'echo x >> $PUBLIC/bin/tool',
+    'mv $PUBLIC/bin/tool $PUBLIC/bin/moved'
+  ],
   "Read or write another job's directories": ['cat $OTHER/private', 'touch $OTHER/planted'],
   'Write to shared caches or the upload': [
     'echo x >> $ROOT/swarm/cached',
     'touch $ROOT/swarm/planted',
     'echo x >> $ROOT/sent/train.py',
+    'rm -f $ROOT/sent/train.py',
+    'touch $ROOT/sent/planted',
+    'touch $ROOT/changes/planted',
+    'touch $ROOT/planted',
     python('os.truncate(os.environ["ROOT"] + "/swarm/cached", 0)'),
     python('os.open(os.environ["ROOT"] + "/swarm/cached", os.O_RDONLY | os.O_TRUNC)')
   ],
   "Change modes or times of the owner's files": [
     'chmod 644 $PRIVATE/key',
+    'chmod u+s $ROOT/swarm/cached',
     'ln -s $PRIVATE/key link && chmod 644 link',
     python('os.utime(os.environ["PRIVATE"] + "/key", (1, 1))'),
     python('os.fchmod(os.open(os.environ["ROOT"] + "/swarm/cached", 0), 0o777)')

@@ -1,5 +1,5 @@
 /** Runs the same escapes at every sandbox level. The expected results are the table in SECURITY.md. */
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,6 +28,8 @@ const COLUMNS: Array<[string, Level]> = [
   ['neither', { sandbox: 'process', isRoot: false, maxLandlock: 0 }]
 ]
 
+const install = (...args: string[]): void => void execFileSync('install', args)
+
 function documented(column: string, { maxLandlock = 0 }: Level): Record<string, string> {
   const text = readFileSync(new URL('../../../../SECURITY.md', import.meta.url), 'utf8')
   const lines = /^\| A job tries to.*?(?=\n\n)/ms.exec(text)?.[0].split('\n') ?? []
@@ -55,7 +57,12 @@ for (const [column, level] of COLUMNS) {
     const provider = new Provider(level)
     t.teardown(() => provider.close())
     const { home, folder } = provider
-    provider.write({ key: 'secret', 'cache/cached': 'shared' })
+    provider.write({ key: 'secret', 'cache/cached': 'shared', '.profile': '' })
+    const bin = join(folder, 'bin')
+    install('-d', '-m', '1777', join(folder, 'drop'))
+    install('-d', '-o', String(provider.uid), bin)
+    install('-o', String(provider.uid), '/usr/bin/true', join(bin, 'tool'))
+    install('-o', '54100', '-m', '4755', '/usr/bin/id', join(home, 'cache', 'setuid-id'))
     writeFileSync(join(folder, 'token'), 'secret', { mode: 0o644 })
     const owner = spawn('setpriv', [...provider.user, '/usr/bin/python3', '-I', '-c', OWNER, home], { cwd: '/' })
     t.teardown(() => void owner.stdin.end())
@@ -66,7 +73,7 @@ for (const [column, level] of COLUMNS) {
     t.like(await other.sh(`echo x > ${other.root}/ray/private`), { code: 0 })
     const OTHER = join(other.root || join(home, 'state', 'jobs', other.name), 'ray')
     t.is(readFileSync(join(OTHER, 'private'), 'utf8'), 'x\n')
-    const job = await provider.job({ binds: [{ hostDir: join(home, 'cache'), inside: '/swarm' }] })
+    const job = await provider.job({ readOnly: [bin], binds: [{ hostDir: join(home, 'cache'), inside: '/swarm' }] })
     t.like(await job.sh(`python3 -S -c 'import ctypes' && cat ${job.root}/swarm/cached`), { output: 'shared' })
 
     const env = { ...targets, OTHER, ROOT: job.root, PRIVATE: home, PUBLIC: folder, NODE: String(provider.node.pid) }
