@@ -13,6 +13,8 @@ const MISSING =
 const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
 /** Files of the operating system come from packages, not from datasets. */
 const SYSTEM = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
+/** See `rootOf`. */
+const SANDBOX_ROOT = /^[\w./-]*\/swarm-[0-9a-f]{10}(?=\/(?:work|ray)\/)/
 /** What providers accept by default. */
 const MAX_UPLOAD_BYTES = 512 * 2 ** 20
 
@@ -38,7 +40,7 @@ export async function missingFileAdvice(error: string, local: LocalFiles): Promi
 async function adviceFor(named: string, { dir, datasets, earlier }: LocalFiles): Promise<string | undefined> {
   if (/\$\{?SWARM_/.test(named) || datasets.some((name) => `${named}/`.startsWith(`/${name}/`) && !existsSync(named)))
     return "only a shell in the job can expand $SWARM_DATA and $SWARM_OUTPUT: put the whole command in single quotes, as in `-- 'python train.py $SWARM_DATA/NAME'`"
-  const path = localPath(named, dir)
+  const path = localPath(named.replace(SANDBOX_ROOT, ''), dir)
   const inside = relative(dir, path)
   if (/^\.\.(\/|$)/.test(inside))
     return existsSync(path) && !SYSTEM.test(path)

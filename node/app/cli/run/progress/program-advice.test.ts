@@ -33,6 +33,8 @@ test('programs that providers do not have, and questions that nobody answers, ar
     ],
     ['Format: "png" not recognized. Use one of:', /install script.*`--image`/],
     ['Error: The file "/usr/lib/aspell/en-common.rws" can not be opened for reading.', /install script.*`--image`/],
+    ["PermissionError: [Errno 13] Permission denied: '/tmp/cache'", /\$TMPDIR.*--isolation paths/],
+    ['run.sh: 1: cannot create /tmp/list: Permission denied', /\$TMPDIR.*--isolation paths/],
     ['EOFError: EOF when reading a line', /as an argument or with `--env`/]
   ]
   for (const [line, advice] of cases) t.regex(programAdvice([line]) ?? '', advice, line)

@@ -77,7 +77,12 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /insufficient shared memory|out of shared memory|unable to (?:write to file <\/torch_|allocate shared memory)|No space left on device: '\/(?:dev\/shm|tmp)\/|^Bus error/,
-    "/dev/shm and /tmp are shares of the job's memory, and one is full: raise `--memory`"
+    "/dev/shm and /tmp are shares of the job's memory, and one is full: raise `--memory`. A process sandbox has only the machine's /dev/shm: avoid it with `--isolation paths`"
+  ],
+  [
+    /Permission denied: '\/(?:tmp|work|data|ray)[/']|(?:^|[ '‘])\/(?:tmp|work|data|ray)(?:\/\S*|['’])?: Permission denied/,
+    "in a process sandbox, this is the machine's own directory: use a relative path, $TMPDIR, $SWARM_DATA or $SWARM_OUTPUT, or add `--isolation paths`",
+    "the job's user may not use this path: write to the working directory or $SWARM_OUTPUT"
   ],
   [
     /^(?:[\w.]+\._Array)?MemoryError\b|DefaultCPUAllocator: (?:can't allocate|not enough) memory|std::bad_alloc/,
