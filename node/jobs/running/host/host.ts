@@ -1,4 +1,5 @@
 /** Finds out at the start what this machine can run. A node that only requests jobs loads none of the modules for it. */
+import { readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import type { ProviderSettings } from '../../../../protocol/machine.ts'
@@ -111,7 +112,10 @@ export function canMount({ isolation, attachMissing, imagesMissing }: Host): boo
   return (isolation?.sandbox === 'userns' ? attachMissing : imagesMissing) === undefined
 }
 
-/** Folder for the files of running leases. It is emptied whenever the node starts. */
+/** What a node makes in its work folder. The rest is the user's, if the data directory is one like /scratch/anna. */
+const OWN_WORK = /^([0-9a-f]{10}|check-\w{6}|removed)$/
+
+/** Folder for the files of running leases. They are removed whenever the node starts. */
 export function workFolder(dataDir: string): string {
   return join(dataDir, 'work')
 }
@@ -122,8 +126,14 @@ export function workFolder(dataDir: string): string {
  */
 export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
   const swept = await levels.sweep()
-  const { removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
-  await removeFolder(workFolder(dataDir), join(dataDir, 'host', 'removed'))
+  const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
+  const trash = join(dataDir, 'host', 'removed')
+  // The sweep of the full sandbox empties it.
+  if ((await levels.full()) === undefined) await emptyTrash(trash)
+  const work = workFolder(dataDir)
+  const left = (await readdir(work).catch(() => [])).filter((name) => OWN_WORK.test(name))
+  for (const name of left) await removeFolder(join(work, name), trash)
+  await rmdir(work).catch(() => {})
   return swept
 }
 

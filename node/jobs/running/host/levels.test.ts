@@ -1,9 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { SANDBOX_SETTINGS } from '../../../core/offering/sandbox.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
+import { sweepLeftovers } from './host.ts'
 import { type Level, Levels } from './levels.ts'
 
 /** A machine on which these implementations work. Each one's sweep returns its name. */
@@ -51,4 +52,13 @@ test('leftovers are swept at every level that was used, even if it no longer wor
   t.deepEqual(await machine([], false, dir).sweep(), [])
   mkdirSync(join(dir, 'process'))
   t.deepEqual(await machine(['full'], true, dir).sweep(), ['full', 'process'])
+})
+
+test("a start keeps the user's own files in the directory work", async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'swarm-levels-'))
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }))
+  for (const name of ['thesis', '0123456789', 'check-aB3dE9', 'removed'])
+    mkdirSync(join(dir, 'work', name, 'files'), { recursive: true })
+  await sweepLeftovers(machine([], false), dir)
+  t.deepEqual(readdirSync(join(dir, 'work'), { recursive: true }), ['thesis', 'thesis/files'])
 })
