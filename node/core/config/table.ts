@@ -237,7 +237,7 @@ const provider = {
     default: 'full',
     topic: 'common',
     description:
-      "Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet, your local network and this machine's ports"
+      "Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet and your local network, and at worst run any command as you"
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,

@@ -12,11 +12,11 @@ export type SandboxSetting = (typeof SANDBOX_SETTINGS)[number]
 export const CONSENT = [
   'Only you and your friends can run jobs without the full sandbox.',
   "Those jobs may reach the internet, your local network, cloud metadata and this machine's ports and sockets.",
-  'They may run as your user. If the kernel cannot hide your files from them either, only your own jobs are accepted.'
+  'Through a service such as tmux, systemd or Jupyter, a job may run any command as you and read all your files.'
 ]
 
 /** The consent in the hint that names the flag. */
-export const CONSENT_HINT = "your own and friends' jobs may then reach the local network and this machine's ports"
+export const CONSENT_HINT = "your own and friends' jobs may then reach the local network, and at worst run any command as you"
 
 /** Whom a sandbox is fit for, whatever `allow` says. */
 export function sandboxAudience(isolation: Isolation = FULL_ISOLATION): 'anyone' | 'friends' | 'owner' {
