@@ -9,7 +9,7 @@ export interface Ran {
   stderr: string
 }
 
-const TIMEOUT_MS = 600_000
+const TIMEOUT_MS = 1_800_000
 
 export function run([program = '', ...args]: string[]): Promise<Ran> {
   return new Promise((resolve, reject) => {

@@ -29,6 +29,8 @@ export function siteMissing(): string[] {
 export class Site {
   // Not TMPDIR, which other users may be unable to enter.
   readonly folder = mkdtempSync('/var/tmp/site-')
+  /** All machines can read it. */
+  readonly shared = join(this.folder, 'shared')
   readonly #code = join(this.folder, 'code')
   readonly #machines: Machine[] = []
   #containerd: Promise<Containerd> | undefined
@@ -91,6 +93,7 @@ export class Site {
     const mounts = [
       ...['/usr', '/etc', '/opt'].flatMap((path) => bind(path, path, 'ro')),
       ...bind(CLONE, this.#code, 'ro'),
+      ...bind(this.shared, this.shared, 'ro'),
       ...bind(place.home, '/root', 'rw'),
       ...bind(place.project, place.project, 'rw'),
       ...CGROUP_MOUNT
@@ -110,7 +113,7 @@ export class Site {
     const project = join(this.folder, name, 'project')
     const HOME = homeSeenAt ?? home
     const env = { HOME, PATH: `${this.#code}/scripts:/usr/bin:/bin`, ...this.settings(name), ...options.env }
-    for (const path of [this.#code, project]) await mkdir(path, { recursive: true })
+    for (const path of [this.#code, this.shared, project]) await mkdir(path, { recursive: true })
     await mkdir(home, { mode: 0o700 })
     if (!isBare) await setUpHome(home, HOME)
     await output(['chown', '-hR', `${uid}:${uid}`, home, project])
