@@ -64,6 +64,11 @@ const MAIN_BENCHES: Entry[] = [
     load: async () => (await import('./job/cold.ts')).bench
   },
   {
+    names: ['cold_userns_over_root', 'cold_process_over_root'],
+    load: async () => (await import('./job/rootless.ts')).bench
+  },
+  { names: ['rootless_install_s'], load: async () => (await import('./node/rootless-install.ts')).bench },
+  {
     names: ['python_call_more_s', 'python_import_ms'],
     load: async () => (await import('./job/python.ts')).bench
   }

@@ -1,0 +1,33 @@
+/** From an empty home to the end of a first job, as an unprivileged user: `npm install`, `swarm setup` and `swarm start`. */
+import { join } from 'node:path'
+import { output } from '../../../testnet/rootless/command.ts'
+import { CLONE, Site, siteMissing } from '../../../testnet/rootless/site.ts'
+import type { Bench } from '../bench.ts'
+
+export const bench: Bench = {
+  figures: [{ name: 'rootless_install_s', unit: 's', goal: 90, better: 'less' }],
+  missing: () => siteMissing().join(', ') || undefined,
+  run: async (report) => {
+    const site = new Site()
+    try {
+      const packed = await output(['env', '-C', CLONE, 'npm', 'pack', '--silent', '--pack-destination', site.folder])
+      const machine = await site.user('new', { isBare: true, env: { SWARM_SANDBOX: 'auto' } })
+      const prefix = join(machine.place.home, '.local')
+      const swarm = join(prefix, 'bin/swarm')
+      const began = performance.now()
+      const seconds = (): number => (performance.now() - began) / 1000
+      for (const argv of [
+        ['npm', 'install', '--global', '--prefix', prefix, join(site.folder, packed.trim())],
+        [swarm, 'setup'],
+        [swarm, 'start', '--detach'],
+        [swarm, 'run', '-y', '--ray', 'none', '--', 'true']
+      ]) {
+        await output(machine.command(argv))
+        report(`${argv[1]}: done after ${seconds().toFixed(1)} s`)
+      }
+      return { rootless_install_s: [seconds()] }
+    } finally {
+      await site.close()
+    }
+  }
+}
