@@ -58,6 +58,7 @@ export const RELEASE: readonly string[] = [
   'testnet/rootless/userns-verbs.system.test.ts',
   'testnet/rootless/userns.system.test.ts',
   'testnet/rootless/shared-network.system.test.ts',
+  'testnet/rootless/image.system.test.ts',
   'testnet/scalars/libraries.system.test.ts',
   'testnet/sim/validate/validate.system.test.ts',
   'testnet/soak/soak.system.test.ts',
