@@ -1,4 +1,5 @@
 /** Joins a TCP connection of a job to a stream. */
+import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { type Duplex, finished } from 'node:stream'
 
@@ -11,19 +12,31 @@ const LINGER_MS = 250
 export function splice(socket: Socket, stream: Duplex): void {
   socket.allowHalfOpen = true
   socket.setNoDelay(true)
-  finished(socket, (error) => error && flush(socket, stream, () => stream.destroy(error)))
+  finished(socket, (cause) => {
+    const error = cause ?? socket.errored
+    if (error) flush(socket, stream, () => stream.destroy(error))
+  })
   finished(stream, (error) => error && flush(stream, socket, () => setTimeout(reset, LINGER_MS, socket).unref()))
   stream.pipe(socket)
   socket.pipe(stream, { end: false })
   const end = (): void => {
-    if (!socket.writable) stream.end()
-    // libuv reports a reset that arrives with the last data as the end. An empty write tells them apart.
-    else if (socket.writableLength === 0) socket.write('', (error) => error ?? stream.end())
-    // A pending write fails by itself after a reset.
-    else setImmediate(() => socket.errored ?? stream.end())
+    const error = socket.errored ?? hiddenReset(socket)
+    if (error === undefined) stream.end()
+    else socket.destroy(error)
   }
   if (socket.readableEnded) end()
-  else socket.once('end', end)
+  else socket.prependOnceListener('end', end)
+}
+
+/** libuv reports a reset that arrives with the last data as the end. One more read tells them apart. */
+function hiddenReset(socket: Socket): Error | undefined {
+  const handle = Reflect.get(socket, '_handle') as { fd: number } | null
+  try {
+    if (handle !== null) readSync(handle.fd, Buffer.alloc(1))
+    return undefined
+  } catch (error) {
+    return error as Error
+  }
 }
 
 /** Passes on what arrived before a failure. Gloo ends each connection with a reset right after its last message. */
