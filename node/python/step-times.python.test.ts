@@ -2,6 +2,8 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { openJobApi } from '../files/job-api/_listener.ts'
+import { StepTimesCollector } from '../files/job-api/step-times.ts'
 
 const PROGRAM = `
 import contextlib, ctypes, json, time, types
@@ -48,3 +50,31 @@ test("on a GPU, times are the stream's and not Python's, and an unfinished wait 
     recent: { steps: 1, computeMs: 4000, waitMs: 38_000 }
   })
 })
+
+const STEPS = `
+import time
+from _swarm_timing.sent import SentBytes
+time.monotonic = lambda: 1
+sent = SentBytes()
+print(*(sent.read() for _ in range(3)))
+`
+
+for (const [title, counts, expected, left] of [
+  ['bytes sent over streams are counted', [500, 600, 900], '0 100 400', 0],
+  ['without streams, steps do not wait for the node', [undefined, 600, 900], '0 0 0', 2]
+] as const)
+  test(title, async (t) => {
+    const { door, url } = await openJobApi(t)
+    const answers = [...counts]
+    const agent = { ask: () => Promise.reject(new Error('no members')) }
+    door.add(
+      new StepTimesCollector(
+        agent,
+        () => [],
+        () => answers.shift()
+      ).route
+    )
+    const env = { PATH: process.env['PATH'], PYTHONPATH: import.meta.dirname, SWARM_API: url }
+    const { stdout } = await promisify(execFile)('python3', ['-B', '-c', STEPS], { env })
+    t.deepEqual([stdout.trim(), answers.length], [expected, left])
+  })

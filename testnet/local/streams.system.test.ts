@@ -20,6 +20,9 @@ const RANKS = ['--per-node', '--ray', 'none']
 /** Each rank sends 8 MB to the next one, which answers after the half-close with the sender's address and a digest. */
 const RING = `
 import hashlib, os, socket, threading, time
+from _swarm_timing.sent import SentBytes
+sent = SentBytes()
+before = sent.read()
 rank, hosts = int(os.environ['SWARM_NODE_RANK']), os.environ['SWARM_NODE_IPS'].split(',')
 digest = lambda host, data: host.encode() + hashlib.sha256(data).digest()
 def serve():
@@ -34,6 +37,7 @@ data = os.urandom(8_000_000)
 link.sendall(data)
 link.shutdown(socket.SHUT_WR)
 assert link.makefile('rb').read() == digest(hosts[rank], data)
+assert sent.read() - before >= len(data)
 `
 
 const RAY = `
@@ -110,6 +114,13 @@ it(`${NEEDS} providers behind NATs that block UDP share a job through a relay`, 
   t.deepEqual(await run(t, stage, RING, RANKS), { 'libp2p relay': 2 })
   await stage.expectNothingLeft(t)
   stage.checkHistory(t)
+})
+
+it(`${NEEDS} without streams, a job whose providers cannot be joined names UDP`, async (t) => {
+  const stage = await up(t, { ...BLOCKED, env: () => ({ SWARM_MESH: 'wireguard' }) })
+  const { code, stderr } = await stage.swarm(stage.requester, ...stage.program('', ['--nodes', '2']))
+  t.is(code, 121, stderr)
+  t.regex(stderr, /udp: cannot connect to the other providers/)
 })
 
 withTorch(`${NEEDS} with LAUNCHER_WHEELS: torchrun and Gloo over streams and WireGuard`, async (t) => {

@@ -51,6 +51,7 @@ async function measure(t: ExecutionContext, lab: Ranks, setup: string, mode: Mod
   door.add({
     prefix: '/step-times',
     async handle(request, response) {
+      if (request.method === 'GET') return reply(response, 200, {})
       const body = (await jsonOf(request, 1024)) as StepTimes
       times[body.rank] = body
       reply(response, 200, { warnings: ['a warning'] })

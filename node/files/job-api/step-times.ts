@@ -15,14 +15,19 @@ const ANSWER_MS = 15_000
 export class StepTimesCollector {
   readonly #agent: Pick<MeshAgent, 'ask'>
   readonly #others: () => string[]
+  readonly #streamedBytes: (() => number | undefined) | undefined
   readonly #byRank = new Map<number, StepTimes>()
   /** Each warns once. */
   readonly #checks = new Set([longWaitWarning, slowStepsWarning])
   readonly #warnings: string[] = []
   #isComparing = false
 
-  /** @param others returns the mesh addresses of the other members */
-  constructor(agent: Pick<MeshAgent, 'ask'>, others: () => string[]) {
+  /**
+   * @param others returns the mesh addresses of the other members
+   * @param streamedBytes returns what this member has sent over streams, which no interface of the job counts
+   */
+  constructor(agent: Pick<MeshAgent, 'ask'>, others: () => string[], streamedBytes?: () => number | undefined) {
+    this.#streamedBytes = streamedBytes
     this.#agent = agent
     this.#others = others
   }
@@ -30,11 +35,13 @@ export class StepTimesCollector {
   readonly route: JobApiRoute = {
     prefix: PATH,
     handle: async (request, response) => {
-      if (request.method !== 'POST') throw new JobApiRefusal(405, 'step times must use POST')
+      const streamedBytes = this.#streamedBytes?.()
+      if (request.method === 'GET') return reply(response, 200, { streamedBytes })
+      if (request.method !== 'POST') throw new JobApiRefusal(405, 'step times must use GET or POST')
       const { data: times } = StepTimesSchema.safeParse(await jsonOf(request, MAX_BODY_BYTES))
       if (times === undefined) throw new JobApiRefusal(400, 'the step times are not valid')
       if (this.#byRank.has(times.rank) || this.#byRank.size < MAX_PROCESSES) this.#byRank.set(times.rank, times)
-      reply(response, 200, { warnings: times.rank === 0 ? this.#warnings.splice(0) : [] })
+      reply(response, 200, { warnings: times.rank === 0 ? this.#warnings.splice(0) : [], streamedBytes })
       if (times.rank === 0 && [times.recent, times.current].some(mostlyWaits)) void this.#compare(times.world)
     }
   }

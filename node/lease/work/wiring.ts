@@ -136,8 +136,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     isRunning: () => options.info()?.isRunning === true,
     onMeasured: tellPaths
   })
-  const stepTimes = new StepTimesCollector(door.agent, () =>
-    network.members.filter(({ peer }) => peer !== self).map(({ address }) => address)
+  const stepTimes = new StepTimesCollector(
+    door.agent,
+    () => network.members.filter(({ peer }) => peer !== self).map(({ address }) => address),
+    () => network.streamed?.sentBytes
   )
   door.own.add(stepTimes.route)
   door.mesh.add(stepTimes.meshRoute)
@@ -178,6 +180,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     usage: new LeaseUsage({
       ...context,
       data: () => data?.progress() ?? [],
+      streamed: () => network.streamed,
       stepTimes: () => stepTimes.slowest(),
       onEnd: (taken) => emit('lease:used', { ...taken })
     })

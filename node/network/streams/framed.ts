@@ -14,17 +14,25 @@ const RESET_MS = 60_000
 
 type Done = (error?: Error | null) => void
 
+export interface Traffic {
+  receivedBytes: number
+  sentBytes: number
+}
+
 export class FramedStream extends Duplex {
   readonly #carrier: Duplex
+  readonly #traffic: Traffic
   readonly #header = Buffer.alloc(HEADER_BYTES)
   #headerBytes = 0
   #missingBytes = 0
   #hasReceivedEnd = false
   #hasSentEnd = false
 
-  constructor(carrier: Duplex) {
+  /** @param traffic gets this stream's bytes added */
+  constructor(carrier: Duplex, traffic: Traffic) {
     super({ highWaterMark: BUFFER_BYTES })
     this.#carrier = carrier
+    this.#traffic = traffic
     // It can break before it has a user, who then finds it destroyed.
     this.on('error', () => {})
     carrier.on('data', (chunk: Buffer) => this.#receive(chunk))
@@ -55,6 +63,7 @@ export class FramedStream extends Duplex {
     const frame = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...chunks.map(({ chunk }) => chunk)])
     if (frame.length === HEADER_BYTES) return done()
     frame.writeUInt32BE(frame.length - HEADER_BYTES)
+    this.#traffic.sentBytes += frame.length
     this.#carrier.write(frame, done)
   }
 
@@ -78,6 +87,7 @@ export class FramedStream extends Duplex {
   }
 
   #receive(chunk: Buffer): void {
+    this.#traffic.receivedBytes += chunk.length
     for (let at = 0; at < chunk.length && !this.#hasReceivedEnd && !this.destroyed; ) {
       if (this.#missingBytes > 0) {
         const data = chunk.subarray(at, at + this.#missingBytes)

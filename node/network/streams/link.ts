@@ -8,7 +8,7 @@ import { splice } from '../../machine/privileged/network/splice.ts'
 import { isRelayed } from '../p2p/addresses.ts'
 import type { CandidateView } from '../paths/view.ts'
 import { kindOf } from '../wireguard/endpoints.ts'
-import { FramedStream, StreamError } from './framed.ts'
+import { FramedStream, StreamError, type Traffic } from './framed.ts'
 import { MAX_STREAMS, type Session, type Sessions } from './sessions.ts'
 import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
 
@@ -31,6 +31,8 @@ export interface LinkOptions {
   /** Vetted addresses of the other's mesh port. */
   endpoints: Endpoint[]
   sessions: Sessions
+  /** Shared by all links of the member. */
+  traffic: Traffic
   /** Called for each stream of the other. Resolves once this side is ready for it. */
   onStream: () => Promise<void>
   /** Connects inside the job. */
@@ -113,10 +115,15 @@ export class Link implements Acceptor {
       if (this.#direct === undefined) return undefined
       this.#direct = undefined
       this.#options.onChange()
-      pause(RETRY_MS, this.signal)
-        .then(() => this.#findDirect())
-        .catch(() => {})
+      this.#regainDirect().catch(() => {})
       return undefined
+    }
+  }
+
+  async #regainDirect(): Promise<void> {
+    while (this.#direct === undefined) {
+      await pause(RETRY_MS, this.signal)
+      await this.#findDirect().catch(() => {})
     }
   }
 
@@ -177,7 +184,7 @@ export class Link implements Acceptor {
     this.#carriers.add(carrier.once('close', () => this.#carriers.delete(carrier)))
     if (this.signal.aborted || this.#carriers.size > MAX_STREAMS) carrier.destroy()
     carrier.on('data', ({ length }: Buffer) => (this.receivedBytes += length))
-    return new FramedStream(carrier)
+    return new FramedStream(carrier, this.#options.traffic)
   }
 }
 

@@ -11,7 +11,7 @@ import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { PairView } from '../paths/view.ts'
 import { vetEndpoints } from '../wireguard/endpoints.ts'
 import { HEAD_ADDRESS, type MeshOptions, type MeshPeer } from '../wireguard/mesh.ts'
-import { StreamError } from './framed.ts'
+import { StreamError, type Traffic } from './framed.ts'
 import { Link, Target } from './link.ts'
 import type { Sessions } from './sessions.ts'
 import { listenTls } from './tls.ts'
@@ -49,6 +49,7 @@ export class StreamMesh {
   readonly #routes = new Map<string, PeerId>()
   readonly #changes = new Queue()
   readonly #stopped = new AbortController()
+  readonly #traffic: Traffic = { receivedBytes: 0, sentBytes: 0 }
   #head: PeerId | undefined
   #listening: Promise<void> | undefined
 
@@ -64,6 +65,7 @@ export class StreamMesh {
     if (isHead) this.#head = peer
     const link = new Link({
       ...{ self, peer, secret, sessions },
+      traffic: this.#traffic,
       endpoints: vetEndpoints(endpoints, vetting),
       onStream: async () => {
         this.start(peer)
@@ -121,6 +123,11 @@ export class StreamMesh {
   /** Undefined if the pair does not use streams. */
   receivedBytes(peer: PeerId): number | undefined {
     return this.#inUse().find((pair) => pair.peer === peer)?.link.receivedBytes
+  }
+
+  /** With all members, including those that have left. Undefined until a pair uses streams. */
+  get traffic(): Traffic | undefined {
+    return this.#routes.size === 0 ? undefined : { ...this.#traffic }
   }
 
   stop(): void {

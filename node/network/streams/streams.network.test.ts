@@ -94,6 +94,12 @@ for (const carrier of ['tls', 'libp2p'] as const) {
     t.true((b.mesh.receivedBytes(a.peer) ?? 0) >= received.length)
     server.end('thanks')
     t.is(await text(client), 'thanks')
+    await a.mesh.close(b.peer)
+    const counts = [a, b].flatMap(({ mesh: { traffic } }) => [traffic?.sentBytes, traffic?.receivedBytes])
+    t.deepEqual(
+      counts.map((bytes) => Math.round(Number(bytes) / block.length)),
+      [blocks, 0, 0, blocks]
+    )
   })
 
   test.serial(`${carrier}: many connections at once, and refused ones`, async (t) => {

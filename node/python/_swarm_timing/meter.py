@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import atexit
-import http.client
-import json
 import os
 import threading
 import time
-import urllib.parse
 from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 
 from _swarm_sync.notices import MODE, say, usage
 
 from .clocks import GpuClock, HostClock
+from .sent import TIMEOUT_S, SentBytes, ask_node
 from .timeline import Mark, Period, Timeline
 
 _READ_EVERY_S = 0.2
 _REPORT_EVERY_S = 2
-_TIMEOUT_S = 2
 
 
 class Meter:
@@ -28,6 +25,7 @@ class Meter:
         # Reported with the times.
         self.facts: dict[str, object] = {"strategy": MODE or "other", "gradientBytes": 0, "isStarting": False}
         self._stepped: set[int] = set()
+        self._sent = SentBytes()
         self._is_off = False
         self._exiting = threading.Event()
         self._thread = threading.Thread(target=self._run, name="swarm-timing", daemon=True)
@@ -43,7 +41,7 @@ class Meter:
             self._turn_off()
 
     def start(self, clock: HostClock | GpuClock) -> None:
-        self.timeline = Timeline(clock, _counters)
+        self.timeline = Timeline(clock, lambda: Period(waited_s=usage.waited_s, sent_bytes=self._sent.read()))
         if self._thread.ident is None:
             self._thread.start()
             atexit.register(self._finish)
@@ -67,7 +65,7 @@ class Meter:
     def _finish(self) -> None:
         if not self._is_off:
             self._exiting.set()
-            self._thread.join(_TIMEOUT_S)
+            self._thread.join(TIMEOUT_S)
 
     def _run(self) -> None:
         due, is_last = 0.0, False
@@ -76,26 +74,14 @@ class Meter:
                 is_last = self._exiting.wait(_READ_EVERY_S)
                 self.timeline.advance()
                 if is_last or time.monotonic() >= due:
-                    _report({**self.facts, **self.timeline.summary()})
+                    self._report({**self.facts, **self.timeline.summary()})
                     due = time.monotonic() + _REPORT_EVERY_S
 
-
-def _counters() -> Period:
-    """The interface counts what the whole provider sends, whichever library or communication hook sends it."""
-    name = os.environ.get("GLOO_SOCKET_IFNAME")
-    with open("/proc/net/dev") as file:
-        rows = [line.partition(":") for line in file]
-    sent = sum(int(counts.split()[8]) for interface, _, counts in rows if interface.strip() == name)
-    return Period(waited_s=usage.waited_s, sent_bytes=sent)
-
-
-def _report(times: dict[str, object]) -> None:
-    address = urllib.parse.urlsplit(os.environ["SWARM_API"]).netloc
-    with suppress(OSError, ValueError, http.client.HTTPException):
-        with closing(http.client.HTTPConnection(address, timeout=_TIMEOUT_S)) as node:
-            node.request("POST", "/step-times", json.dumps(times), {"content-type": "application/json"})
-            for warning in json.load(node.getresponse()).get("warnings", ()):
-                _say(warning)
+    def _report(self, times: dict[str, object]) -> None:
+        answer = ask_node(times)
+        self._sent.note(answer)
+        for warning in answer.get("warnings", ()):
+            _say(warning)
 
 
 def _say(text: str) -> None:

@@ -22,6 +22,7 @@ import { type ApartFacts, whyApart } from '../../../network/paths/why-apart.ts'
 import { PrivilegedError } from '../../../machine/privileged/error.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { type MeshMode, type Side, streamHint, whyStreams } from '../../../network/streams/choice.ts'
+import type { Traffic } from '../../../network/streams/framed.ts'
 import { StreamMesh } from '../../../network/streams/mesh.ts'
 import type { Sessions } from '../../../network/streams/sessions.ts'
 import type { OwnAddresses } from '../../../network/wireguard/endpoints.ts'
@@ -152,6 +153,11 @@ export class LeaseNetwork {
   /** How this member reaches the others. */
   pairs(): PairView[] {
     return [...this.#mesh.pairs(), ...(this.#streams?.pairs() ?? [])]
+  }
+
+  /** Undefined until a pair uses streams. */
+  get streamed(): Traffic | undefined {
+    return this.#streams?.traffic
   }
 
   async receivedBytes(peer: PeerId): Promise<number> {

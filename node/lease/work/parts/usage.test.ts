@@ -29,6 +29,7 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
     },
     clock: { monoMs: () => now, wallMs: () => now },
     data: () => [],
+    streamed: () => ({ receivedBytes: 300, sentBytes: 40 }),
     onEnd: (all) => (taken = all)
   })
   usage.begin()
@@ -48,5 +49,5 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
   t.deepEqual(card?.now, { utilisationPct: 97, memoryMib: 20_000, powerW: 400 })
   t.like(cpu, { unit: 'cpu', memoryTotalMib: 2048 })
   t.deepEqual(cpu?.now, { utilisationPct: 50, memoryMib: 300 })
-  t.deepEqual(taken, { cpuMs: 2500, memoryMib: 300.4, receivedBytes: 25_000, sentBytes: 7, diskMib: 12 })
+  t.deepEqual(taken, { cpuMs: 2500, memoryMib: 300.4, receivedBytes: 25_300, sentBytes: 47, diskMib: 12 })
 })

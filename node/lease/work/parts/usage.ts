@@ -4,6 +4,7 @@ import { known } from '../../gpus/smi-output.ts'
 import type { SetProgress } from '../../../files/data/progress.ts'
 import type { UnitId } from '../../../../protocol/messages/messages.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
+import type { Traffic } from '../../../network/streams/framed.ts'
 import type { LeaseContext } from './parts.ts'
 import { UsageFeed } from '../../../core/usage/feed.ts'
 import { Meter } from '../../../core/usage/meter.ts'
@@ -37,6 +38,8 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   /** How much of its data sets the lease has. */
   data: () => readonly SetProgress[]
   stepTimes?: () => StepTimes | undefined
+  /** What streams have carried. The monthly traffic has it already, from the node's sockets. */
+  streamed?: () => Traffic | undefined
   /** Gets what the lease has taken in all, before it ends. */
   onEnd: (taken: Taken) => void
 }
@@ -88,7 +91,11 @@ export class LeaseUsage {
       measured && within(DISK_LIMIT_MS, measured),
       this.#timer === undefined ? undefined : this.#measure()
     ])
-    onEnd({ ...this.#taken, ...(diskMib === undefined ? {} : { diskMib }) })
+    const taken = { ...this.#taken }
+    const streamed = this.#options.streamed?.()
+    if (streamed !== undefined)
+      for (const key of ['receivedBytes', 'sentBytes'] as const) taken[key] = (taken[key] ?? 0) + streamed[key]
+    onEnd({ ...taken, ...(diskMib === undefined ? {} : { diskMib }) })
     this.#unsubscribe()
     this.feed.end()
   }
