@@ -8,7 +8,6 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { join } from 'node:path'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import { rootOf } from '../../sandbox/spec.ts'
 import type { PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { PipSettings } from './pip-settings.ts'
@@ -67,7 +66,7 @@ export async function runPip(host: PipHost, { folder, script, files = {}, signal
   signal.throwIfAborted()
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o644 })
   const name = randomBytes(5).toString('hex')
-  const inside = `${rootOf({ privileged, name })}/build`
+  const inside = `${privileged.sandboxRoot?.(name) ?? ''}/build`
   const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', inside)
   const env = { ...settings.env, ...(links === undefined ? {} : { PIP_FIND_LINKS: links }) }
   try {
