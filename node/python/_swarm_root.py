@@ -19,6 +19,11 @@ def placed(path: str) -> str:
     return ROOT + path if is_inside and not (path + "/").startswith(ROOT + "/") else path
 
 
+def unplaced(path: str) -> str:
+    """The reverse of `placed`, for a path that goes to another member or attempt."""
+    return path[len(ROOT) :] if path.startswith(ROOT + "/") else path
+
+
 def localized(text: str) -> str:
     """Replaces the root of any other member in a text by this sandbox's."""
     import re

@@ -4,6 +4,7 @@ import contextlib
 import os
 import time
 
+from _swarm_root import placed
 from _swarm_saving.groups import group_of, is_checkpoint, is_log
 from swarm import storage
 
@@ -40,7 +41,7 @@ def _place(entry, target):
     partial = f"{target}.partial"
     try:
         if "link" in entry:
-            os.symlink(entry["link"], partial)
+            os.symlink(placed(entry["link"]), partial)
         else:
             storage.download(entry["key"], partial)
             os.chmod(partial, entry["mode"])

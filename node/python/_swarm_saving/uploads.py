@@ -7,6 +7,7 @@ import os
 import time
 from typing import Any
 
+from _swarm_root import unplaced
 from _swarm_saving import index
 from swarm import storage
 
@@ -38,7 +39,7 @@ class Uploads:
         size, mtime, mode, _ = mark
         entry = {"by": [self._attempt, self._member], "size": 0, "mtime": mtime}
         if os.path.islink(place):
-            return {**entry, "link": os.readlink(place)}
+            return {**entry, "link": unplaced(os.readlink(place))}
         key = f"files/{self._attempt}-{self._member}-{self.count}"
         self.count += 1
         self._has_unused = True

@@ -10,6 +10,8 @@ import tempfile
 from contextlib import suppress
 from multiprocessing.connection import Connection
 
+from _swarm_root import placed, unplaced
+
 # A stamp for each path, which changes when the file does.
 Listing = dict[str, str]
 PARTIAL = ".swarm-sync-"
@@ -21,7 +23,7 @@ def stamp(path: str) -> str | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     if stat.S_ISLNK(info.st_mode):
-        return "link " + os.readlink(path)
+        return "link " + unplaced(os.readlink(path))
     if stat.S_ISREG(info.st_mode):
         return f"file {info.st_size} {info.st_mtime_ns} {stat.S_IMODE(info.st_mode)}"
     return "directory" if stat.S_ISDIR(info.st_mode) else None
@@ -75,7 +77,7 @@ def receive_changes(peer: Connection, root: str, agreed: Listing) -> list[str]:
             if partial:
                 os.replace(partial, path)
             elif kind == "link":
-                os.symlink(details, path)
+                os.symlink(placed(details), path)
             elif kind == "directory":
                 os.makedirs(path, exist_ok=True)
         else:

@@ -1,0 +1,36 @@
+import { mkdtempSync, readlinkSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test from 'ava'
+import { execa } from 'execa'
+
+const SEND = `import json
+from _swarm_saving.uploads import Uploads
+from _swarm_slurm import sync
+from unittest.mock import Mock
+print(json.dumps([Uploads.put(Mock(_attempt=0, _member=0), "latest", (0, 0, 0, 0)), sync.stamp("latest")]))`
+
+const RECEIVE = `import json, os
+from _swarm_saving.restore import restore
+from _swarm_slurm import sync
+from unittest.mock import Mock
+entry, stamp = json.loads(input())
+restore({"restored": entry}, os.path.abspath)
+sync.receive_changes(Mock(recv=[None, ("synced", None, stamp)].pop), ".", {})
+assert sync.stamp("synced") == stamp`
+
+for (const [from, to] of [
+  ['/a', '/b'],
+  ['/a', ''],
+  ['', '/b']
+] as const)
+  test(`an absolute link follows a checkpoint or a Slurm step from the root '${from}' to '${to}'`, async (t) => {
+    const cwd = mkdtempSync(join(tmpdir(), 'links-'))
+    t.teardown(() => rmSync(cwd, { recursive: true }))
+    symlinkSync(`${from}/work/step-2`, join(cwd, 'latest'))
+    const python = async (code: string, SWARM_ROOT: string, input = ''): Promise<string> =>
+      (await execa('python3', ['-SBc', code], { cwd, input, env: { PYTHONPATH: import.meta.dirname, SWARM_ROOT } }))
+        .stdout
+    await python(RECEIVE, to, await python(SEND, from))
+    for (const name of ['restored', 'synced']) t.is(readlinkSync(join(cwd, name)), `${to}/work/step-2`)
+  })
