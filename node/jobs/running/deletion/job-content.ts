@@ -8,6 +8,7 @@ import { syncAll } from '../../../core/disk/sync.ts'
 import { redactFile } from '../../../core/events/redact.ts'
 import { jobName } from '../../../lease/work/names.ts'
 import { emptyTrash } from '../../../machine/privileged/host/remove-folder.ts'
+import { hasTrace } from '../../../machine/privileged/process/traces.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
 import { workFolder } from '../host/host.ts'
 import { type DeletionParts, notYet } from './parts.ts'
@@ -23,9 +24,7 @@ export async function deleteFiles(
     const { leases, gangs, copies } = interpreter.state.provider.table
     if ([leases[lease], gangs[lease], copies[lease]].some((one) => one && one.requester !== requester)) continue
     const attempt = Number(lease.split('/')[1])
-    const name = jobName(self, job, attempt)
-    const folders = [join(workFolder(config.dataDir), name), join(config.dataDir, 'host', 'jobs', name)]
-    if (hosting.work.lease(job, attempt) !== undefined || folders.some(isPresent))
+    if (hosting.work.lease(job, attempt) !== undefined || hasSandboxFiles(config.dataDir, jobName(self, job, attempt)))
       throw notYet('its sandbox has not been removed')
     await keeper.drop(job, attempt)
     if (keeper.isFetching(job, attempt)) throw notYet('its result is still being copied')
@@ -34,6 +33,13 @@ export async function deleteFiles(
   await parts.uploadCache.forget(requester)
   for (const { stores } of [parts.storages, parts.saved])
     if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
+}
+
+/** At any level, since the job may have run before the setting `sandbox` changed. */
+export function hasSandboxFiles(dataDir: string, name: string): boolean {
+  const host = join(dataDir, 'host')
+  const parents = [workFolder(dataDir), join(host, 'jobs'), join(host, 'userns', 'jobs')]
+  return parents.some((parent) => isPresent(join(parent, name))) || hasTrace(join(host, 'process'), name)
 }
 
 /** Takes several jobs, because it reads all hosted jobs and compacts the store. */
@@ -56,6 +62,7 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
   const withTrash = [
     workFolder(dataDir),
     join(dataDir, 'host'),
+    join(dataDir, 'host', 'userns'),
     join(dataDir, 'image-layers'),
     join(dataDir, 'volumes')
   ]

@@ -115,6 +115,14 @@ export class Traces {
   }
 }
 
+/** Whether files of a job are left. While they are deleted, its trace has a spare name and still names its root. */
+export function hasTrace(stateDir: string, name: JobName): boolean {
+  const folder = join(stateDir, 'sandboxes')
+  return namesIn(folder).some(
+    (each) => each === name || readText(join(folder, each, 'trace.json')).includes(`/swarm-${name}"`)
+  )
+}
+
 /** A name for a folder that belongs to no job. */
 export function spareName(): string {
   return `w${randomBytes(5).toString('hex').slice(1)}`
