@@ -11,9 +11,9 @@ import { isAlive } from '../../core/disk/file-lock.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { Config } from '../../core/config/index.ts'
 import { isWritable } from '../../core/disk/unwritable.ts'
-import { type Choice, Levels } from '../../jobs/running/host/levels.ts'
+import { type Choice, Levels, pythonFolders } from '../../jobs/running/host/levels.ts'
 
-type Settings = Pick<Config, 'sandbox' | 'dataDir'>
+type Settings = Pick<Config, 'sandbox' | 'dataDir' | 'python'>
 
 /** Several checks ask at once, and share one trial. */
 const trials = new WeakMap<Settings, Promise<Choice>>()
@@ -43,16 +43,16 @@ export async function withSandboxes(
 }
 
 async function withChoice(
-  { sandbox, dataDir }: Settings,
+  config: Settings,
   work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
 ): Promise<Choice> {
-  const root = join(isWritable(stateDir()) ? stateDir() : join(dataDir, 'host'), 'doctor')
+  const root = join(isWritable(stateDir()) ? stateDir() : join(config.dataDir, 'host'), 'doctor')
   for (const name of await readdir(root).catch(() => []))
     if (!isAlive(Number.parseInt(name, 36))) await remove(join(root, name)).catch(() => {})
   const dir = join(root, process.pid.toString(36))
   await makeFolder(dir, 0o700)
   try {
-    const choice = await levelsIn(dir).choose(sandbox)
+    const choice = await levelsIn(dir).choose(config.sandbox, () => pythonFolders(config))
     const { privileged } = choice.chosen ?? {}
     if (privileged !== undefined) await work({ privileged, dir }).finally(() => privileged.keepReady?.(0))
     return choice

@@ -12,7 +12,7 @@ import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { whyNoBuilds } from './environments.ts'
-import { Levels, type Rejected } from './levels.ts'
+import { Levels, pythonFolders, type Rejected } from './levels.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 
 const WITH_LESS = `with --sandbox auto (${CONSENT_HINT})`
@@ -81,7 +81,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
   const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
   const { detectResources } = await import('../../../machine/gpu/resources.ts')
   const [{ chosen, rejected }, environment, resources] = await Promise.all([
-    levels.choose(config.sandbox),
+    levels.choose(config.sandbox, () => pythonFolders(config)),
     environmentOfNode(config),
     detectResources(config.dataDir, config)
   ])

@@ -46,6 +46,13 @@ test('a fallback names what the next better sandbox needs', async (t) => {
   t.deepEqual(rejected.at(-1), { sandbox: 'userns', missing: ['userns: mend it'] })
 })
 
+test('user namespaces are not chosen if their folders would cover the Python of jobs', async (t) => {
+  const levels = machine(['userns', 'process'], false)
+  const { chosen, rejected } = await levels.choose('auto', async () => ['/data/anna/miniconda3'])
+  t.deepEqual(await chosen?.privileged.sweep([]), ['process'])
+  t.regex(String(rejected.at(-1)?.missing), /Python outside \/data/)
+})
+
 test('leftovers are swept at every level that was used, even if it no longer works', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-levels-'))
   t.teardown(() => rmSync(dir, { recursive: true }))

@@ -1,9 +1,11 @@
 /** Chooses the implementation of `Privileged`: the best one that the owner allows and that works on this machine. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Config } from '../../../core/config/index.ts'
 import type { SandboxSetting } from '../../../core/offering/sandbox.ts'
 import { FULL_ISOLATION, type Isolation } from '../../../machine/privileged/isolation.ts'
 import type { PrivilegedOptions } from '../../../machine/privileged/privileged.ts'
+import { coveredProblem } from '../../../machine/privileged/userns/covered.ts'
 import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
 
 export interface Level {
@@ -47,6 +49,13 @@ export interface Choice {
 
 const NO_ROOT = 'root: start the node with sudo'
 
+/** Where the Pythons of a node's jobs are. */
+export async function pythonFolders(config: Pick<Config, 'dataDir' | 'python'>): Promise<string[]> {
+  const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
+  const environment = await environmentOfNode(config)
+  return [config.dataDir, ...(environment === undefined ? [] : [environment.path, environment.basePrefix])]
+}
+
 /** The implementations of one node. Each is made once, when it is first needed. */
 export class Levels {
   readonly #options: PrivilegedOptions
@@ -81,8 +90,11 @@ export class Levels {
     return swept
   }
 
-  /** Tries the levels that the setting allows until one works. */
-  async choose(setting: SandboxSetting): Promise<Choice> {
+  /**
+   * Tries the levels that the setting allows until one works.
+   * @param mounted folders that jobs need at their own paths, unlike a trial
+   */
+  async choose(setting: SandboxSetting, mounted = async (): Promise<string[]> => []): Promise<Choice> {
     const rejected: Rejected[] = []
     for (const level of this.#table) {
       const { sandbox, device } = level
@@ -91,6 +103,11 @@ export class Levels {
       if (setting === 'auto' && sandbox === 'userns' && this.#isRoot) continue
       if (sandbox === 'full' && !this.#isRoot) {
         if (device === undefined) rejected.push({ sandbox, missing: [NO_ROOT] })
+        continue
+      }
+      const covered = sandbox === 'userns' ? coveredProblem(await mounted()) : undefined
+      if (covered !== undefined) {
+        rejected.push({ sandbox, missing: [covered] })
         continue
       }
       const privileged = await this.#open(level)

@@ -9,7 +9,8 @@ import { isContainer } from '../trial-advice.ts'
 import { streamsProblem, trySandbox } from '../trial.ts'
 import type { Capabilities } from '../verbs.ts'
 import { hasRootUid, ROOT_PROBLEM } from './namespaces.ts'
-import { coveredProblem, type UserJob } from './user-job.ts'
+import { coveredProblem } from './covered.ts'
+import type { UserJob } from './user-job.ts'
 
 const NO_BUBBLEWRAP = 'bubblewrap: apt-get install bubblewrap, or without root: conda install -c conda-forge bubblewrap'
 

@@ -10,21 +10,13 @@ import { startBuild } from '../sandbox/build.ts'
 import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { removeFiles } from '../teardown.ts'
 import type { BuildSpec, ExecSpec, ImageSpec, OpenStream, SandboxProcess, SandboxSpec } from '../verbs.ts'
+import { coveredProblem } from './covered.ts'
 import { JobNamespaces } from './namespaces.ts'
 import { JobProcesses } from './processes.ts'
 
 /** What all such jobs of a node share. */
 export interface UserHost extends Omit<JobHost, 'cgroups'> {
   stateDir: string
-}
-
-/** The host's Python is mounted at its own path. What has to change if a folder of the sandbox would cover one of these. */
-export function coveredProblem(paths: readonly string[]): string | undefined {
-  const covered = paths.map((path) => /^\/(data|dev|ray|swarm|work)(?=\/)/.exec(path)?.[0]).find(Boolean)
-  return (
-    covered &&
-    `a data directory and a Python outside ${covered}, which jobs use themselves: set --data-dir and SWARM_PYTHON`
-  )
 }
 
 export class UserJob {
