@@ -141,6 +141,20 @@ for items in [Path("../d"), "../e"], [Path("../d/x.txt")]:
   t.regex(stderr, /^swarm: not uploaded, because outside the working directory: \.\.\/a, \.\.\/b, \.\.\/c\. /)
 })
 
+test('a call that names a dataset by its fixed path requires such paths', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `import os
+from swarm._client import calls
+SET = "/data/set"
+for function, *args in [lambda: SET], [lambda a: f"/data/set/{a}", 1], [len, "/data/set"], [lambda: "./data/set"]:
+    print(calls.Packed((function, tuple(args), {}), os.getcwd()).names_data, end=";")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout, 'True;True;True;False;', stderr)
+})
+
 test('a map over a partial of a job keeps the job’s options', async (t) => {
   const node = await callNode(t)
   node.write({

@@ -4,10 +4,21 @@ import { isolationOf } from './isolation.ts'
 const JOB = { needs: {}, command: ['true'], env: {} }
 
 test('a job that names a fixed path requires it', (t) => {
-  for (const word of ['/data/x', '--out=/ray/output', 'cd /work && make', "open('/data/x')", 'open(f"/data/{x}")'])
+  for (const word of [
+    '/data/x',
+    `\${IN:-/data/x}`,
+    'file:///data/x',
+    'sqlite:////work/a.db',
+    '--out=/ray/output',
+    'cd /work && make',
+    "open('/data/x')",
+    'open(f"/data/{x}")'
+  ])
     t.is(isolationOf({ ...JOB, command: ['sh', word] }), 'paths', word)
   for (const word of [
     './data',
+    'sqlite:///data/a.db',
+    `\${SWARM_ROOT-}/work`,
     '/data/model',
     '$(pwd)/work',
     '$HOME/data',

@@ -10,7 +10,8 @@ interface Job {
 
 /** `swarm serve` passes this word to its engine, and providers adapt it. */
 const MODEL_FOLDER = '/data/model'
-const FIXED_PATH = /(?<![\w.~})/*-]|(?:\$\w+|[})])")\/(work|data|ray|env|swarm)(?![\w.-])/
+const FIXED_PATH =
+  /(?:(?<![\w.~})/*-]|(?:\$\w+|[})])")|\{\w+:?-|file:\/\/|sqlite:\/\/\/)\/(work|data|ray|env|swarm)(?![\w.-])/
 
 /** A job that names a path like /data needs it, unless its user says `any`. Providers adapt PYTHONPATH and Swarm's variables. */
 export function isolationOf({ needs, command, env, setup = '' }: Job): string {

@@ -41,6 +41,7 @@ class Packed:
         if items is not None:
             self._notices += call.copied(items.given)
         named = call.paths if items is None or items.files else call.paths | items.paths
+        self.names_data = any(path.startswith("/data/") for path in named | call.literals)
         self.outside = sorted(path for path in named if _is_outside(path, folder))
         paths = [os.path.relpath(path, folder) for path in project.search_path(folder)]
         given = {"function": call.data, "paths": paths, "pieces": items is not None, "files": items and items.files}

@@ -74,6 +74,7 @@ class Call:
         # What may be a path on this machine.
         values = [*texts.values(), *self.used().values()]
         self.paths = self._pickler.paths | {str(each) for each in values if type(each) is str or isinstance(each, pathlib.Path)}
+        self.literals = {each for code in self._pickler.codes for each in code.co_consts if type(each) is str}
         self.notices += self._lost_caches()
         self.notices += [
             f"`globals()` in `{name}` contains only the variables that the call references: use a dict for lookups"

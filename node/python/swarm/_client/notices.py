@@ -83,7 +83,7 @@ def of_outside(paths: list[str], has_data: bool) -> Iterator[str]:
         more = f" and {len(paths) - 3} more" if len(paths) > 3 else ""
         yield (
             f"not uploaded, because outside the working directory: {', '.join(paths[:3])}{more}. "
-            'To read a folder in the job, pass data={"NAME": FOLDER} and use /data/NAME'
+            'To read a folder in the job, pass data={"NAME": FOLDER} and use swarm.data.folder("NAME")'
         )
 
 

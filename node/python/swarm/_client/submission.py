@@ -59,6 +59,9 @@ def submit_call(packed: Packed, fields: Mapping[str, Any], **more: Any) -> dict[
         asked = _asked([*COMMAND, fields["name"]], fields)
         asked["job"]["env"] = {**asked["job"].get("env", {}), **packed.write(folder)}
         asked["callerPython"] = "{}.{}".format(*sys.version_info)
+        # The node finds such paths in a command, but not in a pickle.
+        if packed.names_data and fields.get("data"):
+            asked["job"].setdefault("isolation", "paths")
         if packed.needs_same_python:
             asked["job"].setdefault("python", asked["callerPython"])
         asked |= {"alsoFrom": [folder], "imports": imports(working_folder(fields)), **more}
