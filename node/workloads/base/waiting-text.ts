@@ -14,7 +14,10 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return ''
   if (!job.funnel.refusals.some(({ code }) => code === RefusalCode.busy)) return ''
   const providers = needs.nodes === 1 ? 'a provider' : `${needs.nodes} providers`
-  const hint = needs.gpus === undefined && needs.packed !== true ? '; set --memory to share a machine' : ''
+  const hint =
+    needs.gpus === undefined && needs.packed !== true
+      ? '; set --memory to share a machine that has the full sandbox'
+      : ''
   return `needs ${providers} with ${freeText(needs)}${crowdText(job.funnel, jobs())}${hint}`
 }
 

@@ -105,12 +105,16 @@ export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[
  * @param elsewhere advice about other regions or GPUs, which goes before the general one
  */
 export function funnelAdvice(
-  { seen, matched, asked, answered, bids, couldShare }: JobFunnel,
+  { seen, matched, asked, answered, bids, couldShare, refusals }: JobFunnel,
   nodes: number,
   elsewhere = ''
 ): string {
+  const busy = refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
+  const fitting = Math.max(matched, bids + busy)
+  if (couldShare === true && fitting < nodes)
+    return `the job needs ${nodes} providers, but only ${fitting} would fit even when idle; relax its requirements, or lower --nodes`
   if (couldShare === true && bids < nodes)
-    return 'the job needs a provider with no other CPU job or service; set --memory to share a machine'
+    return 'the job needs a provider with no other CPU job or service; set --memory to share a machine that has the full sandbox'
   if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
   if (elsewhere !== '') return elsewhere
   if (seen === 0 && answered > 0)
