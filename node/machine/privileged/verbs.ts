@@ -407,7 +407,7 @@ export interface Privileged {
   attachVolume?(name: JobName, hostDir: string, path: string): Promise<void>
   /** Gives a folder that a build has made to root, with everything in it. The build has to be destroyed before. */
   adopt?(folder: string): Promise<void>
-  /** Where `readOnly` can be copies: makes that of a managed environment before a job waits for it. */
+  /** Where `readOnly` can be copies: makes that of a managed environment before a job waits for it, until `keepReady(0)`. */
   prepareVenv?(path: string): Promise<void>
   /** Where `binds` can be copies: adds the files that the host folder has gained since. */
   refreshBind?(name: JobName, inside: string): Promise<void>

@@ -183,6 +183,8 @@ export class Hosting {
   async #prepare(host: Host): Promise<void> {
     const { config, clock, bulk, makeWork } = this.#options
     await bulk.openCache()
+    // If this fails, the first job tries again and reports why.
+    await prepareVenv(host).catch(() => {})
     this.#environments = await openEnvironments(config, host, clock)
     this.#environments?.subscribe(() => this.#onChange())
     this.#pythons = await openPythons(this.#options, host, () => this.#onChange())
@@ -212,17 +214,6 @@ export class Hosting {
         `jobs start 50 ms later here, because job networks cannot be created in advance: ${error.message}`
       ]
     })
-    // If this fails, the first job tries again and reports why.
-    void this.#prepareVenv().catch(() => {})
-  }
-
-  async #prepareVenv(): Promise<void> {
-    const { privileged, environment } = this.#host
-    if (privileged?.prepareVenv === undefined || environment === undefined) return
-    const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
-    const { Inside } = await import('../../../lease/sandbox/spec.ts')
-    await addStartupFiles(environment, Inside.swarm)
-    await privileged.prepareVenv(environment.path)
   }
 
   /** Tests the GPUs that have failed their test, and resolves when that is done. */
@@ -254,6 +245,15 @@ export class Hosting {
     await this.volumes.close()
     await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
   }
+}
+
+/** Before the first offer, since the other members of a job would not wait for a copy of Python. */
+async function prepareVenv({ privileged, environment }: Host): Promise<void> {
+  if (privileged?.prepareVenv === undefined || environment === undefined) return
+  const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
+  const { Inside } = await import('../../../lease/sandbox/spec.ts')
+  await addStartupFiles(environment, Inside.swarm).catch(() => {})
+  await privileged.prepareVenv(environment.path)
 }
 
 function volumeStore({ config, clock, self, stateOf, events }: HostingOptions, onChange: () => void): VolumeStore {

@@ -2,6 +2,7 @@
  * Implements the verbs of `verbs.ts` without namespaces or cgroups. A job is a tree of processes with another uid where the
  * node can change it, under Landlock where the kernel has it, and always under seccomp.
  */
+import { setTimeout as delay } from 'node:timers/promises'
 import { checkCidr, checkHost, checkPort } from '../check.ts'
 import { PrivilegedError } from '../error.ts'
 import { MemoryGuard } from '../eviction.ts'
@@ -16,6 +17,9 @@ import { adopt } from './layout.ts'
 import { PythonMirrors } from './mirrors.ts'
 import { ProcessSandbox } from './sandbox.ts'
 import { isSpare, Traces } from './traces.ts'
+
+/** Commands wait a minute for a node that starts. A slower mirror is finished in the background. */
+const PREPARE_MS = 40_000
 
 /** Makes the verbs of one node. They change nothing on the host before the first call. */
 export function createProcessSandboxes(options: ProcessOptions): Privileged {
@@ -141,7 +145,9 @@ class ProcessSandboxes {
 
   async prepareVenv(path: string): Promise<void> {
     const { uids, python } = await this.host()
-    if (uids !== undefined && this.#keepsMirrors) await this.#pythons.find(python, path)
+    if (uids === undefined) return
+    this.#keepsMirrors = true
+    await Promise.race([this.#pythons.find(python, path), delay(PREPARE_MS, undefined, { ref: false })])
   }
 
   async destroy(name: JobName): Promise<void> {
