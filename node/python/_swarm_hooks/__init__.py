@@ -64,3 +64,5 @@ def _patch_after_import(loader: "Any", name: str, hooks: str, function: str) -> 
 
 if sys.hexversion >= 0x03070000:
     sys.meta_path.insert(0, _Finder())
+if sys.hexversion >= 0x03080000 and os.environ.get("SWARM_ROOT"):
+    __import__("_swarm_hooks.searches")

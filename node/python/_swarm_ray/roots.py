@@ -4,14 +4,10 @@ from __future__ import annotations
 
 import os
 import pkgutil
-import re
 import sys
 from typing import Any
 
-from _swarm_root import ANY_ROOT, ROOT, localized, placed
-
-_SEARCHES = frozenset(("glob.glob", "os.walk", "pathlib.Path.glob", "pathlib.Path.rglob"))
-_guarded: set[str] = set()
+from _swarm_root import ROOT, localized, placed
 
 
 def install(context: Any) -> None:
@@ -38,23 +34,5 @@ def _finder(path: str) -> Any:
     if own == path:
         raise ImportError
     sys.path[:] = [own if each == path else each for each in sys.path]
-    root = re.match(ANY_ROOT, path)
-    _guard(root[0] if root else "")
+    __import__("_swarm_hooks.searches")
     return pkgutil.get_importer(own)
-
-
-def _guard(root: str) -> None:
-    """Opening a path of the driver fails, but a search below one would just find nothing."""
-    if root in _guarded:
-        return
-    _guarded.add(root)
-    folders = tuple(f"{root}/{name}/" for name in ("work", "data", "ray"))
-
-    def refuse_search(event: str, args: tuple[Any, ...]) -> None:
-        if event in _SEARCHES and f"{args[0]}/".startswith(folders) and not str(args[0]).startswith(sys.base_prefix):
-            raise RuntimeError(
-                f"{args[0]} is a path on the driver's provider, and this task runs on another. Use a relative path, "
-                "read $SWARM_DATA or $SWARM_OUTPUT inside the task, or add `--isolation paths` to `swarm run`"
-            )
-
-    sys.addaudithook(refuse_search)
