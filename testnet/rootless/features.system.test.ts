@@ -125,6 +125,7 @@ feature(
     'set/a': 'data',
     'main.py': `import os, subprocess, tensorboardX
 data = os.environ["SWARM_DATA"]
+assert subprocess.check_output(["find", data, "-name", "a"], text=True) == data + "/set/a\\n"
 with tensorboardX.SummaryWriter("runs/a") as writer: writer.add_scalar("loss", 0.625, 1)
 ranks = subprocess.check_output(["mpirun", "-n", "2", "printenv", "PMI_RANK"], text=True).split()
 print(open(data + "/set/a").read(), os.path.getsize(data + "/model/model.safetensors"), *sorted(ranks))`
@@ -289,8 +290,8 @@ for (const hasConda of [false, true])
 feature(
   'a checkpoint moves with its job',
   {
-    'main.sh': `[ ! -e step.out ] || exec cp $SWARM_OUTPUT/model.out resumed.out
-echo 1 > step.out; echo 2 > $SWARM_OUTPUT/model.out; echo saved; exec sleep 200`
+    'main.sh': `[ ! -e step.out ] || exec cp latest resumed.out
+echo 1 > step.out; echo 2 > $SWARM_OUTPUT/model.out; ln -s $SWARM_OUTPUT/model.out latest; echo saved; exec sleep 200`
   },
   async (t, { name, command, submit, swarm, returned }) => {
     const running = start(command('swarm', ...submit, ...PLAIN, '--min-nodes', '1', '--', 'sh', 'main.sh'))

@@ -3,6 +3,7 @@ import { NEEDS, siteOf, test } from './_test.ts'
 const PROGRAM = `import os, sys
 print("data:", open(os.environ["SWARM_DATA"] + "/set/file").read())
 print("uid:", os.getuid())
+assert os.environ["CUDA_VISIBLE_DEVICES"] == ""
 try:
     open(os.path.join(os.environ["OWNER_HOME"], ".local/share/swarm/identity.key"))
 except PermissionError:

@@ -299,7 +299,7 @@ export class RayLease {
 
   #environment(): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
-    return { ...sandboxEnvironment(environment, this.#root), ...gpuEnvironment(gpus, gpuCount) }
+    return { ...sandboxEnvironment(environment, this.#root), ...gpuEnvironment(gpus, gpuCount, this.#root) }
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */

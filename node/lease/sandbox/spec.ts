@@ -74,7 +74,8 @@ export function serviceVariables(
 ): Record<`SWARM_${'API' | 'DATA' | 'DATA_URL' | 'OUTPUT' | 'STORAGE'}`, string> {
   return {
     SWARM_API: JOB_API_URL,
-    SWARM_DATA: root + Inside.data,
+    // Below a root it can be a link, in which `find` and `cp -r` see no files. Its target has the same name.
+    SWARM_DATA: root === '' ? Inside.data : `${root}${Inside.data}/..${Inside.data}`,
     SWARM_DATA_URL: `${JOB_API_URL}/data`,
     SWARM_OUTPUT: root + Inside.output,
     SWARM_STORAGE: `${JOB_API_URL}/storage`
@@ -125,7 +126,7 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
     env: {
       ...sandboxEnvironment(environment, root),
       ...launcherEnvironment(limits),
-      ...gpuEnvironment(gpus, gpuCount)
+      ...gpuEnvironment(gpus, gpuCount, root)
     },
     logFile
   }
@@ -215,7 +216,9 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
  * @param gpuCount the number of all leased GPU units. If claimed ones are among them, nothing is named, since Ray has
  * to count them too.
  */
-export function gpuEnvironment(gpus: readonly GpuDevice[], gpuCount: number): Record<string, string> {
+export function gpuEnvironment(gpus: readonly GpuDevice[], gpuCount: number, root = ''): Record<string, string> {
+  // Without a mount namespace, the machine's devices may be within reach.
+  if (root !== '' && gpuCount === 0) return { CUDA_VISIBLE_DEVICES: '' }
   if (gpus.length !== gpuCount || !gpus.some(({ uuid }) => uuid.startsWith('MIG-'))) return {}
   return { CUDA_VISIBLE_DEVICES: gpus.map(({ uuid }) => uuid).join(',') }
 }
