@@ -149,7 +149,9 @@ export class OwnerLink {
     this.#last = answer
     if ('refusal' in answer) {
       if (!answer.isFinal) return
-      this.#change(undefined)
+      // Without the file, a service manager's restart would offer this machine in the open network.
+      this.#change(before.pass === undefined ? undefined : { ...before, roster: undefined })
+      this.#membership = undefined
       this.#refused.resolve(new JoinTokenError(answer.refusal.replaceAll(/\p{C}/gu, ' ')))
     } else if (answer.roster !== undefined) {
       this.#change({ ...before, ...answer, key: undefined })

@@ -50,7 +50,7 @@ test('a token keeps DNS and WebSocket addresses, and no mistyped one is read', (
 })
 
 test("machines serve the owner and her friends, and get none of the owner's rights", async (t) => {
-  const { network, owner, create, machine, soon, dir } = await setUp(t)
+  const { network, owner, create, machine, soon, dir, stop } = await setUp(t)
   const token = create(true)
   const [own, rented] = [await machine('own', token), await machine('rented', create())]
   t.deepEqual(listed(owner), ['own', 'rented'])
@@ -74,6 +74,8 @@ test("machines serve the owner and her friends, and get none of the owner's righ
   t.regex((await own.ownerLink.refused).message, /revoked/)
   t.deepEqual([served(own), listed(owner), owner.people.own], [[], ['rented'], []])
   await t.throwsAsync(machine('late', token), { message: /revoked/ })
+  await stop('own')
+  await t.throwsAsync(machine('own'), { message: /revoked/ })
   owner.people.ban(rented.peer)
   t.regex((await rented.ownerLink.refused).message, /banned/)
 })

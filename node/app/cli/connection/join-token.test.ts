@@ -1,8 +1,9 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { execa } from 'execa'
 import { listConfig, loadConfig } from '../../../core/config/index.ts'
-import { readMembership } from '../../../core/config/membership.ts'
+import { type Membership, readMembership, saveMembership } from '../../../core/config/membership.ts'
 import { writeToken } from '../../../jobs/tokens/token.ts'
 import { selectFiles } from '../../backup/contents.ts'
 import { processOutput } from '../terminal/output.ts'
@@ -32,6 +33,8 @@ test('a token chooses the network of later starts, and is in no variable, settin
   t.notRegex(JSON.stringify(listConfig(loaded)), new RegExp(`${key}|${TOKEN}`))
   t.deepEqual(await selectFiles({ dataDir, peer, ownBlobs: new Set(), without: [], warnings: [] }), [])
   t.false(await take({ SWARM_JOIN_TOKEN: TOKEN }))
+  saveMembership(dataDir, { ...(readMembership(dataDir) as Membership), key: undefined, pass: 'refused' })
+  t.true(await take({ SWARM_JOIN_TOKEN: TOKEN }))
 })
 
 test('bad input is refused without printing or saving the token', async (t) => {
@@ -55,4 +58,26 @@ test('bad input is refused without printing or saving the token', async (t) => {
   t.true(await take({ SWARM_JOIN_TOKEN_FILE: file }))
   rmSync(file)
   t.false(await take({ SWARM_JOIN_TOKEN_FILE: file }))
+})
+
+const asRoot = process.getuid?.() === 0 ? test : test.skip
+
+asRoot('[needs root] a pod without root reads a secret as Kubernetes mounts it', async (t) => {
+  const { folder, dataDir } = setUp(t)
+  const file = join(folder, 'token')
+  chmodSync(folder, 0o1777)
+  writeFileSync(join(folder, '..data'), TOKEN, { mode: 0o400 })
+  symlinkSync('..data', file)
+  const program = `
+    import { loadConfig } from '../../../core/config/index.ts'
+    import { takeJoinToken } from './join-token.ts'
+    process.setuid(65534)
+    const env = { SWARM_JOIN_TOKEN_FILE: process.argv[1], SWARM_SANDBOX: 'auto' }
+    await takeJoinToken(loadConfig({ dataDir: process.argv[2] }, env), env)`
+  const take = () =>
+    execa(process.execPath, ['--input-type=module', '-e', program, file, dataDir], { cwd: import.meta.dirname })
+  await t.throwsAsync(take, { message: /fsGroup/ })
+  chmodSync(file, 0o644)
+  await take()
+  t.is(readMembership(dataDir)?.owner, peer)
 })

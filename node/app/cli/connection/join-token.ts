@@ -41,7 +41,9 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
     return false
   }
   checkNetwork(token, loaded)
-  if (readMembership(dataDir)?.token === token.token) return false
+  const saved = readMembership(dataDir)
+  // A machine that was refused has neither, and tries the token again.
+  if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
   checkDisk(dataDir)
   makeFolderSync(dataDir, 0o700)
   saveMembership(dataDir, token)
@@ -71,7 +73,9 @@ function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | u
     const reason = (error as NodeJS.ErrnoException).code ?? 'not text'
     throw new UsageError(
       `the join token cannot be read from ${plain(file)} (${reason})`,
-      `check ${TOKEN_FILE_VARIABLE}`
+      reason === 'EACCES'
+        ? "let this user read it; in Kubernetes, set the pod's securityContext.fsGroup"
+        : `check ${TOKEN_FILE_VARIABLE}`
     )
   }
   if (!statSync(file).isFile()) return content
@@ -79,7 +83,13 @@ function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | u
   const exposed = `jobs could read the join token in ${plain(file)}`
   if (config.sandbox !== 'full' && SHARED_WITH_JOBS.test(real))
     throw new UsageError(exposed, 'move it to /run/secrets or to your home directory')
-  if (isOpenToOthers(real)) throw new UsageError(exposed, `make it private: chmod 600 ${shellWord(plain(file))}`)
+  // A pod without root cannot change its secret's mode, and its jobs run as its own user, whom no mode keeps out.
+  const isGivenByRoot = process.geteuid?.() !== 0 && statSync(real).uid === 0
+  if (!isGivenByRoot && isOpenToOthers(real))
+    throw new UsageError(
+      exposed,
+      `make it private: chmod 600 ${shellWord(plain(file))} (in Kubernetes: defaultMode: 0400)`
+    )
   return content
 }
 
