@@ -1,7 +1,7 @@
 /** When a node with `--for` stops its jobs and exits. */
 import { MINUTE_MS } from '../text/duration.ts'
 
-/** Keeps the end in place when a node restarts itself. It is no setting, and so it does not begin with SWARM_. */
+/** Keeps the end in place when a node detaches or restarts. It is no setting, and so it does not begin with SWARM_. */
 export const FIRST_START = 'FIRST_START_OF_SWARM'
 
 /** Programs save their work and results are downloaded in this time, or in a quarter of a short lifetime. */

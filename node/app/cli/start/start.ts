@@ -2,6 +2,7 @@
 import { type Config, givenFlags, listConfig, loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { noteStart } from '../../../core/disk/failed-start.ts'
+import { FIRST_START, firstStartAt } from '../../../core/offering/lifetime.ts'
 import { answer, apiClient } from '../../http/client.ts'
 import type { ApiContext } from '../../http/context.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -93,7 +94,8 @@ async function startDetached(
   const { pid, logFile } = await startInBackground(
     dataDir,
     apiSocket === undefined ? passed : [...passed, '--api-socket', apiSocket],
-    env
+    // `--for` includes the time that questions and the first setup have taken.
+    { ...env, [FIRST_START]: String(firstStartAt()) }
   )
   const client = apiClient(socket)
   const status = await answer(client.status.$get())
