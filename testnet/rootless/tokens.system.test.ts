@@ -27,14 +27,14 @@ with socket.socket(socket.AF_UNIX) as api:
 test(`a user and a container join with one token, share a job, and stop when it is revoked ${NEEDS}`, async (t) => {
   const site = siteOf(t)
   const env = { SWARM_NETWORK: '', SWARM_SANDBOX: 'process' }
-  const [lab, pod] = [await site.user('lab', { env, isBare: true }), await site.container('pod', { env })]
+  const [lab, pod] = [await site.user('lab', { env }), await site.container('pod', { env })]
   const owner = await (await site.root('laptop')).start('--no-offer')
   const token = (await owner.ok('token', 'create', '--mine')).trim()
   const start = (machine: Machine): string[] => machine.command(['swarm', 'start', '-d'], { SWARM_JOIN_TOKEN: token })
   const dataDir = ({ place }: Machine): string => join(place.home, '.local/share/swarm')
   const foreground = run(lab.command(['swarm', 'start'], { SWARM_JOIN_TOKEN: token }))
   t.regex(await output(start(pod)), /owner +laptop/)
-  t.true(await until(async () => (await lab.swarm('status')).code === 0, 400_000, 5000))
+  t.true(await until(async () => (await lab.swarm('status')).code === 0, 120_000, 2000))
   const list = await owner.ok('token', 'list')
   for (const name of [/^lab /m, /^pod /m]) t.regex(list, name)
 
