@@ -58,7 +58,7 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   const socket = configuredSocket(config)
   if (await isAlive(socket)) throw await alreadyRunningError(socket, config.dataDir)
   if (await takeJoinToken(loaded, env, output.err)) loaded = loadConfig(given, env)
-  if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config)
+  if (membershipIn(loaded.config) !== undefined) await setUpIfFresh(config, output.err)
   else if (canAsk(output) && !isStartedAgain(env)) {
     const { askBeforeStart } = await import('../network/questions.ts')
     if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
