@@ -19,6 +19,7 @@ export const HELP_HEADINGS = {
   environment: 'Job environments:',
   disk: 'Disk limits and caches:',
   network: 'Networking:',
+  mesh: 'Connections between the providers of a job:',
   jobs: 'Job timeouts and history:',
   node: 'Logging, metrics and notifications:'
 } as const
@@ -206,12 +207,14 @@ const network = {
   meshPorts: setting<kinds.PortRange>({
     kind: kinds.portRange,
     default: { first: 51_820, last: 51_899 },
+    topic: 'mesh',
     description:
       'Port range for WireGuard (UDP) and streams (TCP), one port per job running here; forward these if you forward ports manually'
   }),
   mesh: setting<'auto' | 'streams' | 'wireguard'>({
     kind: kinds.oneOf(['auto', 'streams', 'wireguard']),
     default: 'auto',
+    topic: 'mesh',
     description:
       "What carries a job's traffic to its other providers: auto uses WireGuard, and TCP streams where that does not work"
   })
@@ -237,7 +240,7 @@ const provider = {
     default: 'full',
     topic: 'common',
     description:
-      "Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet and your local network, and at worst run any command as you"
+      'Sandbox for jobs: full needs root, and auto takes the best that works. With userns or process, only you and your friends can run jobs, which may reach the internet and your local network, and at worst run any command as you'
   }),
   gpuIds: optional<string[]>({
     kind: kinds.gpuIds,

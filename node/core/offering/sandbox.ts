@@ -16,7 +16,8 @@ export const CONSENT = [
 ]
 
 /** The consent in the hint that names the flag. */
-export const CONSENT_HINT = "your own and friends' jobs may then reach the local network, and at worst run any command as you"
+export const CONSENT_HINT =
+  "your own and friends' jobs may then reach the local network, and at worst run any command as you"
 
 /** Whom a sandbox is fit for, whatever `allow` says. */
 export function sandboxAudience(isolation: Isolation = FULL_ISOLATION): 'anyone' | 'friends' | 'owner' {

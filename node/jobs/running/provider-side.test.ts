@@ -23,7 +23,7 @@ test('a new advert follows when the way in which this node is reached changes, a
         advertised.push([udp, relays, addrs.length])
       }
     },
-    hosting: {},
+    hosting: { host: {} },
     p2p: {
       addrs: () => reached.addrs,
       reach: () => ({ udp: reached.udp }),

@@ -22,7 +22,9 @@ function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation
     ...(hasOwnNetwork ? [] : [network]),
     ...(hasOwnNetwork && hasEgress && sandbox === 'userns' ? [`${network}, if they request --egress internet`] : []),
     ...(hidesFiles ? [] : [hasOwnUser ? 'files that every user can read' : "all your files, including the node's key"]),
-    ...(sandbox === 'process' && !hasOwnUser ? ['possibly your Unix sockets, such as tmux and ssh-agent, and so your whole account'] : [])
+    ...(sandbox === 'process' && !hasOwnUser
+      ? ['possibly your Unix sockets, such as tmux and ssh-agent, and so your whole account']
+      : [])
   ].join('; ')
 }
 
