@@ -1,5 +1,5 @@
 /** What a node that was started with a join token keeps of it: whose provider it is, and how it reaches her. */
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
@@ -43,10 +43,6 @@ export function readMembership(dataDir: string): Membership | undefined {
 
 export function saveMembership(dataDir: string, membership: Membership): void {
   replaceFileSync(membershipFile(dataDir), `${JSON.stringify(membership, null, 2)}\n`)
-}
-
-export function removeMembership(dataDir: string): void {
-  rmSync(membershipFile(dataDir), { force: true })
 }
 
 /** The membership, unless the node has moved to another network. */

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Config } from '../../core/config/index.ts'
-import { type Membership, removeMembership, type Roster, saveMembership } from '../../core/config/membership.ts'
+import { type Membership, membershipFile, type Roster, saveMembership } from '../../core/config/membership.ts'
 import { knownNetwork } from '../../core/networks/networks.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
@@ -150,9 +150,10 @@ export class OwnerLink {
     if ('refusal' in answer) {
       if (!answer.isFinal) return
       // Without the file, a service manager's restart would offer this machine in the open network.
-      this.#change(before.pass === undefined ? undefined : { ...before, roster: undefined })
+      this.#change({ ...before, roster: undefined })
       this.#membership = undefined
-      this.#refused.resolve(new JoinTokenError(answer.refusal.replaceAll(/\p{C}/gu, ' ')))
+      const way = `to run this node without a token, delete ${membershipFile(this.#options.config.dataDir)}`
+      this.#refused.resolve(new JoinTokenError(`${answer.refusal.replaceAll(/\p{C}/gu, ' ')}; ${way}`))
     } else if (answer.roster !== undefined) {
       this.#change({ ...before, ...answer, key: undefined })
       const { view } = this
@@ -161,12 +162,11 @@ export class OwnerLink {
   }
 
   /** A ban holds even if it cannot be saved. */
-  #change(membership: Membership | undefined): void {
+  #change(membership: Membership): void {
     const { config, onChange, onUnwritten } = this.#options
     this.#membership = membership
     try {
-      if (membership === undefined) removeMembership(config.dataDir)
-      else saveMembership(config.dataDir, membership)
+      saveMembership(config.dataDir, membership)
     } catch (error) {
       onUnwritten(`the owner's friends and bans cannot be saved: ${(error as Error).message}`)
     }

@@ -99,6 +99,7 @@ test('an expired token admits only the machines that have joined before', async 
   t.deepEqual(listed(owner), [])
   time.aheadMs = 2 * HOUR_MS
   await t.throwsAsync(machine('late', token), { message: /expired/ })
+  await t.throwsAsync(machine('late'), { message: /expired.*delete .*owner\.json/ }, 'a restart is refused too')
   await machine('early')
   t.deepEqual(listed(owner), ['early'])
 })

@@ -42,7 +42,7 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   }
   checkNetwork(token, loaded)
   const saved = readMembership(dataDir)
-  // A machine that was refused has neither, and tries the token again.
+  // A machine that was refused after it joined has neither, and tries the token again.
   if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
   checkDisk(dataDir)
   makeFolderSync(dataDir, 0o700)
