@@ -127,6 +127,13 @@ function adviceFor(facts: ReachFacts, router?: ReachView['router'], settings = {
   return finding ?? { severity: 'none', text: '', fix: '' }
 }
 
+test('a provider with only streams is not asked for UDP ports', async (t) => {
+  const settings = { mesh: 'streams' }
+  t.like(adviceFor({ ...ROUTER, udp: 'none' }, undefined, settings), { severity: 'ok', fix: '' })
+  t.regex(adviceFor({ ...ROUTER, udp: 'hard' }, undefined, settings).fix, /TCP 4101 and TCP 51820-51899/)
+  t.like(await meshPorts.run(context(settings)), [{ severity: 'ok', text: '51820-51899 (TCP, for streams)' }])
+})
+
 test('a machine behind a router is told what to switch on there, or which ports to forward and announce', (t) => {
   const { severity, fix } = adviceFor({ ...ROUTER, udp: 'hard' })
   t.is(severity, 'warning')

@@ -7,6 +7,7 @@ import { usesWebSocket } from '../../core/text/websocket-address.ts'
 import { hasBbr } from '../../machine/privileged/network/congestion.ts'
 import { resolveList } from '../../network/p2p/names.ts'
 import { checkOf, fail, fine, type Finding, warn } from './check.ts'
+import { usesOnlyStreams } from './sandboxes.ts'
 
 /** How long a bootstrap address may take to accept a connection. */
 const DIAL_TIMEOUT_MS = 3000
@@ -46,7 +47,9 @@ async function listenOnce(server: Server, host: string, port: number): Promise<s
   return await promise
 }
 
-export const meshPorts = checkOf('mesh-ports', 'mesh ports', 'provider', async ({ config: { meshPorts } }) => {
+export const meshPorts = checkOf('mesh-ports', 'mesh ports', 'provider', async (context) => {
+  const { meshPorts } = context.config
+  if (await usesOnlyStreams(context)) return fine(`${meshPorts.first}-${meshPorts.last} (TCP, for streams)`)
   const taken = (await Promise.all(firstPorts(meshPorts).map(takenPort))).flatMap((port) => port ?? [])
   const range = `${meshPorts.first}-${meshPorts.last} (UDP)`
   if (taken.length === 0) return fine(range)

@@ -12,6 +12,7 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import type { Config } from '../../core/config/index.ts'
 import { isWritable } from '../../core/disk/unwritable.ts'
 import { type Choice, Levels, pythonFolders } from '../../jobs/running/host/levels.ts'
+import type { CheckContext } from './check.ts'
 
 type Settings = Pick<Config, 'sandbox' | 'dataDir' | 'python'>
 
@@ -30,6 +31,13 @@ export async function weakerSandbox(config: Settings): Promise<Choice['chosen']>
   if (process.platform !== 'linux' || config.sandbox === 'full') return undefined
   const { chosen } = await trySandbox(config)
   return chosen?.isolation.sandbox === 'full' ? undefined : chosen
+}
+
+/** Whether jobs do without WireGuard, and so without UDP. */
+export async function usesOnlyStreams({ config, status }: CheckContext): Promise<boolean> {
+  if (config.mesh === 'streams') return true
+  if (process.platform !== 'linux' || config.sandbox === 'full') return false
+  return (status?.provider.isolation ?? (await trySandbox(config)).chosen?.isolation)?.network === 'streams'
 }
 
 /** Lends sandboxes to `work`, and removes them. False if none works here. */
