@@ -2,7 +2,7 @@
 import { lstat, readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
-import { isOfNode } from '../../files/archive/node-files.ts'
+import { isOfNode, OWN_WORK } from '../../files/archive/node-files.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
 
 /** Without any of these, no node has run in a folder. A lost key is no reason to keep the rest. */
@@ -21,7 +21,8 @@ export async function removeData(dataDir: string): Promise<{ removed: string[]; 
   for (const name of names.toSorted((a, b) => Number(a === KEY_FILE) - Number(b === KEY_FILE))) {
     const path = join(dataDir, name)
     // After a mistyped --data-dir, folders such as `images` and `work` are the user's.
-    const isRemoved = isOfNode(name) && (hasRun || !(await lstat(path)).isDirectory())
+    const isOwn = isOfNode(name) && (hasRun || !(await lstat(path)).isDirectory())
+    const isRemoved = isOwn && (name !== 'work' || (await clearWork(path)))
     if (isRemoved) await rm(path, { recursive: true, force: true })
     const list = isRemoved ? removed : kept
     list.push(path)
@@ -29,6 +30,14 @@ export async function removeData(dataDir: string): Promise<{ removed: string[]; 
   for (const folder of [dataDir, defaultDataDir()]) await rmdir(folder).catch(() => {})
   await removeEmpty(stateDir(), STATE_DEPTH)
   return { removed, kept }
+}
+
+/** Removes the files of leases, and returns whether nothing else is there. */
+async function clearWork(folder: string): Promise<boolean> {
+  const names = await readdir(folder).catch(() => undefined)
+  const own = names?.filter((name) => OWN_WORK.test(name)) ?? []
+  for (const name of own) await rm(join(folder, name), { recursive: true, force: true })
+  return own.length === names?.length
 }
 
 /** `running/<machine>`. Deeper folders are copies that other nodes still use. */

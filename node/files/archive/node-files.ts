@@ -20,6 +20,9 @@ const OTHERS = `
 /** What a crash leaves of a file that was being replaced, the lock of a file, and the remains of a damaged one. */
 const LEFTOVER = '(?:(?:\\.[\\w-]+)?\\.new|\\.lock|\\.damaged)?'
 
+/** What a node makes in its work folder. The rest is the user's, if the data directory is one like /scratch/anna. */
+export const OWN_WORK: RegExp = /^([0-9a-f]{10}|swarm-check-\w{6}|removed)$/
+
 function anyOf(list: string): RegExp {
   return new RegExp(`^(?:${list.trim().split(/\s+/).join('|')})${LEFTOVER}$`)
 }

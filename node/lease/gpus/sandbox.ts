@@ -40,7 +40,7 @@ export async function withSandbox<T>(
   check: (sandbox: CheckSandbox) => Promise<T>
 ): Promise<T> {
   await mkdir(dir, { recursive: true })
-  const folder = await mkdtemp(join(dir, 'check-'))
+  const folder = await mkdtemp(join(dir, 'swarm-check-'))
   const name = randomBytes(5).toString('hex')
   const logFile = join(folder, 'log')
   try {

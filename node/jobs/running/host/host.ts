@@ -5,6 +5,7 @@ import { NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import type { ProviderSettings } from '../../../../protocol/machine.ts'
 import { given } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
+import { OWN_WORK } from '../../../files/archive/node-files.ts'
 import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
 import { TYPED } from '../../../core/installation.ts'
@@ -111,9 +112,6 @@ function noEnvironment({ python }: Config): string {
 export function canMount({ isolation, attachMissing, imagesMissing }: Host): boolean {
   return (isolation?.sandbox === 'userns' ? attachMissing : imagesMissing) === undefined
 }
-
-/** What a node makes in its work folder. The rest is the user's, if the data directory is one like /scratch/anna. */
-const OWN_WORK = /^([0-9a-f]{10}|check-\w{6}|removed)$/
 
 /** Folder for the files of running leases. They are removed whenever the node starts. */
 export function workFolder(dataDir: string): string {

@@ -64,7 +64,7 @@ test('leftovers are swept at every level that was used, even if it no longer wor
 test("a start keeps the user's own files in the directory work", async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-levels-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
-  for (const name of ['thesis', '0123456789', 'check-aB3dE9', 'removed'])
+  for (const name of ['thesis', '0123456789', 'swarm-check-aB3dE9', 'removed'])
     mkdirSync(join(dir, 'work', name, 'files'), { recursive: true })
   await sweepLeftovers(machine([], false), dir)
   t.deepEqual(readdirSync(join(dir, 'work'), { recursive: true }), ['thesis', 'thesis/files'])
