@@ -1,4 +1,5 @@
 /** Finds out at the start what this machine can run. A node that only requests jobs loads none of the modules for it. */
+import { existsSync } from 'node:fs'
 import { readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { NO_IMAGE } from '../../../../protocol/fit/image.ts'
@@ -124,10 +125,13 @@ export function workFolder(dataDir: string): string {
  */
 export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
   const swept = await levels.sweep()
+  const isRoot = (await levels.full()) !== undefined
+  // A node that never had a sandbox has left nothing, whatever the names in `work` are.
+  if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
   const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   const trash = join(dataDir, 'host', 'removed')
   // The sweep of the full sandbox empties it.
-  if ((await levels.full()) === undefined) await emptyTrash(trash)
+  if (!isRoot) await emptyTrash(trash)
   const work = workFolder(dataDir)
   const left = (await readdir(work).catch(() => [])).filter((name) => OWN_WORK.test(name))
   for (const name of left) await removeFolder(join(work, name), trash)

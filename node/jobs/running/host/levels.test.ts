@@ -67,5 +67,8 @@ test("a start keeps the user's own files in the directory work", async (t) => {
   for (const name of ['thesis', '0123456789', 'swarm-check-aB3dE9', 'removed'])
     mkdirSync(join(dir, 'work', name, 'files'), { recursive: true })
   await sweepLeftovers(machine([], false), dir)
+  t.is(readdirSync(join(dir, 'work')).length, 4, 'a node that never had a sandbox removes nothing')
+  mkdirSync(join(dir, 'host'))
+  await sweepLeftovers(machine([], false), dir)
   t.deepEqual(readdirSync(join(dir, 'work'), { recursive: true }), ['thesis', 'thesis/files'])
 })
