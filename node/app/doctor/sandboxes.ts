@@ -62,7 +62,11 @@ async function withChoice(
   try {
     const choice = await levelsIn(dir).choose(config.sandbox, () => pythonFolders(config))
     const { privileged } = choice.chosen ?? {}
-    if (privileged !== undefined) await work({ privileged, dir }).finally(() => privileged.keepReady?.(0))
+    try {
+      if (privileged !== undefined) await work({ privileged, dir })
+    } finally {
+      await privileged?.keepReady?.(0)
+    }
     return choice
   } finally {
     // What hangs in a driver stays, and its folder too, so that the next process tries again. The report is not lost.

@@ -41,7 +41,9 @@ export async function claim(dataDir: string, self = hostname()): Promise<() => P
   let written = writeFile(file, self)
   await written
   // Without truncating, so that nobody reads an empty name.
-  const timer = setInterval(() => (written = writeFile(file, self, { flag: 'r+' }).catch(() => {})), RENEW_MS).unref()
+  const timer = setInterval(() => {
+    written = writeFile(file, self, { flag: 'r+' }).catch(() => {})
+  }, RENEW_MS).unref()
   return async () => {
     clearInterval(timer)
     await written

@@ -47,7 +47,11 @@ export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefin
     await job.join(['100.64.0.1/16', 'fd00::1/64'])
     step = 'sandbox'
     const streams = streamsProblem(job)
-    await trySandbox(job, folder).finally(() => streams)
+    try {
+      await trySandbox(job, folder)
+    } finally {
+      await streams
+    }
     const cause = await streams
     return cause === undefined ? undefined : { step: 'streams', cause }
   } catch (error) {

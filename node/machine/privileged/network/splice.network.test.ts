@@ -33,7 +33,10 @@ for (const isHalfClosed of [false, true])
         }
       })
       splice(socket, stream)
-      if (isHalfClosed) await Promise.all([once(socket, 'finish'), stream.push(null)])
+      if (isHalfClosed) {
+        stream.push(null)
+        await once(socket, 'finish')
+      }
       // The event loop stands still, so it finds both at once.
       const { fd } = Reflect.get(program, '_handle') as { fd: number }
       t.is(spawnSync('python3', ['-c', PROGRAM, ending], { stdio: ['ignore', 'ignore', 'inherit', fd] }).status, 0)

@@ -62,7 +62,7 @@ test(`a stream that fails late, breaks, or ends with the lease resets the connec
   )
   for (const fault of [() => late.reject(new Error('gone')), () => broken.destroy(), () => a.network.close()]) {
     t.is(await client.line(), 'open')
-    void fault()
+    fault()
     t.is(await client.line(), 'ECONNRESET')
   }
 })

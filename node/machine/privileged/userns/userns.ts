@@ -99,7 +99,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
       return inTurn(name, (job) => job.routeStreams(addresses, open))
     },
     egressMissing: () => sharedNetworkProblem(stateDir),
-    openEgress: (name) => inTurn(name, async (job) => void (await job.useSharedNetwork())),
+    openEgress: (name) => inTurn(name, (job) => job.useSharedNetwork().then(() => undefined)),
     async connect(name, port, address = '127.0.0.1', from) {
       checkPort(port)
       checkHost(address)
