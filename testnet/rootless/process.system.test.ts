@@ -1,4 +1,6 @@
+import { until } from '../local/process.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
+import { run } from './command.ts'
 
 const PROGRAM = `import os, sys
 print("data:", open(os.environ["SWARM_DATA"] + "/set/file").read())
@@ -19,5 +21,8 @@ for (const uid of [0, 1000]) {
     t.regex(output, /data: hello/)
     t.regex(output, uid === 0 ? /uid: \d{5,}/ : /uid: 1000\b/)
     t.regex(output, /key: denied/)
+    await machine.ok('stop')
+    const isClean = async () => !(await run(machine.command(['ls', '/var/tmp']))).stdout.includes('swarm-')
+    await until("the removal of the sandbox's files", isClean, 120_000)
   })
 }

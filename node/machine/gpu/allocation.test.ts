@@ -50,3 +50,8 @@ test('a pod on version 1 has a fraction of a CPU, and is told what that means', 
   t.deepEqual(found, { cores: 0.5, memoryMib: 1024, pids: 100 })
   t.regex(allocationProblems(found).join('\n'), /--cpus 0\.5 or less\n.*100 processes/)
 })
+
+test('a low ulimit -u is reported', (t) => {
+  const found = allocationWith(V2, '0::/\n', { '/proc/self/limits': 'Max processes    64    4096    processes\n' })
+  t.regex(allocationProblems(found).join(), /limited to 64 processes.*ulimit -u/)
+})

@@ -41,10 +41,12 @@ export function readAllocation(read: Read = readText, machineBytes: number = tot
     // Version 1 also reports the limit of ancestors that a container cannot see.
     /^hierarchical_memory_limit (\d+)$/m.exec(file('memory.stat'))?.[1]
   ])
+  const userPids = Number(/^Max processes +(\d+)/m.exec(read('/proc/self/limits'))?.[1] ?? Infinity)
+  const cgroupPids = lowest('pids', (file) => [file('pids.max')])
   return {
     cores: Math.min(affinityCores(read) || availableParallelism(), Math.round(quota * 1000) / 1000),
     memoryMib: Math.floor(Math.min(machineBytes, bytes) / MIB),
-    pids: lowest('pids', (file) => [file('pids.max')])
+    pids: Math.min(userPids, cgroupPids)
   }
 }
 
@@ -52,7 +54,7 @@ export function readAllocation(read: Read = readText, machineBytes: number = tot
 export function allocationProblems({ cores, pids }: Allocation): string[] {
   const neededPids = RAY_THREADS + RAY_THREADS_PER_CORE * Math.ceil(cores)
   const fewCores = `this node is limited to ${cores} CPUs, so it accepts only jobs with --cpus ${cores} or less`
-  const fewPids = `this node is limited to ${pids} processes and threads, and a job with Ray needs about ${neededPids}; raise the limit (Docker: --pids-limit, systemd: TasksMax), or run jobs with --ray none`
+  const fewPids = `this node is limited to ${pids} processes and threads, and a job with Ray needs about ${neededPids}; raise the limit (ulimit -u, Docker: --pids-limit, systemd: TasksMax), or run jobs with --ray none`
   return [...(cores < 1 ? [fewCores] : []), ...(pids < neededPids ? [fewPids] : [])]
 }
 

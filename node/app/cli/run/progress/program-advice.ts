@@ -77,7 +77,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /insufficient shared memory|out of shared memory|unable to (?:write to file <\/torch_|allocate shared memory)|No space left on device: '\/(?:dev\/shm|tmp)\/|^Bus error/,
-    "/dev/shm and /tmp are shares of the job's memory, and one is full: raise `--memory`. A process sandbox has only the machine's /dev/shm: avoid it with `--isolation paths`"
+    "/dev/shm and /tmp are shares of the job's memory, and one is full: raise `--memory`. In a process sandbox, they are the machine's instead: use num_workers=0, start its container with a larger --shm-size, or add `--isolation paths`"
   ],
   [
     /Permission denied: '\/(?:tmp|work|data|ray)[/']|(?:^|[ '‘])\/(?:tmp|work|data|ray)(?:\/\S*|['’])?: Permission denied/,
