@@ -49,7 +49,8 @@ const UNUSED_FILES = [
   'node_modules/@modelcontextprotocol/**/*.{cjs,cts}',
   'node_modules/@modelcontextprotocol/server/node_modules/@opentelemetry/api/build/esnext',
   // Bundles for a browser's script tag.
-  'node_modules/@libp2p/*/dist/index.min.js',
+  'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
+  'node_modules/protobufjs/dist',
   'node_modules/@fastify/busboy/{test,bench,benchmarks}',
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
 ]
