@@ -1,0 +1,75 @@
+/** What a pool's state machine exchanges with its surroundings (README, section 5.4). */
+import type { JobId, PeerId } from '../messages/messages.ts'
+
+export interface PoolPolicy {
+  /** The most providers at a time. Each occupies one of the slots 0 to `max` - 1. */
+  max: number
+  /** How long a provider without work is kept. */
+  idleMs: number
+  /** How long a provider may take from its request to the cluster until it accepts jobs. */
+  startTimeoutMs: number
+}
+
+/** A pod or allocation, as the cluster reports it. Empty slots are not listed. */
+export interface ClusterSlot {
+  slot: number
+  /**
+   * - `pending`: requested, and may still start.
+   * - `failed`: cannot start, or has crashed. It is listed until it is stopped.
+   * - `stopping`: being deleted, evicted or canceled.
+   */
+  phase: 'pending' | 'running' | 'failed' | 'stopping'
+  /** Why it is pending or has failed, in the cluster's words. */
+  reason?: string
+}
+
+/** What a pool's provider reports about itself, on each change and at least every `REPORT_EVERY_MS`. */
+export interface ProviderReport {
+  slot: number
+  peer: PeerId
+  /**
+   * - `starting`: accepts no jobs yet, for the `reason`.
+   * - `busy`: has a hold, a lease, or files that exist nowhere else.
+   * - `draining`: busy, and accepts no more jobs.
+   * - `drained`: accepts no more jobs, and can be stopped without loss.
+   */
+  phase: 'starting' | 'idle' | 'busy' | 'draining' | 'drained'
+  reason?: string
+  /** The leases that have begun since its last report that the pool received. */
+  leases: Array<{ job: JobId; attempt: number; requester: PeerId }>
+}
+
+export const REPORT_EVERY_MS = 5000
+
+/** `listed` or `unavailable` has to come every few seconds: the state machine has no timers. */
+export type PoolInput =
+  /** The listing began after all earlier actions had ended. */
+  | { type: 'listed'; slots: ClusterSlot[] }
+  /** The cluster cannot be listed. */
+  | { type: 'unavailable'; reason: string }
+  | { type: 'startFailed'; slot: number; reason: string }
+  | { type: 'reported'; report: ProviderReport }
+
+/** All are idempotent. `start` and `stop` go to the cluster. `drain` goes to the provider, which then reports `drained`. */
+export type PoolAction = { type: 'start' | 'stop'; slot: number } | { type: 'drain'; slot: number; peer: PeerId }
+
+export interface PoolView {
+  max: number
+  starting: number
+  idle: number
+  busy: number
+  stopping: number
+  /** The providers that have reported. */
+  providers: PeerId[]
+  /** Why providers are still starting, such as a pod that is not scheduled. */
+  pending?: string
+  /** Why the last start failed, or why none is possible now. */
+  problem?: string
+  /** While the pool backs off: the time until it starts providers again. */
+  retryInMs?: number
+}
+
+/** In a pool's advert: its `max`. The advert's units are those of one provider. */
+export const POOL_NOTE = 'pool'
+/** In the advert of a pool's provider: the pool's peer ID. */
+export const POOL_OF_NOTE = 'poolOf'
