@@ -52,6 +52,7 @@ import type { RelayUsage } from '../network/relay/server.ts'
 import type { UsageMeter } from '../core/usage/view.ts'
 import type { DatasetRules } from './dataset-rules.ts'
 import type { Isolation } from '../machine/privileged/isolation.ts'
+import type { PoolView } from '../../protocol/pool/types.ts'
 
 /** A lease on this node's units. */
 export interface LeaseView {
@@ -162,6 +163,8 @@ export interface ProviderView {
   closed?: Closed
   /** When jobs are taken, as the setting has it. Absent: always. */
   hours?: string
+  /** Present if this node is a pool. `settings` then describes one of its providers. */
+  pool?: PoolView
 }
 
 /** A provider that a query found, with the advert that it signed. */

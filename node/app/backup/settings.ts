@@ -10,7 +10,7 @@ import type { Manifest } from './format.ts'
 const NOT_RESTORED: readonly ConfigKey[] = ['dataDir', 'apiSocket', 'sandbox']
 const OF_MACHINE: readonly ConfigKey[] = [
   ...(['listen', 'announce', 'region', 'gpuIds', 'claimGpus', 'cpus', 'memoryMib', 'powerLimit'] as const),
-  ...(['python', 'eventLog', 'networkFile', 'environmentsDir'] as const)
+  ...(['python', 'eventLog', 'networkFile', 'environmentsDir', 'pool', 'poolNode', 'poolSlot'] as const)
 ]
 
 /** The settings that config.json does not have. */

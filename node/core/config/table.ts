@@ -298,6 +298,22 @@ const provider = {
     description:
       "Time from SIGTERM or SIGUSR1 until the node has exited; set it to the timeout of `docker stop`, Slurm's KillWait or the pod's grace period"
   }),
+  pool: optional<string>({
+    kind: kinds.path,
+    defaultText: 'none',
+    description:
+      'JSON file that makes this node a pool: it runs no jobs, and starts providers in Kubernetes or Slurm on demand'
+  }),
+  poolNode: setting<string[]>({
+    kind: addressKinds.addresses,
+    default: [],
+    description: 'Addresses of the pool that started this provider; the pool sets them'
+  }),
+  poolSlot: optional<number>({
+    kind: kinds.integer(0, 65_535),
+    defaultText: 'none',
+    description: "This provider's slot in its pool; the pool sets it"
+  }),
   powerLimit: setting<string>({
     kind: kinds.powerLimits,
     default: '',

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { PoolView } from '../../../protocol/pool/types.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { KEY_BYTES } from '../people/friend-text.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
@@ -13,6 +14,10 @@ const MAX_TOKENS = 1000
 
 export interface TokenMachine extends Machine {
   name: string
+  /** Present if the machine is a pool. */
+  pool?: PoolView
+  /** The pool that started it. */
+  poolOf?: PeerId
 }
 
 export interface TokenView {
