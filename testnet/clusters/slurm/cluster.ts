@@ -1,0 +1,153 @@
+/** A real Slurm cluster without a route out: outside ─ login node (NAT) ─ compute node. Its GPUs are only declared. */
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { until } from '../../local/process.ts'
+import { output, type Variables } from '../../rootless/command.ts'
+import { setUpHome } from '../../rootless/home.ts'
+import { Machine } from '../../rootless/machine.ts'
+import { Site } from '../../rootless/site.ts'
+import { Host, PACKAGES } from './host.ts'
+
+export const ADDRESSES = { outside: '10.81.0.1', login: '10.81.0.2', loginInside: '10.81.1.1', compute: '10.81.1.2' }
+const STUDENT_UID = 47_110
+
+const SLURM_CONF = `ClusterName=test
+SlurmctldHost=login
+SlurmUser=root
+AuthType=auth/munge
+StateSaveLocation=/run/slurmctld
+SlurmdSpoolDir=/run/slurmd
+SlurmctldPidFile=/run/slurmctld.pid
+SlurmctldLogFile=/tmp/slurmctld.log
+SlurmdLogFile=/tmp/slurmd.log
+ProctrackType=proctrack/linuxproc
+SelectType=select/cons_tres
+SelectTypeParameters=CR_CPU_Memory
+SlurmdParameters=config_overrides
+SchedulerParameters=batch_sched_delay=0
+PreemptType=preempt/partition_prio
+PreemptMode=REQUEUE
+ReturnToService=2
+MpiDefault=none
+DefMemPerCPU=2000
+GresTypes=gpu
+NodeName=compute CPUs=16 RealMemory=64000 Gres=gpu:4
+PartitionName=main Nodes=compute Default=YES MaxTime=2-0
+PartitionName=short Nodes=compute MaxTime=30
+PartitionName=urgent Nodes=compute PriorityTier=2
+`
+
+const MUNGED = 'munged --force --key-file /etc/slurm/munge.key --seed-file /run/munge/seed --log-file /run/munge/log'
+
+/** What this machine lacks for a cluster. */
+export function slurmMissing(): string[] {
+  return [
+    ...(process.getuid?.() === 0 ? [] : ['root']),
+    ...['/usr/bin/tini', '/usr/bin/python3', '/usr/sbin/nft'].filter((path) => !existsSync(path)),
+    ...(existsSync(PACKAGES) ? [] : ['Slurm (run testnet/clusters/slurm/unpack.sh)'])
+  ]
+}
+
+export class SlurmCluster {
+  readonly site: Site
+  /** Stands for the internet. It forwards, so a test can plug in other networks. */
+  readonly outside: Host
+  readonly login: Host
+  readonly compute: Host
+
+  private constructor(site: Site, outside: Host, login: Host, compute: Host) {
+    this.site = site
+    this.outside = outside
+    this.login = login
+    this.compute = compute
+  }
+
+  static async start(): Promise<SlurmCluster> {
+    const site = new Site()
+    await writeConfiguration(site.folder)
+    const host = (name: string) => Host.start(name, site.folder)
+    const cluster = new SlurmCluster(site, await host('outside'), await host('login'), await host('compute'))
+    try {
+      await cluster.#boot()
+    } catch (error) {
+      await cluster.close()
+      throw error
+    }
+    return cluster
+  }
+
+  async #boot(): Promise<void> {
+    const { outside, login, compute } = this
+    await outside.link(ADDRESSES.outside, login, ADDRESSES.login)
+    await login.link(ADDRESSES.loginInside, compute, ADDRESSES.compute)
+    await outside.sh('echo 1 > /proc/sys/net/ipv4/ip_forward')
+    await login.sh(
+      `nft 'table ip nat { chain out { type nat hook postrouting priority 100; oif uplink masquerade; }; }'`
+    )
+    await this.setForwarding(true)
+    await login.sh(`${MUNGED}; mkdir /run/slurmctld`)
+    await this.startController()
+    await compute.sh(`${MUNGED}; mkdir /run/slurmd; for n in 0 1 2 3; do mknod /run/nvidia$n c 1 3; done; slurmd`)
+    await until('an idle compute node', async () => /^idle$/m.test(await login.sh('sinfo -h -o %t')), 60_000)
+  }
+
+  /** Without forwarding, the compute node reaches only the login node. */
+  async setForwarding(isOn: boolean): Promise<void> {
+    await this.login.sh(`echo ${Number(isOn)} > /proc/sys/net/ipv4/ip_forward`)
+  }
+
+  async startController(): Promise<void> {
+    await this.login.sh('slurmctld')
+  }
+
+  /** Allocations keep running. */
+  async stopController(): Promise<void> {
+    await this.login.sh('pid=$(cat /run/slurmctld.pid); kill $pid; timeout 60 tail -s 0.1 --pid $pid -f /dev/null')
+  }
+
+  /** The one ordinary user, on the login node. `swarm setup` has run in her home, which the compute node shares. */
+  student(env: Variables = {}): Promise<Machine> {
+    return this.#machine('student', this.login, STUDENT_UID, env)
+  }
+
+  /** A machine outside of the cluster, which only submits jobs. */
+  laptop(env: Variables = {}, name = 'laptop'): Promise<Machine> {
+    return this.#machine(name, this.outside, STUDENT_UID + 1, env)
+  }
+
+  async #machine(name: string, host: Host, uid: number, more: Variables): Promise<Machine> {
+    const { folder } = this.site
+    const home = join(folder, name, 'home')
+    const project = join(folder, name, 'project')
+    for (const path of [home, project]) await mkdir(path, { recursive: true })
+    if (host === this.login) await setUpHome(home, home)
+    await output(['chown', '-hR', `${uid}:${uid}`, home, project])
+    const settings = this.site.settings(name)
+    const SWARM_LISTEN = String(settings['SWARM_LISTEN']).replace('127.0.0.1', '0.0.0.0')
+    const env = { HOME: home, PATH: `${folder}/code/scripts:/usr/bin:/bin`, ...settings, SWARM_LISTEN, ...more }
+    const enter = () => [...host.enter(), 'setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups']
+    return new Machine({ name, uid, home, project, env, enter })
+  }
+
+  async close(): Promise<void> {
+    for (const host of [this.compute, this.login, this.outside]) await host.close()
+    await this.site.close()
+  }
+}
+
+async function writeConfiguration(site: string): Promise<void> {
+  const account = `student:x:${STUDENT_UID}:${STUDENT_UID}::${site}/student/home:/bin/sh\n`
+  const files = {
+    hosts: `127.0.0.1 localhost outside\n${ADDRESSES.loginInside} login\n${ADDRESSES.compute} compute\n`,
+    'resolv.conf': 'nameserver 127.0.0.1\n',
+    passwd: (await readFile('/etc/passwd', 'utf8')) + account,
+    group: `${await readFile('/etc/group', 'utf8')}student:x:${STUDENT_UID}:\n`,
+    'slurm/slurm.conf': SLURM_CONF,
+    'slurm/gres.conf': 'Name=gpu File=/run/nvidia[0-3]\n'
+  }
+  for (const path of ['code', 'etc/slurm']) await mkdir(join(site, path), { recursive: true })
+  for (const [path, text] of Object.entries(files)) await writeFile(join(site, 'etc', path), text)
+  await writeFile(join(site, 'etc/slurm/munge.key'), randomBytes(64), { mode: 0o600 })
+}

@@ -1,0 +1,79 @@
+/** A host of the Slurm cluster: namespaces with their own name, network, processes and temporary directories. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { output } from '../../rootless/command.ts'
+import { CLONE } from '../../rootless/site.ts'
+
+/** Where `unpack.sh` puts Slurm. */
+export const PACKAGES = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'swarm-slurm')
+
+const BOOT = `name=$1 site=$2 clone=$3 packages=$4 disk=$2/disks/$1
+hostname "$name"
+ip link set lo up
+mount --bind "$clone" "$site/code"
+mount -t tmpfs -o mode=755 run /run
+mount -t tmpfs shm /dev/shm
+mkdir /run/etc /run/work /run/munge
+mount -t overlay usr -o "lowerdir=/usr:$packages/usr" /usr
+mount -t overlay etc -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work /etc
+cp -r --remove-destination "$site/etc/." /etc
+install -d -m 1777 "$disk/tmp" "$disk/var/tmp"
+mkdir "$disk$site"
+mount --rbind "$site" "$disk$site"
+mount --bind "$disk/tmp" /tmp
+mount --rbind "$disk/var/tmp" /var/tmp
+echo ready
+exec sleep infinity`
+
+export class Host {
+  /** Has its `tmp` and `var/tmp`, as the test sees them. */
+  readonly disk: string
+  readonly #process: ChildProcess
+
+  private constructor(disk: string, child: ChildProcess) {
+    this.disk = disk
+    this.#process = child
+  }
+
+  /** @param site a directory in /var/tmp that all hosts share. Its `etc` is laid over theirs. */
+  static async start(name: string, site: string): Promise<Host> {
+    // In a PID namespace, everything ends with this process.
+    const apart = ['--pdeathsig', 'KILL', 'unshare', '-mnupf', '--mount-proc', '--kill-child', 'tini', '--']
+    const argv = [...apart, 'sh', '-ec', BOOT, 'sh', name, site, CLONE, PACKAGES]
+    const child = spawn('setpriv', argv, { stdio: ['ignore', 'pipe', 'inherit'] })
+    await once(child.stdout, 'readable', { signal: AbortSignal.timeout(60_000) })
+    if (child.stdout.read() === null) throw new Error(`the host ${name} did not start`)
+    return new Host(join(site, 'disks', name), child)
+  }
+
+  /** Names its network namespace, as in `ip link set DEVICE netns PID`. */
+  get pid(): number {
+    return Number(this.#process.pid)
+  }
+
+  /** The words before a command that is to run there as root. */
+  enter(): string[] {
+    return ['nsenter', '-t', String(this.pid), '-m', '-n', '-u', `--pid=/proc/${this.pid}/ns/pid_for_children`]
+  }
+
+  /** Runs a script as root. */
+  sh(script: string): Promise<string> {
+    return output([...this.enter(), 'env', '-i', 'PATH=/usr/sbin:/usr/bin', 'sh', '-ec', script])
+  }
+
+  /** Adds the device `downlink` here, and its other end `uplink` there, which becomes that host's default route. */
+  async link(address: string, other: Host, otherAddress: string): Promise<void> {
+    const ends = ['downlink', 'type', 'veth', 'peer', 'name', 'uplink', 'netns', String(other.pid)]
+    await output(['nsenter', '-t', String(this.pid), '-n', 'ip', 'link', 'add', 'name', ...ends])
+    await this.sh(`ip addr add ${address}/24 dev downlink; ip link set downlink up`)
+    await other.sh(
+      `ip addr add ${otherAddress}/24 dev uplink; ip link set uplink up; ip route add default via ${address}`
+    )
+  }
+
+  async close(): Promise<void> {
+    if (this.#process.kill('SIGKILL')) await once(this.#process, 'exit')
+  }
+}
