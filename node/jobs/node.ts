@@ -258,7 +258,7 @@ export interface Provider {
 /** A running node, made by `createNode`. Once it closes, its methods reject with ERR_NODE_STOPPING. */
 export interface SwarmNode {
   readonly peer: PeerId
-  status(): Promise<NodeStatus>
+  status(installedFreshMs?: number): Promise<NodeStatus>
   peers(): PeerView[]
   /**
    * Searches for providers as a job does. `limit` is 32 by default. `known` adds what earlier jobs have shown, and `measure`

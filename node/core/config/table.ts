@@ -141,6 +141,12 @@ const network = {
     defaultText: 'none',
     description: 'PEM file with the private key for `--tls-cert`'
   }),
+  loginRelay: optional<string>({
+    kind: kinds.path,
+    defaultText: 'none',
+    description:
+      'File that `swarm slurm relay` writes. The node connects through that relay while it runs, and exits if no job can reach it. `swarm slurm` sets this'
+  }),
   bootstrap: setting<string[]>({
     kind: addressKinds.peerAddresses,
     default: [],

@@ -2,6 +2,7 @@
  * The model hubs of this node. Its owner chooses the one from which leases here fetch. For their own jobs, people can name
  * another, see `named-hub.ts`.
  */
+import { loginRelayIn } from '../../core/login-relay-url.ts'
 import type { BlobSource } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { StoredTokens } from '../web/stored-tokens.ts'
@@ -37,7 +38,8 @@ export class Models {
   readonly #env: NodeJS.ProcessEnv
   readonly #onWait: (text: string) => void
   /** Has no token: whoever runs jobs here must not read what only its owner can. */
-  readonly #provider: HubClient | undefined
+  #provider: HubClient | undefined
+  #isRelayed = false
   readonly #tokens: StoredTokens
   /** For this node's own jobs, by the hub's address. */
   readonly #clients = new Map<string, HubClient>()
@@ -89,6 +91,11 @@ export class Models {
 
   /** The hub for leases on this node, without a token. Undefined if it asks none. */
   get providerHub(): HubClient | undefined {
+    // Leases use no proxy of the owner, but a compute node has no other way out than its login node.
+    if (this.#provider !== undefined && !this.#isRelayed && loginRelayIn(this.#env) !== undefined) {
+      this.#isRelayed = true
+      this.#provider = new HubClient(this.#setting ?? PUBLIC_HUB, hubOptions(this.#env))
+    }
     return this.#provider
   }
 
@@ -99,15 +106,15 @@ export class Models {
 
   /** The hub as a source for leases on this node. Undefined if it asks none. Throws `BlobError` for a list of no hub. */
   source(manifest: Manifest): BlobSource | undefined {
-    return this.#provider?.source(manifest)
+    return this.providerHub?.source(manifest)
   }
 
   /** Whether the hub for leases serves the largest of these files without a token. False if it does not answer. */
   async isPublic({ hub = '', files }: Manifest, signal: AbortSignal): Promise<boolean> {
     const pinned = parsePinned(hub)
-    if (pinned === undefined || this.#provider === undefined) return false
+    if (pinned === undefined || this.providerHub === undefined) return false
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_MS)])
-    const repository = new Repository(this.#provider, pinned.repository, deadline)
+    const repository = new Repository(this.providerHub, pinned.repository, deadline)
     const checks = files
       .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
       .slice(0, ACCESS_CHECK_FILES)

@@ -116,6 +116,8 @@ export class WebClient {
   readonly #tls: WebOptions['tls']
   readonly #silentMs: number
   readonly #agents: { 'http:': http.Agent; 'https:': https.Agent }
+  /** An agent reads the variables once, but a login node's relay has a new address after each restart. */
+  readonly #followProxy: () => void
   /** Whether the chosen server is not on the internet. Known after its first answer. */
   #isPrivate = false
   readonly #busy: BusyServers
@@ -132,9 +134,14 @@ export class WebClient {
     this.#lookup = proxyEnv === undefined ? publicLookup() : undefined
     this.#silentMs = silentMs
     const options = { keepAlive: true, maxSockets: MAX_CONNECTIONS, ...(proxyEnv === undefined ? {} : { proxyEnv }) }
-    this.#agents = {
-      'http:': new http.Agent(options),
-      'https:': new https.Agent({ ...options, ...(ca === undefined ? {} : { secureContext: trusting(ca) }) })
+    const secure = { ...options, ...(ca === undefined ? {} : { secureContext: trusting(ca) }) }
+    this.#agents = { 'http:': new http.Agent(options), 'https:': new https.Agent(secure) }
+    let proxy = proxyEnv?.['https_proxy']
+    this.#followProxy = () => {
+      if (proxy === proxyEnv?.['https_proxy']) return
+      proxy = proxyEnv?.['https_proxy']
+      this.#agents['https:'].destroy()
+      this.#agents['https:'] = new https.Agent(secure)
     }
   }
 
@@ -182,6 +189,7 @@ export class WebClient {
     const host = url.hostname.replace(/^\[|\]$/g, '')
     if (isElsewhere && isIP(host) !== 0 && !isPublicAddress(host)) throw notPublic(host)
     const protocol = url.protocol === 'https:' ? 'https:' : 'http:'
+    this.#followProxy()
     const options: RequestOptions = {
       method,
       agent: this.#agents[protocol],

@@ -26,6 +26,7 @@ import { createLimiter } from './limiter.ts'
 import { createPublicAddresses } from './reach/public-addresses.ts'
 import { createGossipRepair } from './gossip/gossip-repair.ts'
 import type { P2p, StreamHandler, Verdict } from './p2p.ts'
+import { loginRelayIn } from '../../core/login-relay-url.ts'
 import { usesWebSocket } from '../../core/text/websocket-address.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import { createOwnAddresses } from './reach/own-addresses.ts'
@@ -100,6 +101,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     version: options.version ?? '0.0.0',
     transport: options.transport,
     webSocketTransport: relaying && webSockets.transport,
+    env: options.webSockets?.env,
     isProxied: webSockets.isProxied,
     relayTransport: relaying?.transport
   })
@@ -145,6 +147,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     relayMbps: options.relayMbps ?? 20,
     mayRelay: options.mayRelay ?? (() => true),
     udp: options.udp,
+    isTunneled: () => loginRelayIn(options.webSockets?.env ?? {}) !== undefined,
     onTried: (open, all) => {
       ownAddresses.tried(open, all)
       tellAddresses()

@@ -18,6 +18,7 @@ import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
 import type { Identity } from './identity.ts'
 import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
 import { packedTcp } from './connections/packed-tcp.ts'
+import { tunneled } from './connections/tunneled-tcp.ts'
 import { cachePeers } from './peers/cache.ts'
 import { createStoreErrors } from './peers/store-errors.ts'
 import type { Profile } from './profile.ts'
@@ -49,6 +50,8 @@ export interface CompositionOptions {
   /** Replaces TCP. */
   transport?: TransportFactory | undefined
   webSocketTransport?: TransportFactory | undefined
+  /** Has the variables for proxies. */
+  env?: NodeJS.ProcessEnv | undefined
   /** Whether a proxy is set. */
   isProxied?: boolean
   /** Connections through relays (`relay-transport.ts`). */
@@ -95,7 +98,8 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
     // forget those of peers that are met every day, and all of them if the clock is once wrong.
     peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     transports: [
-      options.transport ?? packedTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }),
+      options.transport ??
+        tunneled(packedTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }), options.env ?? {}),
       ...[options.webSocketTransport, relayTransport].filter((transport) => transport !== undefined)
     ],
     connectionEncrypters: [noise({ prologueBytes: prologueOf(network), crypto: noiseCrypto })],

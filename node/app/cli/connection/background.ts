@@ -35,7 +35,7 @@ const POLL_MS = 100
 
 /** This command line's main file, in the clone or in the built package. */
 const MAIN = fileURLToPath(import.meta.url).replace(/connection\/background\.(ts|js)$/, 'main.$1')
-const PROGRAM = [process.execPath, '--disable-sigusr1', '--', MAIN]
+export const PROGRAM = [process.execPath, '--disable-sigusr1', '--', MAIN]
 
 export interface BackgroundNode {
   pid: number

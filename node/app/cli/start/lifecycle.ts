@@ -49,6 +49,8 @@ export function exitOnStopSignal(): Disposable {
 export interface Lifecycle {
   /** Ends the node and its leases. Resolves when that is under way. */
   shutdown: () => Promise<void>
+  /** Ends the node, and makes `ended` reject. */
+  giveUp: (error: Error) => void
   /** Resolves with the exit code when the node is closed. Rejects if it failed on its own. */
   ended: Promise<number>
 }
@@ -120,10 +122,11 @@ export function lifecycle(
   process.on('SIGHUP', onHangup)
   // A machine whose join token was revoked has nobody left to work for.
   let refusal: Error | undefined
-  void node.ownerLink.refused.then((error) => {
+  const giveUp = (error: Error): void => {
     refusal = error
-    return closeAtOnce().catch(fail)
-  })
+    onTerminate()
+  }
+  void node.ownerLink.refused.then(giveUp)
   node.closed.then(() => (refusal === undefined ? resolve(ExitCode.ok) : reject(refusal)), reject)
   const ended = promise.finally(() => {
     process.off('SIGINT', onInterrupt)
@@ -134,6 +137,7 @@ export function lifecycle(
   })
   return {
     ended,
+    giveUp,
     shutdown: async () => {
       setImmediate(onTerminate)
     }

@@ -119,6 +119,9 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
   const err = nodeOutput(given.err, backgroundLog(config.dataDir))
   const output = { ...given, err }
   const starting = exitOnStopSignal()
+  const wayOut =
+    config.loginRelay === undefined ? undefined : new (await import('./way-out.ts')).WayOut(config.loginRelay, err)
+  await wayOut?.refresh()
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../../jobs/create.ts')
   const { openOutside } = await import('../../../network/p2p/outside.ts')
@@ -182,6 +185,7 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
     err.line(err.colors.dim('running; Ctrl+C stops it'))
     void logNotices(node, () => log, ending.signal).catch(onFault)
     void logNewerVersions(node, () => log, ending.signal).catch(onFault)
+    void wayOut?.watch(node, ending.signal).then(life.giveUp, () => {})
     notifyReady()
     const idle = trackIdle(node.events({ signal: ending.signal }), () => isAtWork(node))
     void idle.ended.catch(onFault)

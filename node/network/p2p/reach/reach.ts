@@ -56,6 +56,7 @@ export interface ReachOptions {
   relayMbps: number
   mayRelay: () => boolean
   udp: UdpProbe | undefined
+  isTunneled: () => boolean
   /**
    * Called when peers have tried this node's ports from outside. Open may be addresses that nobody has told the node, such
    * as that of a router which forwards the port. Others turn out to be closed by a firewall.
@@ -66,9 +67,15 @@ export interface ReachOptions {
 }
 
 export function createReach(node: SwarmLibp2p, options: ReachOptions) {
-  const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps } = options
+  const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps, isTunneled } = options
   const isConfined = (): boolean => !listen.some(isWebSocket) && isWebSocketOnly(node.getConnections())
-  const evidence = createReachability({ profile: profileName, announced, isConfined, isListening: listen.length > 0 })
+  const evidence = createReachability({
+    profile: profileName,
+    announced,
+    isConfined,
+    isTunneled,
+    isListening: listen.length > 0
+  })
   const stopped = new AbortController()
   const server = createRelayServer(node, {
     maxReservations: Math.floor(profile.maxConnections * RESERVED_SHARE),

@@ -24,6 +24,8 @@ export interface ReachabilityOptions {
   isListening: boolean
   /** Whether it gets out only over WebSockets. What peers see is then a proxy's address. */
   isConfined?: () => boolean
+  /** Whether it gets out through a login node. Connections from other subnets of the cluster then prove nothing. */
+  isTunneled?: () => boolean
   interfaces?: typeof networkInterfaces
 }
 
@@ -72,7 +74,7 @@ export function createReachability(options: ReachabilityOptions) {
     return most !== undefined && most[1].size > direct.size ? most[0] : undefined
   }
   const place = (): Place => {
-    if (!isListening) return 'private'
+    if (!isListening || options.isTunneled?.() === true) return 'private'
     if (proof !== undefined) return proof ? 'public' : 'private'
     if (options.isConfined?.() === true) return 'private'
     if (isAnnounced()) return 'public'

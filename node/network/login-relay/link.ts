@@ -1,0 +1,73 @@
+/** A provider's side of the relay on a login node: finds it, also after its restart, and makes it this process's proxy. */
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { get, type IncomingMessage } from 'node:http'
+import { RELAY_USER } from '../../core/login-relay-url.ts'
+import { authorityOf } from '../p2p/websocket/proxy.ts'
+import { PROOF_HEADER, proofOf, type Relay, readRelay } from './file.ts'
+
+const PROBE_MS = 3000
+const VARIABLES = ['https_proxy', 'HTTPS_PROXY']
+
+/** The first of its addresses at which the relay answers. */
+export async function findRelay({ addresses, port, password }: Relay): Promise<string | undefined> {
+  const done = new AbortController()
+  using _ = setTimeout(() => done.abort(), PROBE_MS)
+  const probes = addresses.map(async (host) => {
+    const path = `/${randomUUID()}`
+    const request = get({ host, port, path, agent: false, signal: AbortSignal.any([done.signal]) }).on(
+      'error',
+      () => {}
+    )
+    const [{ headers }] = (await once(request, 'response', { signal: AbortSignal.any([done.signal]) })) as [
+      IncomingMessage
+    ]
+    if (headers[PROOF_HEADER] !== proofOf(password, host, path)) throw new Error('another program listens there')
+    return host
+  })
+  return await Promise.any(probes)
+    .catch(() => undefined)
+    .finally(() => done.abort())
+}
+
+export class RelayLink {
+  readonly #file: string
+  readonly #env: NodeJS.ProcessEnv
+  readonly #before: NodeJS.ProcessEnv
+  #used: Relay | undefined
+
+  constructor(file: string, env: NodeJS.ProcessEnv) {
+    this.#file = file
+    this.#env = env
+    this.#before = Object.fromEntries(VARIABLES.map((name) => [name, env[name]]))
+  }
+
+  get isUsed(): boolean {
+    return this.#used !== undefined
+  }
+
+  /** @returns the relay, if it is a new one */
+  async refresh(): Promise<Relay | undefined> {
+    // A shared file system can fail for a moment.
+    const relay = await readRelay(this.#file).catch(() => this.#used)
+    if (relay?.password === this.#used?.password) return undefined
+    const host = relay && (await findRelay(relay))
+    this.#used = host === undefined ? undefined : relay
+    const url = relay && host && `http://${RELAY_USER}:${relay.password}@${authorityOf({ host, port: relay.port })}`
+    for (const name of VARIABLES) {
+      const value = url ?? this.#before[name]
+      if (value === undefined) delete this.#env[name]
+      else this.#env[name] = value
+    }
+    return this.#used
+  }
+
+  /** What to do if this machine does not get out. */
+  async advice(): Promise<string> {
+    const relay = await readRelay(this.#file).catch(() => undefined)
+    if (relay === undefined) return 'if compute nodes have no internet, run on the login node: swarm slurm relay'
+    return (await findRelay(relay)) === undefined
+      ? `the relay on ${relay.host} does not answer on port ${relay.port}; run there: swarm slurm relay (with --port, if a firewall blocks this one)`
+      : `the relay on ${relay.host} works; check that the owner's node runs, and that ${relay.host} can reach it`
+  }
+}

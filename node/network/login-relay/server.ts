@@ -1,0 +1,126 @@
+/** The relay on a login node: an HTTP proxy that takes only CONNECT, and only with its password. */
+import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http'
+import { type AddressInfo, connect, isIP, type LookupFunction, type Socket } from 'node:net'
+import { hostname, networkInterfaces } from 'node:os'
+import { RELAY_USER } from '../../core/login-relay-url.ts'
+import { splice } from '../../machine/privileged/network/splice.ts'
+import { ipKind } from '../ip-kinds.ts'
+import { PROOF_HEADER, proofOf, type Relay } from './file.ts'
+
+/** For the request and the connection to its target together. */
+const OPEN_MS = 20_000
+/** A compute node that loses power closes nothing. */
+const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 }
+/** Connections of one host that have not shown the password. */
+const MAX_UNPROVEN = 256
+
+export interface RelayServerOptions {
+  /** @default all */
+  address?: string | undefined
+  port?: number | undefined
+  mayReach?: (ip: string) => boolean
+}
+
+/** Services on loopback trust their callers, and link-local addresses lead to a cloud's metadata. */
+function isRoutable(ip: string): boolean {
+  return !['loopback', 'unusable'].includes(ipKind(ip))
+}
+
+export async function serveRelay({
+  address,
+  port = 0,
+  mayReach = isRoutable
+}: RelayServerOptions): Promise<{ relay: Relay } & Disposable> {
+  const password = randomBytes(24).toString('hex')
+  const login = hash('sha256', `Basic ${btoa(`${RELAY_USER}:${password}`)}`, 'buffer')
+  const sockets = new Set<Socket>()
+  const unproven = new Map<Socket, NodeJS.Timeout>()
+  const settle = (socket: Socket): void => {
+    clearTimeout(unproven.get(socket))
+    unproven.delete(socket)
+  }
+  const own = (socket: Socket): Socket => {
+    sockets.add(socket)
+    return socket.on('error', () => {}).once('close', () => sockets.delete(socket))
+  }
+
+  const server = createServer(KEEP_ALIVE, ({ url = '', socket }, response) => {
+    const proof = proofOf(password, (socket.localAddress ?? '').replace(/^::ffff:/, ''), url)
+    response.writeHead(405, { [PROOF_HEADER]: proof, allow: 'CONNECT', connection: 'close' }).end()
+  })
+  server.on('connection', (socket) => {
+    own(socket).once('close', () => settle(socket))
+    const others = [...unproven.keys()].filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress)
+    if (others.length >= MAX_UNPROVEN) others[0]?.destroy()
+    unproven.set(
+      socket,
+      setTimeout(() => socket.destroy(), OPEN_MS)
+    )
+  })
+  server.on('connect', ({ url = '', headers }: IncomingMessage, socket: Socket, head: Buffer) => {
+    if (!timingSafeEqual(hash('sha256', headers['proxy-authorization'] ?? '', 'buffer'), login))
+      return refuse(socket, 407)
+    settle(socket)
+    void dial(url, mayReach).then((target) => {
+      if (typeof target === 'number') return refuse(socket, target)
+      if (socket.destroyed) return void target.destroy()
+      socket.write('HTTP/1.1 200 OK\r\n\r\n')
+      own(target).write(head)
+      splice(socket, target)
+    })
+  })
+  await once(server.listen(port, address), 'listening')
+  // Such as too many open files, which must not end the connections that are open.
+  server.on('error', () => {})
+
+  const bound = server.address() as AddressInfo
+  const addresses = ['::', '0.0.0.0'].includes(bound.address) ? ownAddresses() : [bound.address]
+  return {
+    relay: { host: hostname(), pid: process.pid, addresses, port: bound.port, password },
+    [Symbol.dispose]() {
+      server.close()
+      for (const socket of sockets) socket.destroy()
+    }
+  }
+}
+
+function ownAddresses(): string[] {
+  return Object.values(networkInterfaces())
+    .flatMap((rows = []) => rows.map(({ address }) => address))
+    .filter(isRoutable)
+}
+
+function refuse(socket: Socket, status: number): void {
+  const challenge = status === 407 ? 'proxy-authenticate: Basic realm="swarm"\r\n' : ''
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${challenge}connection: close\r\n\r\n`).destroySoon()
+}
+
+/** @returns the connection, or the HTTP status that says why there is none */
+async function dial(authority: string, mayReach: (ip: string) => boolean): Promise<Socket | number> {
+  const [, host, port] = /^\[?([\w.:-]+)\]?:(\d{1,5})$/.exec(authority) ?? []
+  if (host === undefined || Number(port) > 65_535) return 400
+  if (isIP(host) !== 0 && !mayReach(host)) return 403
+  let status = 502
+  // The connection goes to the addresses that were checked, so a name cannot change in between.
+  const checked: LookupFunction = (name, _, callback) =>
+    void lookup(name, { all: true }).then(
+      (found) => {
+        const allowed = found.filter(({ address }) => mayReach(address))
+        if (allowed.length === 0) status = 403
+        callback(allowed.length === 0 ? new Error('forbidden') : null, allowed)
+      },
+      (error: Error) => callback(error, [])
+    )
+  const options = { ...KEEP_ALIVE, noDelay: true, allowHalfOpen: true, autoSelectFamily: true }
+  const target = connect({ ...options, host, port: Number(port), lookup: checked })
+  try {
+    await once(target, 'connect', { signal: AbortSignal.timeout(OPEN_MS) })
+    return target
+  } catch {
+    target.destroy()
+    return status
+  }
+}

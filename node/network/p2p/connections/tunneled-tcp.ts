@@ -1,0 +1,85 @@
+/** Dials TCP addresses through the relay on a cluster's login node. To its peers, such a node is one behind NAT without UDP. */
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { createSecureContext } from 'node:tls'
+import type { AbortOptions, Transport } from '@libp2p/interface'
+import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
+import { loginRelayIn } from '../../../core/login-relay-url.ts'
+import { addressKind, hostOf } from '../addresses.ts'
+import type { TransportFactory } from '../swarm-libp2p.ts'
+import { proxyFor, type Target, tunnel } from '../websocket/proxy.ts'
+import { packed } from './packed-tcp.ts'
+
+/** How long a private address is tried directly. Those of the cluster answer at once, and those of the campus never. */
+const DIRECT_MS = 1500
+
+export function tunneled(create: TransportFactory, env: NodeJS.ProcessEnv): TransportFactory {
+  return (components) => {
+    const transport: Transport = create(components)
+    const direct = transport.dial.bind(transport)
+    const log = components.logger.forComponent('swarm:tunnel')
+    transport.dial = async (remoteAddr, options) => {
+      const target = hostOf(remoteAddr)
+      const relay = target && loginRelayIn(env) && proxyFor(target, env)
+      if (target === undefined || relay === undefined) return await direct(remoteAddr, options)
+      const near = addressKind(remoteAddr) === 'private' ? await connectSoon(target) : undefined
+      const socket = near ?? (await tunnel(relay, target, createSecureContext, options.signal))
+      const connection = new SocketConnection(socket, { remoteAddr, direction: 'outbound', log })
+      return await options.upgrader.upgradeOutbound(packed(connection), options).catch((error: Error) => {
+        connection.abort(error)
+        throw error
+      })
+    }
+    return transport
+  }
+}
+
+async function connectSoon({ host, port }: Target): Promise<Socket | undefined> {
+  const socket = connect({ host, port })
+  return await once(socket, 'connect', { signal: AbortSignal.timeout(DIRECT_MS) }).then(
+    () => socket,
+    () => void socket.destroy()
+  )
+}
+
+/** `@libp2p/tcp` takes no socket that is already open. */
+class SocketConnection extends AbstractMultiaddrConnection {
+  readonly socket: Socket
+
+  constructor(socket: Socket, init: AbstractMultiaddrConnectionInit) {
+    super(init)
+    this.socket = socket.setNoDelay()
+    socket.on('data', (data: Buffer) => {
+      try {
+        this.onData(data)
+      } catch (error) {
+        this.abort(error as Error)
+      }
+    })
+    socket.on('drain', () => this.safeDispatchEvent('drain'))
+    socket.on('error', (error) => this.abort(error))
+    socket.once('close', () => this.onTransportClosed())
+  }
+
+  sendData(data: Parameters<AbstractMultiaddrConnection['sendData']>[0]): SendResult {
+    return { sentBytes: data.byteLength, canSendMore: this.socket.write(data.subarray()) }
+  }
+
+  async sendClose({ signal }: AbortOptions = {}): Promise<void> {
+    if (this.socket.destroyed) return
+    this.socket.destroySoon()
+    await once(this.socket, 'close', { signal }).finally(() => this.socket.destroy())
+  }
+
+  sendReset(): void {
+    this.socket.destroy()
+  }
+
+  sendPause(): void {
+    this.socket.pause()
+  }
+
+  sendResume(): void {
+    this.socket.resume()
+  }
+}
