@@ -36,6 +36,7 @@ import type { MismatchCount } from './fit/advert.ts'
 import type { JobVolume } from './market/volumes.ts'
 import type { Hash } from './messages/envelope.ts'
 import type { Ledger } from './reputation/ledger.ts'
+import type { PoolAction, PoolInput, PoolPolicy } from './pool/types.ts'
 import type { Rng } from './rng.ts'
 import type { ReusableEnvironment } from './fit/package-sketch.ts'
 import type { SyncEvent } from './messages/sync.ts'
@@ -228,6 +229,10 @@ export interface ProviderSettings {
    * answer until then: a refusal would end the job, and its requester asks again. Default: none.
    */
   testing?: UnitId[]
+  /** Makes this node a pool. The other settings then describe one of the providers that it can start. */
+  pool?: PoolPolicy
+  /** A cause outside the cluster for which the pool can start nothing, such as a revoked join token. */
+  poolProblem?: string
 }
 
 /** A GPU that is not offered. `reason` is the end of a sentence such as "the rtx4090 is not offered: …". */
@@ -247,6 +252,7 @@ export type Report =
   | { type: 'networkSize'; nodes: number }
   /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */
   | { type: 'woke' }
+  | { type: 'pool'; input: PoolInput }
   /** This peer's messages are missing, but it or its host still answers. Repeated every second while that lasts. */
   | { type: 'peerSlow'; peer: PeerId }
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
@@ -381,6 +387,7 @@ export type Effect =
   | { type: 'setTimer'; key: string; afterMs: number }
   | { type: 'clearTimer'; key: string }
   | { type: 'advertise'; advert: ResourceAdvert }
+  | { type: 'pool'; action: PoolAction }
   /** Finds providers that fit, in the DHT and among remembered peers. The answer is a `candidates` report. */
   | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number }
   /** At the hold: creates namespace, keys, device and sandbox, and downloads the archive, all in parallel. */

@@ -43,6 +43,8 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   bid: 'requester',
   refusal: 'refusal',
   free: 'requester',
+  poolStatus: 'requester',
+  poolDemand: 'provider',
   introduction: 'requester',
   introductionShown: 'provider',
   introductionUsed: 'provider',

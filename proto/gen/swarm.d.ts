@@ -1689,6 +1689,226 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a PoolStatus.
+     * @deprecated Use swarm.PoolStatus.$Properties instead.
+     */
+    interface IPoolStatus extends swarm.PoolStatus.$Properties {
+    }
+
+    /** Represents a PoolStatus. */
+    class PoolStatus {
+
+        /**
+         * Constructs a new PoolStatus.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.PoolStatus.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** PoolStatus job. */
+        job: string;
+
+        /** PoolStatus attempt. */
+        attempt: number;
+
+        /** PoolStatus idle. */
+        idle: string[];
+
+        /** PoolStatus busy. */
+        busy: string[];
+
+        /** PoolStatus room. */
+        room: number;
+
+        /** PoolStatus expectedMs. */
+        expectedMs: number;
+
+        /** PoolStatus timeoutMs. */
+        timeoutMs: number;
+
+        /** PoolStatus pending. */
+        pending: string;
+
+        /** PoolStatus problem. */
+        problem: string;
+
+        /**
+         * Encodes the specified PoolStatus message. Does not implicitly {@link swarm.PoolStatus.verify|verify} messages.
+         * @param message PoolStatus message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.PoolStatus.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a PoolStatus message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.PoolStatus & swarm.PoolStatus.$Shape} PoolStatus
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.PoolStatus & swarm.PoolStatus.$Shape;
+
+        /**
+         * Creates a plain object from a PoolStatus message. Also converts values to other types if specified.
+         * @param message PoolStatus
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.PoolStatus, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this PoolStatus to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace PoolStatus {
+
+        /** Properties of a PoolStatus. */
+        interface $Properties {
+
+            /** PoolStatus job */
+            job?: (string|null);
+
+            /** PoolStatus attempt */
+            attempt?: (number|null);
+
+            /** PoolStatus idle */
+            idle?: (string[]|null);
+
+            /** PoolStatus busy */
+            busy?: (string[]|null);
+
+            /** PoolStatus room */
+            room?: (number|null);
+
+            /** PoolStatus expectedMs */
+            expectedMs?: (number|null);
+
+            /** PoolStatus timeoutMs */
+            timeoutMs?: (number|null);
+
+            /** PoolStatus pending */
+            pending?: (string|null);
+
+            /** PoolStatus problem */
+            problem?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a PoolStatus. */
+        type $Shape = swarm.PoolStatus.$Properties;
+    }
+
+    /**
+     * Properties of a PoolDemand.
+     * @deprecated Use swarm.PoolDemand.$Properties instead.
+     */
+    interface IPoolDemand extends swarm.PoolDemand.$Properties {
+    }
+
+    /** Represents a PoolDemand. */
+    class PoolDemand {
+
+        /**
+         * Constructs a new PoolDemand.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.PoolDemand.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** PoolDemand job. */
+        job: string;
+
+        /** PoolDemand attempt. */
+        attempt: number;
+
+        /** PoolDemand trace. */
+        trace: string;
+
+        /** PoolDemand needs. */
+        needs?: (swarm.Requirements.$Properties|null);
+
+        /** PoolDemand providers. */
+        providers: number;
+
+        /** PoolDemand expiring. */
+        expiring: string[];
+
+        /**
+         * Encodes the specified PoolDemand message. Does not implicitly {@link swarm.PoolDemand.verify|verify} messages.
+         * @param message PoolDemand message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.PoolDemand.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a PoolDemand message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.PoolDemand & swarm.PoolDemand.$Shape} PoolDemand
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.PoolDemand & swarm.PoolDemand.$Shape;
+
+        /**
+         * Creates a plain object from a PoolDemand message. Also converts values to other types if specified.
+         * @param message PoolDemand
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.PoolDemand, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this PoolDemand to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace PoolDemand {
+
+        /** Properties of a PoolDemand. */
+        interface $Properties {
+
+            /** PoolDemand job */
+            job?: (string|null);
+
+            /** PoolDemand attempt */
+            attempt?: (number|null);
+
+            /** PoolDemand trace */
+            trace?: (string|null);
+
+            /** PoolDemand needs */
+            needs?: (swarm.Requirements.$Properties|null);
+
+            /** PoolDemand providers */
+            providers?: (number|null);
+
+            /** PoolDemand expiring */
+            expiring?: (string[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a PoolDemand. */
+        type $Shape = swarm.PoolDemand.$Properties;
+    }
+
+    /**
      * Properties of a Refusal.
      * @deprecated Use swarm.Refusal.$Properties instead.
      */

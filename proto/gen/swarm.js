@@ -3535,6 +3535,435 @@ return Bid.toObject(this, $protobuf.util.toJSONOptions);
 return Bid;
 })();
 
+swarm.PoolStatus = (function() {
+
+const PoolStatus = function (properties) {
+this.idle = [];
+this.busy = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+PoolStatus.prototype.job = "";
+PoolStatus.prototype.attempt = 0;
+PoolStatus.prototype.idle = $util.emptyArray;
+PoolStatus.prototype.busy = $util.emptyArray;
+PoolStatus.prototype.room = 0;
+PoolStatus.prototype.expectedMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+PoolStatus.prototype.timeoutMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+PoolStatus.prototype.pending = "";
+PoolStatus.prototype.problem = "";
+
+PoolStatus.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.idle != null && message.idle.length)
+for (let i = 0; i < message.idle.length; ++i)
+writer.uint32(26).string(message.idle[i]);
+if (message.busy != null && message.busy.length)
+for (let i = 0; i < message.busy.length; ++i)
+writer.uint32(34).string(message.busy[i]);
+if (message.room != null && $Object.hasOwnProperty.call(message, "room") && message.room !== 0)
+writer.uint32(40).uint32(message.room);
+if (message.expectedMs != null && $Object.hasOwnProperty.call(message, "expectedMs") && (typeof message.expectedMs === "object" ? message.expectedMs.low || message.expectedMs.high : message.expectedMs !== 0))
+writer.uint32(48).uint64(message.expectedMs);
+if (message.timeoutMs != null && $Object.hasOwnProperty.call(message, "timeoutMs") && (typeof message.timeoutMs === "object" ? message.timeoutMs.low || message.timeoutMs.high : message.timeoutMs !== 0))
+writer.uint32(56).uint64(message.timeoutMs);
+if (message.pending != null && $Object.hasOwnProperty.call(message, "pending") && message.pending !== "")
+writer.uint32(66).string(message.pending);
+if (message.problem != null && $Object.hasOwnProperty.call(message, "problem") && message.problem !== "")
+writer.uint32(74).string(message.problem);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+PoolStatus.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.PoolStatus();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 2)
+break;
+if (!(message.idle && message.idle.length))
+message.idle = [];
+message.idle.push(reader.stringVerify());
+continue;
+}
+case 4: {
+if (wireType !== 2)
+break;
+if (!(message.busy && message.busy.length))
+message.busy = [];
+message.busy.push(reader.stringVerify());
+continue;
+}
+case 5: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.room = value;
+else
+delete message.room;
+continue;
+}
+case 6: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.expectedMs = value;
+else
+delete message.expectedMs;
+continue;
+}
+case 7: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.timeoutMs = value;
+else
+delete message.timeoutMs;
+continue;
+}
+case 8: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.pending = value;
+else
+delete message.pending;
+continue;
+}
+case 9: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.problem = value;
+else
+delete message.problem;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+PoolStatus.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults) {
+object.idle = [];
+object.busy = [];
+}
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+object.room = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.expectedMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.expectedMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.timeoutMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.timeoutMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.pending = "";
+object.problem = "";
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.idle && message.idle.length) {
+object.idle = $Array(message.idle.length);
+for (let j = 0; j < message.idle.length; ++j)
+object.idle[j] = message.idle[j];
+}
+if (message.busy && message.busy.length) {
+object.busy = $Array(message.busy.length);
+for (let j = 0; j < message.busy.length; ++j)
+object.busy[j] = message.busy[j];
+}
+if (message.room != null && $Object.hasOwnProperty.call(message, "room"))
+object.room = message.room;
+if (message.expectedMs != null && $Object.hasOwnProperty.call(message, "expectedMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.expectedMs = typeof message.expectedMs === "number" ? $BigInt(message.expectedMs) : $util.Long.fromBits(message.expectedMs.low >>> 0, message.expectedMs.high >>> 0, true).toBigInt();
+else if (typeof message.expectedMs === "number")
+object.expectedMs = options.longs === $String ? $String(message.expectedMs) : message.expectedMs;
+else
+object.expectedMs = options.longs === $String ? $util.Long.prototype.toString.call(message.expectedMs) : options.longs === $Number ? new $util.LongBits(message.expectedMs.low >>> 0, message.expectedMs.high >>> 0).toNumber(true) : message.expectedMs;
+if (message.timeoutMs != null && $Object.hasOwnProperty.call(message, "timeoutMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.timeoutMs = typeof message.timeoutMs === "number" ? $BigInt(message.timeoutMs) : $util.Long.fromBits(message.timeoutMs.low >>> 0, message.timeoutMs.high >>> 0, true).toBigInt();
+else if (typeof message.timeoutMs === "number")
+object.timeoutMs = options.longs === $String ? $String(message.timeoutMs) : message.timeoutMs;
+else
+object.timeoutMs = options.longs === $String ? $util.Long.prototype.toString.call(message.timeoutMs) : options.longs === $Number ? new $util.LongBits(message.timeoutMs.low >>> 0, message.timeoutMs.high >>> 0).toNumber(true) : message.timeoutMs;
+if (message.pending != null && $Object.hasOwnProperty.call(message, "pending"))
+object.pending = message.pending;
+if (message.problem != null && $Object.hasOwnProperty.call(message, "problem"))
+object.problem = message.problem;
+return object;
+};
+
+PoolStatus.prototype.toJSON = function() {
+return PoolStatus.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return PoolStatus;
+})();
+
+swarm.PoolDemand = (function() {
+
+const PoolDemand = function (properties) {
+this.expiring = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+PoolDemand.prototype.job = "";
+PoolDemand.prototype.attempt = 0;
+PoolDemand.prototype.trace = "";
+PoolDemand.prototype.needs = null;
+PoolDemand.prototype.providers = 0;
+PoolDemand.prototype.expiring = $util.emptyArray;
+
+PoolDemand.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
+writer.uint32(16).uint32(message.attempt);
+if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && message.trace !== "")
+writer.uint32(26).string(message.trace);
+if (message.needs != null && $Object.hasOwnProperty.call(message, "needs"))
+$root.swarm.Requirements.encode(message.needs, writer.uint32(34).fork(), _depth + 1).ldelim();
+if (message.providers != null && $Object.hasOwnProperty.call(message, "providers") && message.providers !== 0)
+writer.uint32(40).uint32(message.providers);
+if (message.expiring != null && message.expiring.length)
+for (let i = 0; i < message.expiring.length; ++i)
+writer.uint32(50).string(message.expiring[i]);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+PoolDemand.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.PoolDemand();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.attempt = value;
+else
+delete message.attempt;
+continue;
+}
+case 3: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.trace = value;
+else
+delete message.trace;
+continue;
+}
+case 4: {
+if (wireType !== 2)
+break;
+message.needs = $root.swarm.Requirements.decode(reader, reader.size(), $undefined, _depth + 1, message.needs);
+continue;
+}
+case 5: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.providers = value;
+else
+delete message.providers;
+continue;
+}
+case 6: {
+if (wireType !== 2)
+break;
+if (!(message.expiring && message.expiring.length))
+message.expiring = [];
+message.expiring.push(reader.stringVerify());
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+PoolDemand.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.expiring = [];
+if (options.defaults) {
+object.job = "";
+object.attempt = 0;
+object.trace = "";
+object.needs = null;
+object.providers = 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
+object.attempt = message.attempt;
+if (message.trace != null && $Object.hasOwnProperty.call(message, "trace"))
+object.trace = message.trace;
+if (message.needs != null && $Object.hasOwnProperty.call(message, "needs"))
+object.needs = $root.swarm.Requirements.toObject(message.needs, options, _depth + 1);
+if (message.providers != null && $Object.hasOwnProperty.call(message, "providers"))
+object.providers = message.providers;
+if (message.expiring && message.expiring.length) {
+object.expiring = $Array(message.expiring.length);
+for (let j = 0; j < message.expiring.length; ++j)
+object.expiring[j] = message.expiring[j];
+}
+return object;
+};
+
+PoolDemand.prototype.toJSON = function() {
+return PoolDemand.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return PoolDemand;
+})();
+
 swarm.Refusal = (function() {
 
 const Refusal = function (properties) {

@@ -1,7 +1,7 @@
 /** Statistics about the search for providers. */
 import type { MismatchCount } from '../fit/advert.ts'
 import { UDP_ADVICE } from '../fit/udp.ts'
-import type { RefusalCode } from '../messages/messages.ts'
+import type { PeerId, RefusalCode } from '../messages/messages.ts'
 
 /** The field in the refusal of a node that is no provider at all. It is not counted as one. */
 export const NO_PROVIDER_FIELD = 'offer'
@@ -15,6 +15,8 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   excludedByUdp?: number
   /** For each kind of refusal, what one provider answered. Absent in older journals. */
   examples?: Partial<Record<RefusalCode, string>>
+  /** Pools that fit, and how many providers each could give the job. They count as refusals with `busy`. */
+  pools?: Array<{ peer: PeerId; room: number; problem?: string }>
 }
 
 /** The funnel before any provider is asked. */
@@ -58,5 +60,8 @@ export function describeFunnel(funnel: Funnel): string {
   if (excludedByUdp > 0)
     parts.push(`${excludedByUdp} excluded because they cannot reach each other over UDP (${UDP_ADVICE})`)
   if (funnel.excludedByFailure > 0) parts.push(`${funnel.excludedByFailure} excluded because they failed this job`)
-  return parts.join(', ')
+  const problems = (funnel.pools ?? []).flatMap(({ problem }) =>
+    problem === undefined ? [] : `a pool cannot start providers: ${problem}`
+  )
+  return [parts.join(', '), ...problems].join('; ')
 }

@@ -313,6 +313,18 @@ export const samples: Readonly<Record<MessageType, Message>> = {
     held: { outcome: { ...outcome, lastLines: [] }, leftMs: 590_000 },
     hearsLead: true
   },
+  poolStatus: {
+    type: 'poolStatus',
+    ...at,
+    idle: [alice],
+    busy: [bob],
+    room: 3,
+    expectedMs: 20_000,
+    timeoutMs: 600_000,
+    pending: 'Priority',
+    problem: 'exceeded quota'
+  },
+  poolDemand: { type: 'poolDemand', ...at, trace: 'trace', needs, providers: 2, expiring: [alice] },
   scalars: {
     type: 'scalars',
     ...at,

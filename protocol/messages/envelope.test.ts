@@ -56,7 +56,7 @@ const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
 /** Messages with all fields of today. The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
 const goldenFile = golden('0.3.0')
-const releasedTypes = types.filter((type) => type !== 'syncStatus' && type !== 'scalars')
+const releasedTypes = types.filter((type) => !['syncStatus', 'scalars', 'poolStatus', 'poolDemand'].includes(type))
 
 for (const type of types) {
   test(`${type} is decoded as it was sent, and is passed on with the same bytes`, (t) => {

@@ -31,6 +31,7 @@ import type {
   UnitTime,
   UsageReceipt
 } from './end.ts'
+import type { PoolDemand, PoolStatus } from './pool.ts'
 import type { Scalars } from './scalars.ts'
 import type { SyncStatus } from './sync.ts'
 
@@ -79,6 +80,8 @@ export type Message =
   | UnitTime
   | SyncStatus
   | Scalars
+  | PoolStatus
+  | PoolDemand
 
 export type MessageType = Message['type']
 

@@ -4,6 +4,7 @@
  */
 import type { Malformed } from '../errors.ts'
 import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
+import { MAX_POOL_PROVIDERS, type PoolStatus } from './pool.ts'
 import { isCurve, MAX_BATCH_CURVES, type ScalarBatch } from './scalars.ts'
 
 /** A job's id: `j-` and 16 lower-case hex digits. */
@@ -80,6 +81,10 @@ export function shapeProblem(body: Message): Malformed | undefined {
       return peersProblem(body, 'to', [body.to])
     case 'jobOffer':
       return peersProblem(body, 'introduceAt', body.introduceAt ?? []) ?? imageNeedProblem(body, body.needs)
+    case 'poolStatus':
+      return poolProblem(body)
+    case 'poolDemand':
+      return imageNeedProblem(body, body.needs)
     case 'progress':
       return metricsProblem(body, 'metrics', body)
     case 'scalars':
@@ -101,6 +106,13 @@ export function shapeProblem(body: Message): Malformed | undefined {
 
 function malformed({ type }: Message, field: string, reason: string): Malformed {
   return { field: `${type}.${field}`, reason }
+}
+
+function poolProblem(body: PoolStatus): Malformed | undefined {
+  const providers = [...body.idle, ...body.busy]
+  if (providers.length > MAX_POOL_PROVIDERS) return malformed(body, 'idle', `has more than ${MAX_POOL_PROVIDERS} peers`)
+  if (/\p{Cc}/u.test(body.pending + body.problem)) return malformed(body, 'problem', 'has control characters')
+  return peersProblem(body, 'idle', providers)
 }
 
 function lossesProblem(body: Message, lost: Loss[]): Malformed | undefined {

@@ -18,6 +18,7 @@ import { endLease, onLeaseEndAck } from './lease/ending.ts'
 import { onAward } from './lease/hold.ts'
 import { onIntroductionShown, onIntroductionUsed } from './introductions.ts'
 import { onJobOffer } from './bidding/offer.ts'
+import { onPoolDemand, onPoolOffer } from './bidding/pool.ts'
 import { onRelease } from './release.ts'
 import { onAskRefused, onLeaseRenew } from './lease/renewal.ts'
 import { type Gang, type LeaseRow, leaseKey } from './state.ts'
@@ -31,7 +32,8 @@ import { onAmendment } from './gang/amendment.ts'
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
 export function onMessage(turn: Turn, message: Signed<Message>, via: 'gossip' | 'direct'): void {
   const { body } = message
-  if (body.type === 'jobOffer') return onJobOffer(turn, message as MessageOf<'jobOffer'>, via)
+  const onOffer = turn.state.live.settings?.pool === undefined ? onJobOffer : onPoolOffer
+  if (body.type === 'jobOffer') return onOffer(turn, message as MessageOf<'jobOffer'>, via)
   if (!('job' in body)) return
   if (body.type === 'refusal' && body.of === 'free') return onFreeRefused(turn, message as MessageOf<'refusal'>)
   const lease = leaseKey(body.job, body.attempt)
@@ -60,6 +62,7 @@ const ANY_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
     const isLeased = row?.commit !== undefined && row.requester === message.from
     return isLeased && message.body.amendment !== undefined ? onAmendment(turn, row, message) : onCommit(turn, message)
   },
+  poolDemand: (turn, _, message) => onPoolDemand(turn, message),
   release: onRelease,
   renewAsk: onRenewAsk,
   statusAsk: onStatusAsk,

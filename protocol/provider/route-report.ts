@@ -4,6 +4,7 @@
  */
 import type { LeaseKey, Report } from '../machine.ts'
 import { announce } from './bidding/advert.ts'
+import { onPoolReport } from './bidding/pool.ts'
 import { onTunnelFailed } from './gang/apart.ts'
 import { onCopyKept } from './gang/copy.ts'
 import { onRankExited, onRankSaid } from './gang/exits.ts'
@@ -30,6 +31,7 @@ export function onReport(turn: Turn, report: Report): LeaseKey[] {
     noteSpeeds(turn, report.notes)
     return []
   }
+  if (report.type === 'pool') onPoolReport(turn, report.input)
   if (report.type === 'peerSlow') noteSlow(turn, report.peer)
   if (!('lease' in report)) return []
   const row = turn.row(report.lease)

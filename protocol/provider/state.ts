@@ -2,6 +2,7 @@
  * The state of a provider. `table` is the fold of the durable records. `live` comes from volatile records and is empty
  * after a restart.
  */
+import type { PoolState } from '../pool/state.ts'
 import type { HeldArchive } from '../messages/held-archives.ts'
 import type { LeaseKey, ProviderSettings } from '../machine.ts'
 import type {
@@ -229,6 +230,7 @@ export interface ProviderLive {
   repeats: Record<string, number>
   /** Who waits for this provider, and for whom it keeps units. Absent as long as nobody does. */
   line?: Line
+  pool?: PoolState
 }
 
 /** The state of a provider. Only `apply` creates new ones; nothing changes an existing one. */

@@ -190,10 +190,16 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
 /** Removes what only earlier states needed: an offer begins a new search, and Awards bring new answers. */
 function entered(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
-    const { waits, introducing } = live
-    return { ...emptyLive(), ...(waits && { waits }), ...(introducing && { introducing }) }
+    const { waits, introducing, demanded } = live
+    return {
+      ...emptyLive(),
+      ...(waits && { waits }),
+      ...(introducing && { introducing }),
+      ...(demanded && { demanded })
+    }
   }
-  if (job.state === JobState.awarding) return { ...live, refused: {}, unreachable: [], grants: {} }
+  if (job.state === JobState.awarding)
+    return { ...live, refused: {}, unreachable: [], grants: {}, ...(live.demanded && { demanded: undefined }) }
   return live
 }
 

@@ -6,6 +6,7 @@ import { backoffMs } from '../market/backoff.ts'
 import type { Funnel } from '../market/funnel.ts'
 import type { Digest, JobId, OfAttempt, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import { EndCause } from '../messages/messages.ts'
+import type { PoolDemand } from '../messages/pool.ts'
 import { withGivenUp } from './headway.ts'
 import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
@@ -52,6 +53,7 @@ export function endJob(
   const funnel = more.funnel ?? job.funnel
   const accepted = more.result === undefined ? '' : resultDigest(turn, more.result)
   const missing = more.missing ?? []
+  for (const pool of turn.live(id).demanded?.pools ?? []) turn.send(pool, demandOf(job, 0))
   turn.record({
     type: 'requester/ended',
     job: id,
@@ -147,6 +149,10 @@ export function repeatWithdrawal(turn: Turn, job: Job): void {
 /** Gives an attempt back to these peers. */
 export function release(turn: Turn, { job, attempt }: OfAttempt, peers: PeerId[], cause: EndCause): void {
   for (const peer of peers) turn.send(peer, { type: 'release', job, attempt, cause })
+}
+
+export function demandOf({ job, attempt, trace, spec }: Job, providers: number): PoolDemand {
+  return { type: 'poolDemand', job, attempt, trace, needs: spec.needs, providers, expiring: [] }
 }
 
 /** All peers that got an Award in this attempt, and its members. */

@@ -21,6 +21,19 @@ export function isInAudience(contacts: Contacts, rules: readonly AudienceRule[] 
   return audienceOf(contacts, rules)?.includes(peer) ?? !contacts.banned.includes(peer)
 }
 
+/** A rule that allows a pool allows the providers that it names: they have no lasting identity that a rule could name. */
+export function withPoolProviders(
+  contacts: Contacts,
+  rule: AudienceRule,
+  providers: ReadonlyArray<{ peer: PeerId; pool?: PeerId }>
+): AudienceRule {
+  const allowed = peersOf(contacts, rule)
+  const named = providers.filter(
+    ({ pool }) => pool !== undefined && allowed.has(pool) && !contacts.banned.includes(pool)
+  )
+  return named.length === 0 ? rule : { ...rule, peers: [...rule.peers, ...named.map(({ peer }) => peer)] }
+}
+
 function peersOf({ mine, friends }: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
   const named = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
   return new Set([...(group === undefined ? [] : mine), ...named.map(([peer]) => peer), ...peers])

@@ -29,6 +29,8 @@ import type { JobState } from './job-states.ts'
  */
 export interface PlanRow {
   peer: PeerId
+  /** The pool that has named it as its provider. */
+  pool?: PeerId
   name: string
   region: string
   role: 'member' | 'spare' | 'reserve'

@@ -32,6 +32,7 @@ import {
   onCandidates,
   onOfferRefused,
   onOfferUnreachable,
+  onPoolStatus,
   onWindow,
   repeatOffer,
   submitJob
@@ -123,6 +124,7 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (turn: Turn, message: MessageO
     onBid(turn, message)
   },
   free: onFree,
+  poolStatus: onPoolStatus,
   introduction: onIntroduction,
   leaseGrant(turn: Turn, message: MessageOf<'leaseGrant'>) {
     onRecruitGrant(turn, message)

@@ -7,7 +7,8 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { mismatchText } from '../fit/nvidia.ts'
 import { bidMismatch, type ReceivedBid } from '../market/bid.ts'
 import type { JobId, LeaseGrant, Outcome, PeerId, Refusal, Requirements, Signed } from '../messages/messages.ts'
-import { NO_CONTACTS } from './audience.ts'
+import type { PoolStatus } from '../messages/pool.ts'
+import { NO_CONTACTS, withPoolProviders } from './audience.ts'
 import type { Job } from './job.ts'
 import type { Introducing } from './introductions.ts'
 import type { MemberPace } from './pace.ts'
@@ -23,6 +24,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   calledBy?: PeerId
   /** All providers that fit are busy. Kept while they are asked again. */
   waits?: WaitForBusy | undefined
+  /** What pools answered to the offer. */
+  pools?: Readonly<Record<PeerId, PoolStatus>>
+  /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */
+  demanded?: { pools: PeerId[]; firstMonoMs: number; lastMonoMs: number } | undefined
   /** The introductions that were asked for or have come. Kept in the same way. */
   introducing?: Introducing
   /** Before Started: what the lead last said about an environment that a member makes. */
@@ -48,6 +53,16 @@ export interface WaitForBusy {
   busy: number
   calls: number
   untilAt?: number
+  pools?: AwaitedPool[]
+}
+
+/** A pool that starts providers for a job, or that has a `problem` and starts none. */
+export interface AwaitedPool {
+  peer: PeerId
+  starting: number
+  expectedMs: number
+  pending?: string
+  problem?: string
 }
 
 /** How a program failed whose sandbox stays for a while, and until when it stays (this peer's wall clock). */
@@ -186,7 +201,18 @@ export function funnelOf(live: JobLive, feasible: number, needs: Requirements): 
 }
 
 /** All rules that restrict a job's providers. */
-export function rulesOf({ addedRules }: RequesterState, { job, spec }: Job): AudienceRule[] | undefined {
+export function rulesOf(
+  { addedRules, contacts, live }: RequesterState,
+  { job, spec, plan }: Job
+): AudienceRule[] | undefined {
   const added = addedRules[job]
-  return added === undefined ? spec.only : [...(spec.only ?? []), ...added]
+  const rules = added === undefined ? spec.only : [...(spec.only ?? []), ...added]
+  return rules?.map((rule) => withPoolProviders(contacts, rule, [...plan, ...poolProvidersOf(live[job])]))
+}
+
+/** The providers that pools have named in this attempt. */
+export function poolProvidersOf(live: JobLive | undefined): Array<{ peer: PeerId; pool: PeerId }> {
+  return Object.entries(live?.pools ?? {}).flatMap(([pool, { idle, busy }]) =>
+    [...idle, ...busy].map((peer) => ({ peer, pool }))
+  )
 }

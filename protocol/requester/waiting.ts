@@ -54,7 +54,15 @@ export function waitForBusy(
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
   if (turn.context.edition === 2) {
     const calls = busy.filter(([, { line = 0 }]) => line > 0).length
-    const waits = { busy: busy.length, calls, ...(leftMs > 0 ? { untilAt: turn.at.wallMs + leftMs } : {}) }
+    const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
+      problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
+    )
+    const waits = {
+      busy: busy.length,
+      calls,
+      ...(pools.length > 0 && { pools }),
+      ...(leftMs > 0 ? { untilAt: turn.at.wallMs + leftMs } : {})
+    }
     turn.updateLive(job.job, { waits })
     turn.emit(job, 'job:waiting', { ...waits, waitMs })
   }

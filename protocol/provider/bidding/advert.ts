@@ -9,6 +9,7 @@ import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../limits.
 import type { ProviderSettings } from '../../machine.ts'
 import { imagesNote } from '../../fit/image.ts'
 import { udpNotes } from '../../fit/udp.ts'
+import { POOL_NOTE } from '../../pool/types.ts'
 import { hoursNote } from '../hours.ts'
 import { freeUnits } from '../units.ts'
 import type { Turn } from '../turn.ts'
@@ -54,7 +55,8 @@ function advertise(turn: Turn, settings: ProviderSettings, ttlMs: number): void 
     ...imagesNote(settings.images),
     ...udpNotes(settings),
     ...withheldNote(settings),
-    ...hoursNote(settings)
+    ...hoursNote(settings),
+    ...(settings.pool && { [POOL_NOTE]: String(settings.pool.max) })
   }
   const described = { name, region, units, diskMib, priceMicroPerGpuHour, versions, addrs, notes }
   turn.updateLive({ advertSeq: seq })

@@ -60,6 +60,8 @@ const FOREIGN_JOB: RefusalReason = {
 }
 
 function awardProblem(turn: Turn, { from, body }: MessageOf<'award'>, asking: Attempt): RefusalReason | undefined {
+  if (turn.state.live.settings?.pool !== undefined)
+    return { code: RefusalCode.badRequest, field: 'provider', have: 'a pool' }
   const problem = requestProblem(turn, from, body) ?? priceProblem(turn, body.priceMicroPerGpuHour, asking)
   if (problem !== undefined) return problem
   const archive = archiveProblem(turn.state.live.settings as ProviderSettings, body.archive.sizeBytes)

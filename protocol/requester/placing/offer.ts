@@ -16,7 +16,9 @@ import { backoffMs } from '../../market/backoff.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel } from '../../market/funnel.ts'
 import type { Bid, JobId, PeerId, Refusal, Signed } from '../../messages/messages.ts'
-import { EndCause } from '../../messages/messages.ts'
+import { EndCause, RefusalCode } from '../../messages/messages.ts'
+import type { PoolStatus } from '../../messages/pool.ts'
+import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
 import { describeAudience } from '../audience.ts'
@@ -27,8 +29,9 @@ import { seekIntroductions } from '../introductions.ts'
 import { offerOf } from '../job-offer.ts'
 import { JobState } from '../job-states.ts'
 import { fewestNodes, lastStarted, restartsOf, storageHolders } from '../losses.ts'
-import { outcomeOf } from '../../messages/make.ts'
+import { outcomeOf, refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type PlanChoice } from './plan.ts'
+import { arePoolsAway, isUnfitPool, poolFunnel, waitForPools } from './pools.ts'
 import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
@@ -67,7 +70,8 @@ export function openOffer(turn: Turn, id: JobId): void {
   // Peers that may hold the run's storage are asked directly, because gossip reaches only some providers in a large
   // network.
   const holders = restartsOf(job) > 0 ? storageHolders(job) : []
-  const wanted = [...early.map(({ peer }) => peer), ...holders, ...volumeHolders(turn, job)].filter(
+  const pools = turn.live(id).demanded?.pools ?? []
+  const wanted = [...early.map(({ peer }) => peer), ...holders, ...pools, ...volumeHolders(turn, job)].filter(
     (peer) => !isRuledOut(job, peer)
   )
   const known = new Set(turn.state.offering ? [turn.context.self, ...wanted] : wanted)
@@ -141,6 +145,18 @@ export function onOfferRefused(turn: Turn, message: Signed<Refusal>): void {
   closeWhenDone(turn, job)
 }
 
+/** A pool counts as a busy provider, and the providers that it names are asked too. */
+export function onPoolStatus(turn: Turn, { from, body }: Signed<PoolStatus>): void {
+  const job = offeredJob(turn, body.job, body.attempt)
+  if (job === undefined || !turn.allows(job, from)) return
+  const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: false }
+  turn.note(job.job, 'refused', from, refusal('jobOffer', body, busy))
+  turn.updateLive(job.job, { pools: { ...turn.live(job.job).pools, [from]: body } })
+  const providers = [...body.idle, ...body.busy].filter((peer) => !isRuledOut(job, peer))
+  ask(turn, job, providers)
+  closeWhenDone(turn, job)
+}
+
 /** No stream could be opened to a candidate. This counts as an answer. */
 export function onOfferUnreachable(turn: Turn, job: Job, peer: PeerId): void {
   turn.updateLive(job.job, { unreachable: [...new Set([...turn.live(job.job).unreachable, peer])] })
@@ -179,12 +195,19 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
     (mayBeJoined(turn, job, choice) || mayBeEmptier(turn, job, choice) || mayHaveVolumes(turn, job, choice))
   )
     return turn.timer(BID_GRACE_MS, id, 'window')
-  const funnel: Funnel = { ...funnelOf(turn.live(id), bids.length, job.spec.needs), ...excludedBids(choice) }
+  const funnel: Funnel = {
+    ...funnelOf(turn.live(id), bids.length, job.spec.needs),
+    ...excludedBids(choice),
+    ...poolFunnel(turn, job)
+  }
+  const leftMs = waitLeftMs(turn, job)
+  if (waitForPools(turn, job, { bids, choice, funnel, isPatient: leftMs > 0 || mayComeBack(turn, job) })) return
   if (choice.ranked !== undefined)
     return choosePlan(turn, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
-  const busy = busyRefusals(turn, id).filter(([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer))
-  const leftMs = waitLeftMs(turn, job)
+  const busy = busyRefusals(turn, id).filter(
+    ([peer]) => !isRuledOut(job, peer) && turn.allows(job, peer) && !isUnfitPool(turn, job, peer)
+  )
   const restarts = restartsOf(job)
   if (turn.live(id).calledBy !== undefined)
     // One provider says nothing about the others, which were busy before.
@@ -194,6 +217,8 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       waitMs: 1 + turn.at.rng.below(250),
       funnel: job.funnel
     })
+  if (arePoolsAway(turn, job))
+    return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   if (busy.length > 0 && mayWait(turn, job)) {
     waitForBusy(turn, job, { busy, counted: leftMs <= 0 && !mayComeBack(turn, job), funnel })
     const callers = busy
@@ -205,7 +230,7 @@ export function closeBids(turn: Turn, id: JobId, isEarly = false): void {
       callers.map(([peer]) => peer)
     )
   }
-  if (busy.some((refusal) => isCleaningUp(turn, job, refusal)))
+  if (busy.some((answer) => isCleaningUp(turn, job, answer)))
     return retryAttempt(turn, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
   const silent = silentPeers(turn, job).length
   if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))

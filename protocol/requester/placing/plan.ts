@@ -21,6 +21,7 @@ import { JobState } from '../job-states.ts'
 import { fewestNodes, holdersFirst } from '../losses.ts'
 import { isHardFailure } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
+import { poolProvidersOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
 
 /** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
@@ -135,6 +136,7 @@ export function choosePlan(
     const agoMs = failedAgoMs(pastFailures, row.peer, turn.at.wallMs)
     return {
       ...row,
+      ...poolProvidersOf(turn.live(id)).find(({ peer }) => peer === row.peer),
       ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),

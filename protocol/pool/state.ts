@@ -1,0 +1,91 @@
+/** A pool's state. None of it is journaled: the cluster lists the slots, providers report, and requesters repeat demands. */
+import type { JobId, PeerId } from '../messages/messages.ts'
+import { type ClusterSlot, type ProviderReport, REPORT_EVERY_MS } from './types.ts'
+
+/** A waiting job repeats its demand this often. */
+export const DEMAND_EVERY_MS = 10_000
+export const DEMAND_TTL_MS = 3 * DEMAND_EVERY_MS
+const REPORT_TTL_MS = 4 * REPORT_EVERY_MS
+
+export interface Slot extends ClusterSlot {
+  /** When its start began, or when the pool found it. */
+  sinceMono: number
+  /** It already ran when the pool found it, so it may have a job. */
+  isAdopted?: boolean
+  isStopped?: boolean
+  provider?: Omit<ProviderReport, 'slot'> & { heardMono: number; isDraining: boolean }
+}
+
+export interface Demand {
+  requester: PeerId
+  job: JobId
+  attempt: number
+  /** A fraction if several such jobs fit on one provider. */
+  providers: number
+  heardMono: number
+  /** Since when enough providers are idle for it. */
+  readyMono?: number | undefined
+}
+
+export interface Backoff {
+  count: number
+  untilMono: number
+}
+
+export interface PoolState {
+  /** Nothing starts before the cluster has been listed. */
+  isListed: boolean
+  unavailable?: string | undefined
+  slots: readonly Slot[]
+  /** The oldest first. */
+  demands: readonly Demand[]
+  /** At index n: when more than n providers were last needed. */
+  neededMono: readonly number[]
+  /** How long the last start took. */
+  startMs: number
+  failure?: (Backoff & { reason: string }) | undefined
+  /** Requesters whose last demand led to no lease. */
+  unused: ReadonlyArray<Backoff & { requester: PeerId }>
+}
+
+export const INITIAL_POOL: PoolState = Object.freeze({
+  isListed: false,
+  slots: [],
+  demands: [],
+  neededMono: [],
+  startMs: 60_000,
+  unused: []
+})
+
+export type SlotUse = 'starting' | 'idle' | 'busy' | 'stopping'
+
+/** A running provider that does not report may have a job, so it counts as busy. It exits by itself once it is idle. */
+export function useOf(slot: Slot, nowMono: number): SlotUse {
+  const { phase, provider, isStopped, isAdopted, sinceMono } = slot
+  if (isStopped === true || phase === 'stopping' || phase === 'failed') return 'stopping'
+  if (provider === undefined) return isAdopted === true && nowMono - sinceMono > REPORT_TTL_MS ? 'busy' : 'starting'
+  if (provider.phase === 'starting') return 'starting'
+  if (provider.phase === 'drained') return 'stopping'
+  if (provider.phase !== 'idle' || !isHeard(slot, nowMono)) return 'busy'
+  return provider.isDraining ? 'stopping' : 'idle'
+}
+
+export function isHeard({ provider }: Slot, nowMono: number): boolean {
+  return provider !== undefined && nowMono - provider.heardMono <= REPORT_TTL_MS
+}
+
+/** How many whole providers these demands take. */
+export function providersFor(demands: ReadonlyArray<Pick<Demand, 'providers'>>): number {
+  const sum = demands.reduce((total, { providers }) => total + providers, 0)
+  // Nine ninths add up to a little more than 1.
+  return sum === 0 ? 0 : Math.ceil(sum - 1e-9)
+}
+
+const FIRST_BACKOFF_MS = 15_000
+
+/** Failures during a backoff belong to the same incident, and do not extend it. */
+export function nextBackoff(before: Backoff | undefined, nowMono: number, capMs: number): Backoff {
+  if (before !== undefined && nowMono < before.untilMono) return before
+  const count = before?.count ?? 0
+  return { count: count + 1, untilMono: nowMono + Math.min(capMs, FIRST_BACKOFF_MS << Math.min(count, 12)) }
+}

@@ -1,0 +1,117 @@
+/** Asks pools for the providers that a job lacks, and waits for them (README, section 5.4). */
+import type { ReceivedBid } from '../../market/bid.ts'
+import type { Funnel } from '../../market/funnel.ts'
+import { type PeerId, RefusalCode } from '../../messages/messages.ts'
+import type { PoolStatus } from '../../messages/pool.ts'
+import { DEMAND_EVERY_MS, DEMAND_TTL_MS } from '../../pool/state.ts'
+import { demandOf, retryAttempt } from '../attempt.ts'
+import { relationOf } from '../audience.ts'
+import type { Job } from '../job.ts'
+import { fewestNodes, restartsOf } from '../losses.ts'
+import type { Turn } from '../turn.ts'
+import { busyRefusals, waitLeftMs } from '../waiting.ts'
+import { isRuledOut, type PlanChoice } from './plan.ts'
+
+/** Without `waitMs`, a job waits no longer than this, whatever a pool announces. */
+const MAX_POOL_WAIT_MS = 3_600_000
+const POOL_RESTART_MS = 120_000
+const RELATIONS = ['mine', 'friend', 'stranger']
+/** Refusals that a new provider of the same pool would not repeat. */
+const PASSING: readonly RefusalCode[] = [RefusalCode.term, RefusalCode.draining]
+
+type Pool = PoolStatus & { peer: PeerId }
+
+/** A pool's providers are alike: if one cannot run the job, starting more is pointless. */
+export function isUnfitPool(turn: Turn, job: Job, pool: PeerId): boolean {
+  const { pools, refused } = turn.live(job.job)
+  const { idle = [], busy = [] } = pools?.[pool] ?? {}
+  const hasRefused = (peer: PeerId): boolean => refused[peer]?.final === true && !PASSING.includes(refused[peer].code)
+  return [...idle, ...busy].some((peer) => isRuledOut(job, peer)) || (idle.length > 0 && idle.every(hasRefused))
+}
+
+/** The pools that could start providers for the job, the best first. The order is the same in each attempt. */
+function poolsOf(turn: Turn, job: Job): Pool[] {
+  const rank = ({ peer }: Pool): number => RELATIONS.indexOf(relationOf(turn.state.contacts, peer))
+  return Object.entries(turn.live(job.job).pools ?? {})
+    .map(([peer, status]) => ({ ...status, peer }))
+    .filter(({ peer }) => turn.allows(job, peer) && !isUnfitPool(turn, job, peer))
+    .toSorted((a, b) => rank(a) - rank(b) || (a.peer < b.peer ? -1 : 1))
+}
+
+export function poolFunnel(turn: Turn, job: Job): Pick<Funnel, 'pools'> {
+  const pools = poolsOf(turn, job).map((pool) => {
+    const late = isOverdue(turn, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
+    const problem = pool.problem || late
+    return { peer: pool.peer, room: pool.room, ...(problem !== '' && { problem }) }
+  })
+  return pools.length === 0 ? {} : { pools }
+}
+
+/** The margin lets the pool notice its own timeout first, and name the cause. */
+function isOverdue(turn: Turn, job: Job, { timeoutMs }: Pool): boolean {
+  const { firstMonoMs = turn.at.monoMs } = turn.live(job.job).demanded ?? {}
+  return turn.at.monoMs - firstMonoMs > Math.min(timeoutMs, MAX_POOL_WAIT_MS) + DEMAND_TTL_MS
+}
+
+/**
+ * Sends demands and waits, if pools can give the job a gang, or a larger one than `choice`.
+ * @param isPatient whether the job waits for providers in any case
+ * @returns whether it waits
+ */
+export function waitForPools(
+  turn: Turn,
+  job: Job,
+  { bids, choice, funnel, isPatient }: { bids: ReceivedBid[]; choice: PlanChoice; funnel: Funnel; isPatient: boolean }
+): boolean {
+  const { nodes } = job.spec.needs
+  const live = turn.live(job.job)
+  const chosen = choice.ranked === undefined ? 0 : choice.nodes
+  // After a loss, training on with fewer members beats waiting in a cluster's queue.
+  if (funnel.pools === undefined || job.spec.dryRun || chosen >= (restartsOf(job) > 0 ? 1 : nodes)) return false
+  // Others were not asked, and may be free.
+  if (live.calledBy !== undefined) return false
+  const pools = poolsOf(turn, job).filter((pool) => (isPatient && chosen === 0) || !isOverdue(turn, job, pool))
+  const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
+  // Enough bids without a gang means that the bidders do not go together. Then pools have to supply all members.
+  const others =
+    usable.length >= nodes ? [] : usable.filter(({ peer }) => pools.every(({ idle }) => !idle.includes(peer)))
+  const shares = divide(nodes - others.length, pools)
+  const total = shares.reduce((sum, { providers }) => sum + providers, others.length)
+  if (shares.length === 0 || total < Math.max(fewestNodes(job), chosen + 1)) return false
+  const awaited = shares.map(({ peer, providers, idle, expectedMs, pending }) => {
+    const expiring = idle.filter((each) => live.refused[each]?.code === RefusalCode.term)
+    turn.send(peer, { ...demandOf(job, providers), expiring })
+    const starting = providers - usable.filter((bid) => idle.includes(bid.peer)).length
+    return { peer, starting: Math.max(0, starting), expectedMs, ...(pending !== '' && { pending }) }
+  })
+  const leftMs = waitLeftMs(turn, job)
+  const busy = busyRefusals(turn, job.job).length
+  const waits = { busy, calls: shares.length, pools: awaited, ...(leftMs > 0 && { untilAt: turn.at.wallMs + leftMs }) }
+  const asked = shares.map(({ peer }) => peer)
+  const { monoMs } = turn.at
+  turn.updateLive(job.job, {
+    waits,
+    demanded: { firstMonoMs: monoMs, ...live.demanded, lastMonoMs: monoMs, pools: asked }
+  })
+  turn.emit(job, 'job:waiting', { ...waits, waitMs: DEMAND_EVERY_MS })
+  retryAttempt(turn, job.job, { failure: undefined, counted: false, waitMs: DEMAND_EVERY_MS, funnel, busy: asked })
+  return true
+}
+
+/** One pool is preferred to several, since its providers are close to each other. */
+function divide(wanted: number, pools: readonly Pool[]): Array<Pool & { providers: number }> {
+  const whole = pools.find(({ room }) => room >= wanted)
+  let left = wanted
+  return (whole === undefined ? pools : [whole]).flatMap((pool) => {
+    const providers = Math.min(left, pool.room)
+    left -= providers
+    return providers === 0 ? [] : { ...pool, providers }
+  })
+}
+
+/** Whether the pools that the job waits for have stopped answering. They may be restarting. */
+export function arePoolsAway(turn: Turn, job: Job): boolean {
+  const { refused, demanded } = turn.live(job.job)
+  if (demanded === undefined || turn.at.monoMs - demanded.lastMonoMs > POOL_RESTART_MS) return false
+  return demanded.pools.some((peer) => refused[peer] === undefined)
+}
