@@ -50,6 +50,7 @@ import { writableByOthers } from '../core/store/folder-access.ts'
 import { TransferServer } from '../files/transfer/server.ts'
 import { isOwnerOnly } from '../core/disk/recoveries.ts'
 import { reportDatasetRules } from './running/requester/dataset-guard.ts'
+import { poolMaxOf } from './pool-listing.ts'
 
 export interface CreateNodeOptions {
   config: Config
@@ -144,7 +145,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     connect: async (provider, signal) => await client.measure(provider, signal),
     find: async (needs, limit, signal) =>
       (await p2p.lookup(needs, limit, signal)).candidates.flatMap(({ peer, advert }) =>
-        peer === self ? [] : [{ peer, advert: advert.body }]
+        peer === self || poolMaxOf(advert.body) !== undefined ? [] : [{ peer, advert: advert.body }]
       ),
     // In other networks people know whose machines they use.
     areStrangers: config.measureGpus && config.network === OPEN_NETWORK,

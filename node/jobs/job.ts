@@ -29,6 +29,7 @@ import type { MemberUsage } from '../core/usage/view.ts'
 import type { LatestScalar } from '../../protocol/messages/scalars.ts'
 import type { Location } from '../files/buckets/logins.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
+import type { WaitingForBusy } from '../core/text/waiting-for-busy.ts'
 
 /** A job as a user submits it, with fields of `fields/table.ts`. The node fills in the sizes and digests in `needs`. */
 export interface JobSubmission extends PartOf<'job'> {
@@ -231,6 +232,8 @@ export interface JobFunnel {
   refusals: Array<{ code: string; count: number; example: string }>
   /** Set if providers are busy and the job asks for a whole machine, because it states no memory. */
   couldShare?: boolean | undefined
+  /** The pools that fit. `room`: how many more providers each could start. */
+  pools?: Array<{ peer: PeerId; room: number; problem?: string | undefined }> | undefined
 }
 
 /** The program's newest report (`swarm.report`). It is the job's own claim, and is forgotten when this node restarts. */
@@ -291,9 +294,9 @@ export interface JobView {
   held?: { outcome: Outcome; untilAt: number }
   /**
    * Set while all providers that fit are busy: how many there are, how many of them call this node when it is its turn, `why`
-   * for people, and until when the job waits.
+   * for people, and until when the job waits. Also set while it waits for `pools`.
    */
-  waiting?: { busy: number; calls: number; why: string; untilAt?: number }
+  waiting?: WaitingForBusy & { why: string; untilAt?: number }
 }
 
 /** Selects jobs. Everything that is given has to fit. */

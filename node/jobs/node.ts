@@ -115,6 +115,8 @@ export interface NodeStatus {
   joining?: JoiningView
   connectedPeers: number
   provider: ProviderView
+  /** The pools that have joined with this node's tokens. Absent if there are none. */
+  pools?: Array<PoolView & { peer: PeerId; name: string }>
   /** This node's own jobs that have not ended. */
   activeJobs: JobId[]
   /** What could not be done at the start, one sentence each, the most important first. */
@@ -183,6 +185,10 @@ export interface ProviderListing {
   measured?: Omit<MeasuredProvider, 'units'>
   /** It leased a unit twice at the same time. `proof` is base64, for the keepers of a network. */
   broken?: DoubleLease & { proof: string }
+  /** Present for a pool, whose advert describes one of its providers. `freeUnits` includes those that it could start. */
+  pool?: Pick<PoolView, 'max' | 'pending' | 'problem'> & { running: number; freeUnits: number }
+  /** The pool in the same result that has started this provider, and whose numbers include it. */
+  poolOf?: PeerId
 }
 
 /** The providers that match a query, and how many did not. */

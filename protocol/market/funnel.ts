@@ -15,7 +15,7 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   excludedByUdp?: number
   /** For each kind of refusal, what one provider answered. Absent in older journals. */
   examples?: Partial<Record<RefusalCode, string>>
-  /** Pools that fit, and how many providers each could give the job. They count as refusals with `busy`. */
+  /** Pools that fit, and how many providers each could add to the bids. They count as refusals with `busy`. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
 }
 

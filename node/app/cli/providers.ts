@@ -14,6 +14,7 @@ import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from './run/submission/needs.ts'
 import { whole } from './run/submission/values.ts'
 import { sandboxLines } from './format/sandbox.ts'
+import { poolLine, unitCounts, withoutPoolProviders } from './format/pools.ts'
 
 export interface ProvidersFlags extends FieldFlags {
   limit?: string
@@ -39,11 +40,15 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   const found = await answer(client.providers.search.$post({ json: { needs: asked, limit, measure: flags.measure } }))
   if (output.json) return printJson(output, found)
   const { out, err } = output
-  if (found.providers.length > 0) printTable(out, found.providers, columnsOf(out, flags.wide === true))
-  for (const line of sandboxLines(found.providers.map(({ advert }) => advert))) err.line(line)
+  const shown = flags.wide === true ? found.providers : withoutPoolProviders(found.providers)
+  if (shown.length > 0) printTable(out, shown, columnsOf(out, flags.wide === true))
+  for (const { advert, pool } of shown)
+    if (pool !== undefined) err.line(`pool ${plain(advert.name)}: ${poolLine(pool)}`)
+  for (const line of sandboxLines(shown.map(({ advert }) => advert))) err.line(line)
   for (const text of found.providers.flatMap(brokenText)) err.line(err.colors.yellow(text))
   const { connectedPeers } = await answer(client.status.$get())
-  err.line(err.colors.dim(searchLine(found, connectedPeers)))
+  const hidden = found.providers.length - shown.length
+  err.line(err.colors.dim(searchLine({ seen: found.seen - hidden, matched: found.matched - hidden }, connectedPeers)))
   for (const line of refusalLines({ refusals: found.unfit }, '')) err.line(`  ${line}`)
   for (const failure of found.failed) err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
@@ -59,8 +64,8 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
     {
       head: 'PROVIDER',
       least: isWide ? 6 : 10,
-      cell: ({ advert, self, friend }) =>
-        `${plain(advert.name)}${self ? colors.dim(' (this node)') : ''}${friend === undefined ? '' : `, owned by ${plain(friend)}`}`
+      cell: ({ advert, self, friend, pool }) =>
+        `${plain(advert.name)}${pool === undefined ? '' : ' (pool)'}${self ? colors.dim(' (this node)') : ''}${friend === undefined ? '' : `, owned by ${plain(friend)}`}`
     },
     { head: 'PEER', cell: ({ peer }) => (isWide ? peer : shortPeer(peer)) },
     {
@@ -69,7 +74,7 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
       leaveOut: 10,
       cell: ({ advert }) => units(advert.units.map((unit) => ({ ...unit, model: plain(unit.model) })))
     },
-    { head: 'FREE', right: true, leaveOut: 8, cell: ({ advert }) => free(advert.freeUnits, advert.units.length) },
+    { head: 'FREE', right: true, leaveOut: 8, cell: (listing) => freeText(unitCounts(listing)) },
     { head: 'CORES, MEMORY', leaveOut: 5, cell: ({ advert }) => coresAndMemory(advert.units) },
     { head: 'REGION', leaveOut: 7, cell: ({ advert }) => plain(advert.region) },
     { head: 'PRICE/h', right: true, leaveOut: 9, cell: ({ advert }) => credits(advert.priceMicroPerGpuHour) },
@@ -81,7 +86,8 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
     },
     { head: 'SEEN', leaveOut: 6, cell: ({ issuedAt }) => ago(issuedAt, Date.now()) }
   ]
-  const free = (left: number, all: number): string => (left === 0 ? colors.yellow(`0/${all}`) : `${left}/${all}`)
+  const freeText = ({ free, all }: { free: number; all: number }): string =>
+    free === 0 ? colors.yellow(`0/${all}`) : `${free}/${all}`
   if (!isWide) return usual
   return [
     ...usual,

@@ -512,6 +512,13 @@ export interface JobState {
     answered: number
     bids: number
     couldShare?: boolean | undefined
+    pools?:
+      | Array<{
+          peer: string
+          room: number
+          problem?: string | undefined
+        }>
+      | undefined
     refusals: Array<{
       code: string
       count: number
@@ -547,6 +554,15 @@ export interface JobState {
         calls: number
         why: string
         untilAt?: number | undefined
+        pools?:
+          | Array<{
+              peer: string
+              starting: number
+              expectedMs: number
+              pending?: string | undefined
+              problem?: string | undefined
+            }>
+          | undefined
       }
     | undefined
 }
@@ -935,6 +951,19 @@ export interface ProviderState {
       }
     | undefined
   hours?: string | undefined
+  pool?:
+    | {
+        max: number
+        starting: number
+        idle: number
+        busy: number
+        stopping: number
+        providers: Array<string>
+        pending?: string | undefined
+        problem?: string | undefined
+        retryInMs?: number | undefined
+      }
+    | undefined
 }
 
 /** Identity, addresses and reachability of a node, and what it offers. */
@@ -1010,6 +1039,21 @@ export interface NodeStatus {
       }
     | undefined
   provider: ProviderState
+  pools?:
+    | Array<{
+        max: number
+        starting: number
+        idle: number
+        busy: number
+        stopping: number
+        providers: Array<string>
+        pending?: string | undefined
+        problem?: string | undefined
+        retryInMs?: number | undefined
+        peer: string
+        name: string
+      }>
+    | undefined
   alerts?:
     | Array<{
         rule: string
@@ -1271,6 +1315,16 @@ export interface Operations {
           | undefined
         friend?: string | undefined
         roomMs?: number | undefined
+        pool?:
+          | {
+              max: number
+              running: number
+              freeUnits: number
+              pending?: string | undefined
+              problem?: string | undefined
+            }
+          | undefined
+        poolOf?: string | undefined
       }>
       seen: number
       matched: number
@@ -3324,6 +3378,20 @@ export interface Operations {
           peer: string
           name: string
           addrs: Array<string>
+          pool?:
+            | {
+                max: number
+                starting: number
+                idle: number
+                busy: number
+                stopping: number
+                providers: Array<string>
+                pending?: string | undefined
+                problem?: string | undefined
+                retryInMs?: number | undefined
+              }
+            | undefined
+          poolOf?: string | undefined
         }>
       }>
     }
@@ -3353,6 +3421,20 @@ export interface Operations {
           peer: string
           name: string
           addrs: Array<string>
+          pool?:
+            | {
+                max: number
+                starting: number
+                idle: number
+                busy: number
+                stopping: number
+                providers: Array<string>
+                pending?: string | undefined
+                problem?: string | undefined
+                retryInMs?: number | undefined
+              }
+            | undefined
+          poolOf?: string | undefined
         }>
       }
       untold: Array<string>

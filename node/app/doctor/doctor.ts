@@ -1,6 +1,6 @@
 /** Runs the checks of `swarm doctor`, and judges what the machine can be used for. */
 import { clock, dataFolder, nodeVersion } from './basics.ts'
-import { type Check, type CheckContext, type Finding, type Purpose, Severity } from './check.ts'
+import { type Check, type CheckContext, type Finding, fine, type Purpose, Severity } from './check.ts'
 import { compiler } from './compiler.ts'
 import { environments } from './environments.ts'
 import { images } from './images.ts'
@@ -11,6 +11,7 @@ import { reach } from './reach.ts'
 import { gpus, internet, python, system } from './provider.ts'
 import { service } from './service.ts'
 import { savedState } from './saved-state.ts'
+import { pools } from './pools.ts'
 
 /** All checks, in the order in which they are shown. */
 export const CHECKS: readonly Check[] = [
@@ -26,6 +27,7 @@ export const CHECKS: readonly Check[] = [
   bootstrap,
   reach,
   offer,
+  pools,
   system,
   python,
   compiler,
@@ -49,6 +51,8 @@ export interface Report {
 /** Runs one check. If the check itself fails, that is a warning. */
 export async function runCheck(check: Check, context: CheckContext): Promise<Report> {
   const { id, title, purpose } = check
+  if (context.config.pool !== undefined && purpose === 'provider' && check !== offer && check !== reach)
+    return { id, title, purpose, findings: fine('not needed: a pool runs no jobs itself') }
   try {
     return { id, title, purpose, findings: await check.run(context) }
   } catch (error) {

@@ -30,6 +30,12 @@ export function duration(ms: number): string {
   return ms < DAY_MS ? pair(ms, HOUR_MS, 'h', MINUTE_MS, 'min') : pair(ms, DAY_MS, 'd', HOUR_MS, 'h')
 }
 
+/** An estimate, in whole seconds below two minutes, then in minutes, and in hours from two hours on. */
+export function roughly(ms: number): string {
+  if (ms < 120_000) return `${Math.ceil(ms / 1000)} s`
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
+}
+
 function pair(ms: number, large: number, largeName: string, small: number, smallName: string): string {
   const rest = Math.floor((ms % large) / small)
   return `${Math.floor(ms / large)} ${largeName}${rest === 0 ? '' : ` ${rest} ${smallName}`}`

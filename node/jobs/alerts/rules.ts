@@ -97,7 +97,7 @@ export const RULES = {
     summary: 'The disk is nearly full',
     find: ({ status: { provider, dataDir } }) =>
       // A node that offers nothing does not know its disk.
-      !provider.settings.offering || provider.settings.diskMib >= LEAST_DISK_MIB
+      !provider.settings.offering || provider.pool !== undefined || provider.settings.diskMib >= LEAST_DISK_MIB
         ? undefined
         : found(
             `only ${(provider.settings.diskMib / 1024).toFixed(1)} GiB are free for jobs on the disk of ${dataDir}`,
@@ -154,6 +154,14 @@ export const RULES = {
         : found(`${failed.length} jobs from other nodes could not run on this machine in a day`, 'swarm doctor')
     }
   },
+  'pool-fails': {
+    summary: 'A pool cannot start providers',
+    forMs: 5 * MINUTE_MS,
+    find: ({ status: { name, provider, pools = [] } }) => {
+      const failing = [{ name, ...provider.pool }, ...pools].find(({ problem }) => problem !== undefined)
+      return failing && found(`the pool ${failing.name} cannot start providers`, 'swarm status')
+    }
+  },
   'job-waits': {
     summary: 'One of your jobs is waiting for a provider',
     find: ({ jobs, nowAt }) => {
@@ -176,7 +184,7 @@ export const RULES = {
     severity: 'note',
     find: ({ status: { provider, startedAt }, hosted, missed, nowAt }) => {
       if (!provider.settings.offering || hosted.length + provider.leases.length > 0) return undefined
-      if (nowAt - startedAt < QUIET_DAYS * DAY_MS) return undefined
+      if (provider.pool !== undefined || nowAt - startedAt < QUIET_DAYS * DAY_MS) return undefined
       const why = missed.jobs === 0 ? '' : `; ${missed.jobs} wanted such a machine at a lower price`
       return found(`nobody has used this machine for ${QUIET_DAYS} days${why}`, 'swarm provider price')
     }

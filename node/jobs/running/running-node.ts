@@ -28,6 +28,7 @@ import { reputationView } from '../receipts/reputation-view.ts'
 import { ProviderSide } from './provider-side.ts'
 import { RequesterSide } from './requester/requester-side.ts'
 import { recoveryWarnings } from '../../core/disk/recoveries.ts'
+import { ownPools } from '../pool-listing.ts'
 
 const HOSTED_DAYS = 7
 const MOST_JOBS = 200
@@ -119,7 +120,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       },
       clock,
       standing: reputationView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
-      ...given({ owner: this.ownerLink.view }),
+      ...given({ owner: this.ownerLink.view, pools: ownPools(this.tokens.view) }),
       ...given({ networkMark: closedNetwork && markOf(closedNetwork.secret), twin, networkFile, installed }),
       ...(relaying === undefined || relaying.bytes === 0 ? {} : { relaying })
     }

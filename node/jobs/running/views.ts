@@ -196,18 +196,27 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
     job.state === 'offered' ? funnelOf(live, Object.keys(live.bids).length, job.spec.needs) : job.funnel
   const refused = Object.entries(funnel.refused).map(([code, count]) => ({
     code,
-    count,
+    count: code === RefusalCode.busy ? withoutPools(count, funnel) : count,
     example: funnel.examples?.[code as RefusalCode] ?? ''
   }))
   const { seen, matched, asked, answered, bids } = funnel
   return {
     ...{ seen, matched, asked, answered, bids },
+    ...given({ pools: funnel.pools }),
     refusals: [
-      ...[...refused, ...(funnel.unfit ?? [])].map((row) => withReason(row, job.spec.driverReason)),
+      ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>
+        withReason(row, job.spec.driverReason)
+      ),
       ...versionRefusals(funnel),
       ...udpRefusals(funnel)
     ]
   }
+}
+
+/** The protocol counts each pool as a busy provider. To a person, only one that has reached its limit is busy. */
+function withoutPools(busy: number, { pools = [], bids }: Funnel): number {
+  const full = pools.filter(({ room, problem }) => room === 0 && problem === undefined && bids === 0)
+  return Math.max(full.length, busy - pools.length)
 }
 
 /** Says why the job needs a newer driver or another GPU, if that follows from its requirements file. */

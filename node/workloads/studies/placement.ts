@@ -124,13 +124,15 @@ async function availableLeases(
   const asked: Requirements = audience === undefined ? { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 } : NO_REQUIREMENTS
   const { providers } = await node.providers(asked, { limit: SEARCH_LIMIT })
   const leases = new Map<string, number>()
-  for (const { peer, advert } of providers) {
-    if (audience?.includes(peer) === false) continue
+  for (const { peer, advert, pool, poolOf = peer } of providers) {
+    // The audience is older than a pool's providers.
+    if (audience !== undefined && !audience.includes(peer) && !audience.includes(poolOf)) continue
     const { name, units, versions } = advert
     const shared = sharedUnitFor(needs, units)
     const isPacked = shared !== undefined && versions.features?.includes(Feature.packing) === true
     // A machine without GPUs has one unit.
-    const count = isPacked ? slotCount(needs, shared) : Math.floor(units.length / (needs.gpus?.count ?? 1))
+    const each = isPacked ? slotCount(needs, shared) : Math.floor(units.length / (needs.gpus?.count ?? 1))
+    const count = each * (pool === undefined ? 1 : pool.max - providers.filter((one) => one.poolOf === peer).length)
     if (count > 0) leases.set(name, (leases.get(name) ?? 0) + count)
   }
   return leases

@@ -82,7 +82,8 @@ export class StudyRun implements Run<StudyView> {
         if (news.type === 'jobEnded' && news.end === 'unplaced') this.#onUnplaced(news.detail, view)
         this.#input(news)
       },
-      onSearchChange: () => this.#runTasks()
+      onSearchChange: () => this.#runTasks(),
+      onPoolWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
     }
     this.#jobs = new TrialJobs({ node, folder, setup, listener, signal: this.#leaving.signal })
   }

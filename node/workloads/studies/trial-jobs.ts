@@ -13,6 +13,7 @@ import type { Study, Trial } from '../../../protocol/tune/study.ts'
 import { hasJob } from '../../../protocol/tune/trial-phases.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
 import type { StudySetup } from './view.ts'
+import { isPoolStarting, poolWaitText } from '../../core/text/waiting-for-busy.ts'
 
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
@@ -27,6 +28,8 @@ export interface TrialJobsListener {
   onNews: (news: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
   /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
   onSearchChange: () => void
+  /** A job waits for a pool. */
+  onPoolWait: (text: string) => void
 }
 
 /** How long a job searches by itself while all providers are busy. */
@@ -58,11 +61,12 @@ export class TrialJobs {
     return job === undefined ? undefined : knownJob(this.#options.node, job)
   }
 
-  /** Picks the jobs that found all providers busy and still search. */
+  /** Picks the jobs that found all providers busy and still search. One for which a pool starts a provider has its place. */
   searching(jobs: readonly JobId[]): JobId[] {
     for (const job of jobs) {
-      const phase = this.view(job)?.phase
-      if (phase === JobPhase.waiting) this.#searching.add(job)
+      const { phase, waiting } = this.view(job) ?? {}
+      if (isPoolStarting(waiting)) this.#searching.delete(job)
+      else if (phase === JobPhase.waiting) this.#searching.add(job)
       else if (phase !== JobPhase.offered) this.#searching.delete(job)
     }
     return jobs.filter((job) => this.#searching.has(job))
@@ -124,6 +128,8 @@ export class TrialJobs {
     if (event.event === 'job:started') this.#onStarted(job)
     if (event.event === 'job:progress') this.#onReport(job, event)
     if (event.event === 'job:ended') this.#onEnded(job)
+    const poolWait = event.event === 'job:waiting' ? poolWaitText(this.view(event.job)?.waiting) : ''
+    if (poolWait !== '') this.#options.listener.onPoolWait(poolWait)
     if (SEARCH_EVENTS.has(event.event)) this.#options.listener.onSearchChange()
   }
 

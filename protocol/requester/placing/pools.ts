@@ -42,7 +42,8 @@ export function poolFunnel(turn: Turn, job: Job): Pick<Funnel, 'pools'> {
   const pools = poolsOf(turn, job).map((pool) => {
     const late = isOverdue(turn, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
     const problem = pool.problem || late
-    return { peer: pool.peer, room: pool.room, ...(problem !== '' && { problem }) }
+    const bidders = pool.idle.filter((peer) => peer in turn.live(job.job).bids)
+    return { peer: pool.peer, room: Math.max(0, pool.room - bidders.length), ...(problem !== '' && { problem }) }
   })
   return pools.length === 0 ? {} : { pools }
 }

@@ -9,6 +9,7 @@ import { Offer } from './offer.tsx'
 import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
 import { Terms } from './terms.tsx'
+import { Pools } from './pools.tsx'
 
 export function Home({ status }: { status: NodeStatus }): JSX.Element {
   return (
@@ -23,6 +24,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
         </p>
       ))}
       <OwnJobs />
+      <Pools status={status} />
       <Machine />
       <Guests status={status} />
       <div class="columns">

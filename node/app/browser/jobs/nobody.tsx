@@ -1,10 +1,12 @@
 /** Why no provider takes a job, and what would change that. */
 import type { JSX } from 'preact'
-import { funnelAdvice, refusalLines } from '../../cli/run/progress/refusals.ts'
+import { funnelAdvice, poolProblemLines, refusalLines } from '../../cli/run/progress/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, ONLY_LOOKS } from '../parts/layout.tsx'
 import { runAgain } from './job-api.ts'
+import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
+import { capitalised } from '../../cli/format/text.ts'
 
 /** For some refusals, one changed flag is enough. Null leaves it out. */
 const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, string | boolean | null>]>> = {
@@ -18,6 +20,12 @@ const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, str
 export function Nobody({ view }: { view: JobView }): JSX.Element | null {
   const { funnel, outcome, phase, nodes, job, waiting } = view
   if (outcome?.cause !== 'no-provider' && waiting === undefined && phase !== 'waiting') return null
+  if (isPoolStarting(waiting))
+    return (
+      <Card title="Waiting for a pool">
+        <p>{capitalised(waiting?.why ?? '')}</p>
+      </Card>
+    )
   const steps: Array<[string, number]> = [
     ['seen', funnel.seen],
     ['match', funnel.matched],
@@ -43,6 +51,7 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
           </li>
         ))}
       </ol>
+      {waiting === undefined && poolProblemLines(funnel).map((line) => <p class="notice warn">{capitalised(line)}</p>)}
       {advice !== '' && <p>{advice}</p>}
       <ul class="rows">
         {refusals.map(({ code }, at) => {

@@ -7,6 +7,7 @@ import { count, duration, elapsed, listed } from '../../cli/format/units.ts'
 import { again, memberLost, nameOf, reason, memberChange } from '../../cli/run/progress/text.ts'
 import { Card, Numbers } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
+import { poolWaitText, type WaitingForBusy } from '../../../core/text/waiting-for-busy.ts'
 
 interface Stop {
   at: number
@@ -15,7 +16,7 @@ interface Stop {
 }
 
 export function Timeline({ road: { events, spans }, view }: { road: TimelineView; view: JobView }): JSX.Element {
-  const stops = events.flatMap((event) => stopOf(event, view))
+  const stops = withoutRepeatedWaits(events).flatMap((event) => stopOf(event, view))
   const steps = view.startedAt === undefined ? [] : stepsOf(view, events)
   const totalMs = steps.reduce((sum, { ms }) => sum + ms, 0)
   return (
@@ -65,6 +66,22 @@ function stepsOf(view: JobView, events: readonly LogEvent[]): Array<{ name: stri
   ].filter(({ ms }) => ms > 0)
 }
 
+function waitText(event: LogEvent): string {
+  return capitalised(poolWaitText(event as unknown as WaitingForBusy) || 'queued')
+}
+
+/** A waiting job asks again every few seconds, which is nothing new. */
+function withoutRepeatedWaits(events: readonly LogEvent[]): LogEvent[] {
+  let last = ''
+  return events.filter((event) => {
+    if (event.event === 'job:planned') last = ''
+    if (event.event !== 'job:waiting') return event.event !== 'job:offered' || last === ''
+    const before = last
+    last = waitText(event)
+    return last !== before
+  })
+}
+
 function stopOf(event: LogEvent, view: JobView): Stop[] {
   const stop = (text: string, look?: Stop['look']): Stop[] => [{ at: event.t, text, ...(look && { look }) }]
   const peers = (): string => listed(((event['peers'] ?? []) as string[]).map((peer) => nameOf(view, peer)))
@@ -74,7 +91,7 @@ function stopOf(event: LogEvent, view: JobView): Stop[] {
         `Asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`
       )
     case 'job:waiting':
-      return stop(typeof event['why'] === 'string' ? `Queued: ${event['why']}` : 'Queued')
+      return stop(waitText(event))
     case 'job:planned':
       return stop(`Received ${count(((event['plan'] ?? []) as unknown[]).length, 'bid')}`)
     case 'job:leased':

@@ -1,6 +1,7 @@
 /** What there is of each kind of machine. */
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { units } from '../../cli/format/gpus.ts'
+import { unitCounts, withoutPoolProviders } from '../../cli/format/pools.ts'
 
 export interface Kind {
   /** As `--gpus` takes it. */
@@ -27,7 +28,9 @@ export const EVERYBODY = {
 /** Those with the most free machines come first. */
 export function kindsOf(providers: readonly ProviderListing[]): Kind[] {
   const kinds = new Map<string, Kind>()
-  for (const { advert } of providers) {
+  for (const listing of withoutPoolProviders(providers)) {
+    const { advert } = listing
+    const counts = unitCounts(listing)
     const [first] = advert.units
     if (first === undefined) continue
     const name = units([first])
@@ -36,8 +39,8 @@ export function kindsOf(providers: readonly ProviderListing[]): Kind[] {
       model: first.model,
       name,
       isClaimed: first.claimed,
-      free: free + advert.freeUnits,
-      all: all + advert.units.length,
+      free: free + counts.free,
+      all: all + counts.all,
       leastMicro: Math.min(leastMicro, advert.priceMicroPerGpuHour)
     })
   }

@@ -11,6 +11,7 @@ import { EVERYBODY, kindsOf } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, Failed, Figure, Table, Theirs } from '../parts/layout.tsx'
 import { sandboxText } from '../../cli/format/sandbox.ts'
+import { poolLine, unitCounts, withoutPoolProviders } from '../../cli/format/pools.ts'
 
 const PEERS_MS = 4000
 /** A search asks other nodes. */
@@ -23,7 +24,7 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
   const { data: known } = useLive<{ peers: PeerView[] }>('peers', PEERS_MS)
   const [most, setMost] = useState(SHOWN)
   const peers = new Map((known?.peers ?? []).map((peer) => [peer.peer, peer]))
-  const providers = (data?.providers ?? []).toSorted((a, b) => rank(b, peers) - rank(a, peers))
+  const providers = withoutPoolProviders(data?.providers ?? []).toSorted((a, b) => rank(b, peers) - rank(a, peers))
   return (
     <>
       <section class="hero">
@@ -54,15 +55,14 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
 }
 
 /** Those that are connected and have something free come first. */
-function rank({ advert, self, peer }: ProviderListing, peers: ReadonlyMap<string, PeerView>): number {
-  return (self || peers.get(peer)?.connected === true ? 1000 : 0) + Math.min(advert.freeUnits, 999)
+function rank({ advert, pool, self, peer }: ProviderListing, peers: ReadonlyMap<string, PeerView>): number {
+  return (self || peers.get(peer)?.connected === true ? 1000 : 0) + Math.min((pool ?? advert).freeUnits, 999)
 }
 
-function rowOf(
-  { advert, self, friend, known, peer }: ProviderListing,
-  connection: PeerView | undefined
-): Array<string | JSX.Element> {
-  const { name, region, units: offered, freeUnits, priceMicroPerGpuHour: price } = advert
+function rowOf(listing: ProviderListing, connection: PeerView | undefined): Array<string | JSX.Element> {
+  const { advert, self, friend, known, peer, pool } = listing
+  const { free, all } = unitCounts(listing)
+  const { name, region, units: offered, priceMicroPerGpuHour: price } = advert
   const whose = self ? 'this machine' : friend === undefined ? region : `owned by ${friend}`
   const sandbox = sandboxText(advert.versions)
   return [
@@ -71,6 +71,7 @@ function rowOf(
     </span>,
     <>
       <Theirs>{units(offered)}</Theirs> <span class="muted">{coresAndMemory(offered)}</span>
+      {pool !== undefined && <p class="muted">Pool: {poolLine(pool)}</p>}
       {sandbox !== '' && (
         <details class="muted">
           <summary>Weaker sandbox</summary>
@@ -78,7 +79,7 @@ function rowOf(
         </details>
       )}
     </>,
-    `${freeUnits} of ${offered.length}`,
+    `${free} of ${all}`,
     price === 0 ? 'free' : credits(price),
     self ? '' : reached(connection),
     known === undefined ? '–' : `${known.jobs}, ${hours(known.unitMs)}${known.lost === 0 ? '' : `, ${known.lost} lost`}`

@@ -1,18 +1,12 @@
 /** Formats numbers for people: durations, sizes, prices, times and metrics. */
 import type { ProgressView } from '../../../jobs/job.ts'
 import { plain } from './text.ts'
-import { DAY_MS, duration, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
+import { DAY_MS, duration, HOUR_MS, MINUTE_MS, SECOND_MS, roughly } from '../../../core/text/duration.ts'
 
-export { DAY_MS, duration, HOUR_MS }
+export { DAY_MS, duration, HOUR_MS, roughly }
 
 /** How many significant digits of a metric are shown. */
 const METRIC_DIGITS = 4
-
-/** An estimate, in whole seconds below two minutes, then in minutes, and in hours from two hours on. */
-export function roughly(ms: number): string {
-  if (ms < 120_000) return `${Math.ceil(ms / 1000)} s`
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
-}
 
 /** An amount of GPU time in hours: `0.4 h`, `9.5 h` or `40 h`. Less than three minutes are `25 s`. */
 export function hours(ms: number): string {

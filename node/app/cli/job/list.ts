@@ -11,6 +11,7 @@ import { plain, shellWord } from '../format/text.ts'
 import { ago, duration } from '../format/units.ts'
 import { printJson, type Sink } from '../terminal/output.ts'
 import { ifGiven, time, whole } from '../run/submission/values.ts'
+import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 
 /** How many jobs are shown unless the user says otherwise. */
 const SHOWN = 20
@@ -66,6 +67,10 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
     },
     { head: 'COMMAND', least: 12, cell: ({ command }) => command.map((word) => shellWord(plain(word))).join(' ') }
   ])
+  const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
+  for (const [why, jobs] of waits)
+    if (why !== undefined)
+      err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
   if (page.next !== undefined) err.line(err.colors.dim('older jobs: --limit 100, --since 7d or --all'))
 }
 

@@ -21,7 +21,7 @@ export function progressText({
   const packed = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
   const parts = [
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
-    providers === 0 ? startText(workers) : `${packed}${count(providers, 'provider')}`,
+    providers === 0 ? startText(workers, note) : `${packed}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
     ...(spentMicro + leftMicro === 0 ? [] : [costText({ spentMicro, leftMicro })]),
     ...(note === '' ? [] : [plain(note)])
@@ -45,8 +45,9 @@ function rounded(micro: number): number {
   return Number(micro.toPrecision(2))
 }
 
-function startText(workers: MapView['workers']): string {
-  if (workers.some(({ state }) => state === 'waiting')) return 'all providers are busy; retrying'
+function startText(workers: MapView['workers'], note: string): string {
+  if (workers.some(({ state }) => state === 'waiting'))
+    return note === '' ? 'all providers are busy; retrying' : 'waiting'
   return workers.some(({ state }) => state === 'loading') ? 'starting on providers' : 'looking for providers'
 }
 

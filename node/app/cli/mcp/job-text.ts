@@ -6,7 +6,7 @@ import { credits, duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../run/progress/labels.ts'
 import { exitCodeOf, outcomeText } from '../run/progress/outcome.ts'
 import { programAdvice } from '../run/progress/program-advice.ts'
-import { funnelAdvice, funnelLine, refusalLines } from '../run/progress/refusals.ts'
+import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../run/progress/refusals.ts'
 import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
 import { inToolWords } from './tool-words.ts'
@@ -89,6 +89,7 @@ function stateText(view: JobView): string {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
     return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}`
   }
+  if (waiting?.pools !== undefined) return 'is waiting for a pool to start providers'
   if (waiting !== undefined) return `is queued for a free provider: ${nameText(waiting.why)}`
   if (preparing !== undefined) return `is being prepared on ${where}: ${nameText(preparing)}`
   return where === '' ? 'is looking for providers' : `is starting on ${where}`
@@ -102,6 +103,7 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
   const log = [
     ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
     ...(view.packageChanges === undefined ? [] : quoted('warning: differences from the project', view.packageChanges)),
+    ...quoted('reported by the pool', view.waiting?.pools === undefined ? [] : [view.waiting.why]),
     ...quoted(`last lines of the program's output`, lines)
   ]
   if (view.phase !== JobPhase.ended) return [jobLine(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
@@ -130,7 +132,10 @@ async function whyNone(client: ApiClient, view: JobView): Promise<string> {
   return [
     jobLine(view),
     `providers: ${funnelLine(view.funnel)}`,
-    ...quoted('why they refused', refusalLines(view.funnel, peer).map(inToolWords)),
+    ...quoted('why they refused', [
+      ...refusalLines(view.funnel, peer).map(inToolWords),
+      ...poolProblemLines(view.funnel)
+    ]),
     ...(advice === '' ? [] : [`advice: ${inToolWords(advice)}`]),
     isPrice
       ? 'next: request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'

@@ -16,6 +16,7 @@ import { nameText, quoted } from './program-output.ts'
 import { inToolWords, labelOf } from './tool-words.ts'
 import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './services.ts'
 import { lookUntil, type Session } from './session.ts'
+import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 
 /** Clients give up after a minute, and some tell their user nothing until then. */
 const MAX_WAIT_SECONDS = 50
@@ -73,15 +74,18 @@ const TOOLS = {
       const client = await connect()
       const { connectedPeers } = await answer(client.status.$get())
       const found = await answer(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
-      const lines = found.providers.map(({ advert, friend }) => {
-        const { name, region, priceMicroPerGpuHour: price, freeUnits, units: offered } = advert
+      const lines = withoutPoolProviders(found.providers).map((listing) => {
+        const { advert, friend, pool } = listing
+        const { free, all } = unitCounts(listing)
+        const { name, region, priceMicroPerGpuHour: price, units: offered } = advert
         const parts = [
           units(offered),
-          `${freeUnits} of ${offered.length} free`,
+          `${free} of ${all} free`,
           coresAndMemory(offered),
           `${credits(price)} credits per hour`,
           ...(region === '' ? [] : [region]),
-          ...(friend === undefined ? [] : [`owned by ${friend}`])
+          ...(friend === undefined ? [] : [`owned by ${friend}`]),
+          ...(pool === undefined ? [] : [`a pool that starts such providers on demand: ${poolLine(pool)}`])
         ]
         return `${name}: ${parts.join(', ')}`
       })

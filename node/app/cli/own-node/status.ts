@@ -20,6 +20,7 @@ import { CONFIRM } from '../../../core/disk/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import { sandboxFields } from '../format/sandbox.ts'
+import { poolLine } from '../format/pools.ts'
 
 export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
@@ -147,13 +148,15 @@ function reachability({ colors }: Sink, { reach, reachability: { reachable, evid
 export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): Fields {
   const { settings, notOffered } = provider
   const why = notOffered ?? settings.runtimeMissing
-  if (why !== '') return { offers: `${colors.yellow('nothing')}: ${plain(why)}` }
+  const pool: Fields = provider.pool === undefined ? {} : { pool: poolLine(provider.pool) }
+  if (why !== '') return { ...pool, offers: `${colors.yellow('nothing')}: ${plain(why)}` }
   // A node of version 0.1.0 gives no reason.
   if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
   const others = settings.versions.pythons?.join(', ') ?? ''
   return {
-    offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})`,
+    ...pool,
+    offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})${provider.pool === undefined ? '' : ' per provider'}`,
     'not offered': (settings.withheld ?? []).map((unit) => plain(withheldText(unit))).join('\n'),
     until:
       settings.leasesEndAt === undefined
@@ -167,7 +170,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
       settings.builds === true
         ? `built for jobs with requirements; ${settings.environments?.length ?? 0} ready`
         : 'none; jobs with requirements are refused',
-    images: imagesText(provider),
+    images: provider.pool === undefined ? imagesText(provider) : '',
     internet:
       settings.egress === 'internet' && (provider.isolation?.sandbox ?? 'full') === 'full'
         ? 'public addresses only, for jobs that request it'
@@ -228,7 +231,7 @@ function standingText({ gaveMs, roomMs, providers }: NodeStatus['standing'] = NO
   return `provided ${hours(gaveMs)}; priority allowance: ${room}`
 }
 
-export function work({ provider: { leases }, relaying, activeJobs, standing }: NodeStatus): Fields {
+export function work({ provider: { leases }, relaying, activeJobs, standing, pools = [] }: NodeStatus): Fields {
   return {
     leases:
       leases
@@ -237,6 +240,7 @@ export function work({ provider: { leases }, relaying, activeJobs, standing }: N
             `${job} ${plain(name)} (${phase}, ${units(leased)}) for ${ownerOf(lease)}`
         )
         .join('\n') || 'none',
+    pools: pools.map((pool) => `${plain(pool.name)}  ${poolLine(pool)}`).join('\n'),
     reputation: standingText(standing),
     relays:
       relaying === undefined

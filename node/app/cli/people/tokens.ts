@@ -9,6 +9,7 @@ import { plain } from '../format/text.ts'
 import { count, DAY_MS, dateTime } from '../format/units.ts'
 import { time } from '../run/submission/values.ts'
 import { printJson, warn } from '../terminal/output.ts'
+import { poolLine, withoutPoolProviders } from '../format/pools.ts'
 
 const USUAL_TERM_MS = 7 * DAY_MS
 
@@ -38,16 +39,19 @@ export const listTokens = asking((client) => client.people.tokens.$get()).tellin
     { head: 'ID', cell: ({ id }) => id },
     { head: 'MINE', cell: ({ mine }) => (mine ? 'yes' : 'no') },
     { head: 'EXPIRES', cell: ({ expiresAt }) => (expiresAt > Date.now() ? dateTime(expiresAt) : 'expired') },
-    { head: 'MACHINES', right: true, cell: ({ machines }) => machines.length }
+    { head: 'MACHINES', right: true, cell: ({ machines }) => withoutPoolProviders(machines).length }
   ])
-  const joined = tokens.flatMap(({ id, machines }) => machines.map((machine) => ({ id, ...machine })))
+  const joined = tokens.flatMap(({ id, machines }) =>
+    withoutPoolProviders(machines).map((machine) => ({ id, ...machine }))
+  )
   if (joined.length === 0) return
   out.line()
   printTable(out, joined, [
-    { head: 'MACHINE', least: 8, cell: ({ name }) => plain(name) },
+    { head: 'MACHINE', least: 8, cell: ({ name, pool }) => `${plain(name)}${pool === undefined ? '' : ' (pool)'}` },
     { head: 'TOKEN', cell: ({ id }) => id },
     { head: 'PEER ID', cell: ({ peer }) => peer }
   ])
+  for (const { name, pool } of joined) if (pool !== undefined) err.line(`pool ${plain(name)}: ${poolLine(pool)}`)
 })
 
 export const revokeToken = asking((client, text) =>

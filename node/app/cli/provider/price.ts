@@ -8,6 +8,7 @@ import { plain } from '../format/text.ts'
 import { count, credits } from '../format/units.ts'
 import { printJson } from '../terminal/output.ts'
 import { readNeeds } from '../run/submission/needs.ts'
+import { withoutPoolProviders } from '../format/pools.ts'
 
 const DAYS = 30
 const MOST_PROVIDERS = 1024
@@ -29,7 +30,7 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   const needs = { ...readNeeds(hasGpus ? { gpus: '1' } : {}), cpus: 0, memoryMib: 0, termMs: 1 }
   const found = await answer(client.providers.search.$post({ json: { needs, limit: MOST_PROVIDERS } }))
-  const others = found.providers.filter(({ self }) => !self)
+  const others = withoutPoolProviders(found.providers).filter(({ self }) => !self)
   const markets = models.flatMap((model) => marketOf(model, others))
   const missed = await answer(client.provider.missed.$get({ query: { days: String(DAYS) } }))
   const priceMicro = settings.priceMicroPerGpuHour

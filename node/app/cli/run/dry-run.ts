@@ -8,12 +8,13 @@ import { type Output, printJson } from '../terminal/output.ts'
 import { exitCodeOf, outcomeText } from './progress/outcome.ts'
 import { relaxedText } from './submission/packages.ts'
 import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from './progress/plan.ts'
-import { funnelLine } from './progress/refusals.ts'
+import { funnelLine, poolRoom } from './progress/refusals.ts'
 import type { Steps } from '../format/steps.ts'
 import type { Submission } from './submission/submission.ts'
 import { printJobFailure } from './progress/summary.ts'
+import { count } from '../format/units.ts'
 
-/** Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan. */
+/** Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan and no pool would make one possible. */
 export async function printDryRun(options: {
   client: ApiClient
   output: Output
@@ -28,19 +29,26 @@ export async function printDryRun(options: {
   const { events } = await answer(client.jobs[':job'].story.$get({ param }))
   const planned = events.findLast(({ event }) => event === 'job:planned')
   const rows = (planned?.['plan'] ?? []) as unknown as PlanRow[]
-  const exitCode = view.outcome === undefined ? ExitCode.internal : exitCodeOf(view.outcome, false)
+  const poolStarts = poolStartsOf(view)
+  const ended = view.outcome === undefined ? ExitCode.internal : exitCodeOf(view.outcome, false)
+  const exitCode = poolStarts === undefined ? ended : ExitCode.ok
   if (output.json)
     printJson(output, {
       job,
       exitCode,
       exit: exitCodeName(exitCode),
       plan: rows,
+      poolStarts,
       egress: planned?.['egress'] ?? 'none',
       image: planned?.['image'],
       apt: planned?.['apt'],
       funnel: view.funnel,
       outcome: view.outcome
     })
+  else if (poolStarts !== undefined)
+    output.out.line(
+      `a pool would start ${count(poolStarts, 'provider')}; \`swarm providers\` shows its hardware and price`
+    )
   else if (planned !== undefined && rows.length > 0) {
     output.out.line(planTable(output.out, rows, view.members, broughtBy(planned)))
     output.err.line(timeLine(rows))
@@ -52,13 +60,19 @@ export async function printDryRun(options: {
   return exitCode
 }
 
+/** How many providers are missing, if pools could start them all. */
+function poolStartsOf({ outcome, nodes, funnel }: JobView): number | undefined {
+  const missing = nodes - funnel.bids
+  return outcome?.cause === EndCause.noProvider && missing > 0 && missing <= poolRoom(funnel) ? missing : undefined
+}
+
 async function printDryRunEnd(
   { client, output, needs }: { client: ApiClient; output: Output; needs: Submission['needs'] },
   view: JobView
 ): Promise<void> {
   const { err } = output
   if (view.outcome === undefined) return
-  if (view.outcome.cause === EndCause.succeeded) {
+  if (view.outcome.cause === EndCause.succeeded || poolStartsOf(view) !== undefined) {
     err.line(err.colors.dim(`${funnelLine(view.funnel)}; nothing was started; remove --dry-run to run the job`))
     return
   }

@@ -33,6 +33,7 @@ import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts
 import { SYNC_ONLY_IN_JOBS } from '../../../jobs/fields/sync.ts'
 import { SYNC_MODES } from '../../../../protocol/messages/messages.ts'
 import { isUrl, MAX_URL_CHARS } from '../../../files/buckets/address.ts'
+import { AwaitedPoolSchema, FunnelPoolSchema } from './pools.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -209,6 +210,7 @@ const LogWriter = z.object({ name: z.string(), index: Count, roles: z.array(z.en
 const FunnelSchema: z.ZodType<JobFunnel> = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
   couldShare: z.boolean().optional(),
+  pools: z.array(FunnelPoolSchema).optional(),
   refusals: z.array(z.object({ code: z.string(), count: Count, example: z.string() }))
 })
 
@@ -253,7 +255,15 @@ export const JobSchema: z.ZodType<Omit<JobView, Absent> & Partial<Pick<JobView, 
   progress: ProgressSchema.optional(),
   scalars: z.array(z.object({ ...CURVE_NAME, step: z.number(), value: z.number().nullable() })).optional(),
   held: z.object({ outcome: OutcomeSchema, untilAt: Count }).optional(),
-  waiting: z.object({ busy: Count, calls: Count, why: z.string(), untilAt: Count.optional() }).optional()
+  waiting: z
+    .object({
+      busy: Count,
+      calls: Count,
+      why: z.string(),
+      untilAt: Count.optional(),
+      pools: z.array(AwaitedPoolSchema).optional()
+    })
+    .optional()
 })
 
 /** `next` is there if older jobs fit too: it is the `before` of the next page. */

@@ -4,6 +4,7 @@ import { only } from '../../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../../jobs/fields/schema.ts'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { AbsolutePath, all, Count } from './common.ts'
+import { PoolSchema } from './pools.ts'
 
 const Name = z.string().regex(FRIEND_NAME, { error: '1 to 32 letters, digits, dots, dashes or underscores' })
 /** A friend's name, or a peer id. */
@@ -73,7 +74,15 @@ export const TokenSchema = z.object({
   id: z.string(),
   mine: z.boolean(),
   ...all(Count, 'createdAt', 'expiresAt'),
-  machines: z.array(z.object({ peer: z.string(), name: z.string(), addrs: z.array(z.string()) }))
+  machines: z.array(
+    z.object({
+      peer: z.string(),
+      name: z.string(),
+      addrs: z.array(z.string()),
+      pool: PoolSchema.optional(),
+      poolOf: z.string().optional()
+    })
+  )
 })
 /** `untold`: machines that could not be reached. */
 export const TokenRevokedSchema = z.object({ token: TokenSchema, untold: z.array(z.string()) })

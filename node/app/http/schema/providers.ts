@@ -3,6 +3,7 @@ import * as z from 'zod'
 import type { ResourceAdvert } from '../../../../protocol/messages/messages.ts'
 import type { ProviderListing, ProviderQueryResult } from '../../../jobs/node.ts'
 import { all, Count, Needs, Unit, VersionsSchema } from './common.ts'
+import { ListedPoolSchema } from './pools.ts'
 
 export const ProviderQuerySchema = z.object({
   needs: Needs,
@@ -35,7 +36,9 @@ const ListingSchema: z.ZodType<ProviderListing> = z.object({
     .object({ peer: z.string(), unit: z.string(), at: Count, forMs: Count, untilAt: Count, proof: z.string() })
     .optional(),
   friend: z.string().optional(),
-  roomMs: Count.optional()
+  roomMs: Count.optional(),
+  pool: ListedPoolSchema.optional(),
+  poolOf: z.string().optional()
 })
 
 export const ProvidersSchema: z.ZodType<ProviderQueryResult> = z.object({

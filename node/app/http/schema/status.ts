@@ -13,6 +13,7 @@ import { HOURS, parseHours } from '../../../core/offering/hours.ts'
 import { ReachKind, type ReachView } from '../../../network/reach.ts'
 import { all, Count, Unit, VersionsSchema } from './common.ts'
 import { MeterSchema } from './usage.ts'
+import { PoolSchema } from './pools.ts'
 
 const Settings: z.ZodType<ProviderSettings> = z.object({
   offering: z.boolean(),
@@ -65,7 +66,8 @@ export const ProviderSchema: z.ZodType<ProviderView> = z.object({
   notOffered: z.string().optional(),
   isOwnerOnly: z.boolean().optional(),
   closed: z.object({ by: z.enum(['pause', 'hours']), untilAt: Count.optional() }).optional(),
-  hours: z.string().optional()
+  hours: z.string().optional(),
+  pool: PoolSchema.optional()
 })
 
 const ReachSchema: z.ZodType<ReachView> = z.object({
@@ -114,6 +116,7 @@ export const StatusSchema: z.ZodType<NodeStatus> = z.object({
     })
     .optional(),
   provider: ProviderSchema,
+  pools: z.array(PoolSchema.extend({ peer: z.string(), name: z.string() })).optional(),
   alerts: z
     .array(
       z.object({

@@ -7,6 +7,7 @@ import type { PastRuns } from '../../history/past-runs.ts'
 import type { ProviderQueryResult, SwarmNode } from '../../node.ts'
 import { shownProof } from '../../double-leases/proofs.ts'
 import type { NodeParts } from '../parts.ts'
+import { poolMaxOf, withPools } from '../../pool-listing.ts'
 
 const LOOKUP_MS = 5_000
 
@@ -23,7 +24,7 @@ export async function findProviders(
   const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
   const { candidates, misfits: _, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
   if (options.measure === true) {
-    const others = candidates.filter(({ peer }) => peer !== p2p.self)
+    const others = candidates.filter(({ peer, advert }) => peer !== p2p.self && poolMaxOf(advert.body) === undefined)
     await measured.meet(
       others.map(({ peer, advert }) => ({ peer, advert: advert.body })),
       options.signal ?? parts.stopping.signal
@@ -45,7 +46,12 @@ export async function findProviders(
     }
   })
   const gone = candidates.length - present.length
-  return { providers, ...counts, seen: counts.seen - gone, matched: counts.matched - gone }
+  return {
+    providers: withPools(providers, parts.tokens.view),
+    ...counts,
+    seen: counts.seen - gone,
+    matched: counts.matched - gone
+  }
 }
 
 /** What this node's own jobs have shown of providers. */

@@ -13,6 +13,8 @@ export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boole
 export function detailOf({ outcome, reason, funnel, restrictedBy }: ReplicaEnd): string {
   if (reason !== '' || outcome === undefined) return reason
   if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
+  const problem = funnel?.pools?.find((pool) => pool.problem !== undefined)?.problem
+  if (outcome.cause === EndCause.noProvider && problem !== undefined) return `a pool cannot start providers: ${problem}`
   // The outcome of a restricted job names its rules.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return endDetail(outcome)
   const { matched, answered, refusals = [] } = funnel ?? {}

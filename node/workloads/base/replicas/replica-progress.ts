@@ -4,6 +4,7 @@ import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { preparingText } from '../../../core/preparing.ts'
 import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
+import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 
 const MAX_NAMES = 3
 
@@ -36,13 +37,13 @@ export class ReplicaProgress {
     return true
   }
 
-  #textOf(state: ReplicaState, { funnel }: JobView, jobs: () => readonly JobView[]): string {
+  #textOf(state: ReplicaState, { funnel, waiting }: JobView, jobs: () => readonly JobView[]): string {
     const { job, port } = this.#plan
     switch (state) {
       case ReplicaState.placing:
-        return 'looking for a provider'
+        return poolWaitText(waiting) || 'looking for a provider'
       case ReplicaState.waiting:
-        return `waiting for a free provider${crowdText(funnel, jobs())}`
+        return poolWaitText(waiting) || `waiting for a free provider${crowdText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'

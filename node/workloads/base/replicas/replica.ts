@@ -10,6 +10,7 @@ import { modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
 import { type ReplicaPlan, ReplicaState, type ReplicaView } from './plan.ts'
+import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 
 /** The part of a node that replicas use. */
 export type ReplicaNode = Pick<SwarmNode, 'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent'>
@@ -249,7 +250,7 @@ export class Replica {
       this.#providers = this.#isPlaced ? view.members.map(({ name }) => name) : []
       const isBusy =
         view.phase === JobPhase.waiting && view.funnel.refusals.some(({ code }) => code === RefusalCode.busy)
-      if (this.#isPlaced) this.#busySince = undefined
+      if (this.#isPlaced || isPoolStarting(view.waiting)) this.#busySince = undefined
       else if (isBusy) this.#busySince ??= now()
       this.#become(view.phase === JobPhase.waiting ? ReplicaState.waiting : ReplicaState.placing)
       await delay(LOADING_CHECK_MS)

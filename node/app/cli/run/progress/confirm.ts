@@ -5,11 +5,15 @@ import type { JobView } from '../../../../jobs/job.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { askWord, YES_NO } from '../../terminal/question.ts'
 import type { PlanRow } from './plan.ts'
+import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 
 const EXPIRED = 'the bids have expired; requesting new bids'
 
 /** Asked before the wait: a provider keeps its units for 2 s for who has waited, which is too short for a question. */
 const MAY_START = 'Start the job when providers are available, without asking again?'
+
+/** A pool has no bids to show before its providers run. */
+const MAY_START_ON_POOL = 'Start the job when the pool is ready, without confirming its plan?'
 
 /** Handles one `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
 export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>
@@ -22,7 +26,10 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   let mayStart: boolean | undefined
   return async (event, view, over) => {
     if (event.event === 'job:waiting') {
-      if (view.waiting !== undefined) mayStart ??= await ask(sink, MAY_START, true, over)
+      if (view.waiting === undefined || mayStart !== undefined) return
+      mayStart = await ask(sink, isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, true, over)
+      if (!mayStart && !over.aborted)
+        sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
     }
     // If the user took long to answer, there may be a newer plan by now, which has its own event.

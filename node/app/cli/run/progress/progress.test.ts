@@ -55,6 +55,23 @@ test('the start of a program says how its providers are connected', (t) => {
   t.regex(start() ?? '', /connected, relayed by r and kelp-puffin;/)
 })
 
+test('a job that waits for a pool prints each cause once, as plain text', (t) => {
+  const printed: string[] = []
+  const steps = { now: () => {}, note: (text: string) => printed.push(text) } as unknown as Steps
+  const show = createProgress({ steps, sink: processOutput(false).err, showPlan: false })
+  const pending = { pending: '\x1b[2JUnschedulable' }
+  const failed = { starting: 0, problem: 'exceeded quota' }
+  for (const change of [{}, { expectedMs: 30_000 }, pending, pending, failed, {}, failed]) {
+    const pools = [{ peer: 'p', starting: 2, expectedMs: 40_000, ...change }]
+    show({ event: 'job:waiting', t: 0, mono: 0, node: '', busy: 1, calls: 1, pools }, jobOf({ nodes: 2 }))
+  }
+  t.deepEqual(printed, [
+    'a pool is starting 2 providers (a start takes about 40 s)',
+    'a pool is starting 2 providers (a start takes about 40 s): Unschedulable',
+    'a pool cannot start providers: exceeded quota'
+  ])
+})
+
 test('a job that waits says why, who calls and for how long, once however often the providers are asked again', (t) => {
   const printed: string[] = []
   const note = (text: string): void => void printed.push(text)

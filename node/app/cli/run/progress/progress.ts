@@ -2,7 +2,7 @@
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView, ProgressView } from '../../../../jobs/job.ts'
-import { busyText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
+import { busyText, isPoolStarting, poolWaitText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
 import { preparingText } from '../../../../core/preparing.ts'
 import type { Idle } from '../../../../core/usage/idle.ts'
 import { heldUpText } from '../../format/held-up.ts'
@@ -48,7 +48,8 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   const showScalars = createScalarPrinter(context.steps, context.sink)
   let relaxedWhy: unknown
   let trouble = ''
-  let waits = ''
+  /** What was said about the current wait, without its times. */
+  const waits = new Set<string>()
   const relayed = new Map<string, string>()
   return (event, view) => {
     showScalars(event)
@@ -70,28 +71,40 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     }
     // It was just told why the packages cannot be had.
     if (event.event === 'job:attempt-failed' && event['detail'] === relaxedWhy) return context.steps.now('')
-    if (event.event === 'job:waiting') {
-      const text = waitingText(event as unknown as WaitingForBusy & { untilAt?: number }, event.t)
-      const isNews = waits === ''
-      waits = text
-      if (!isNews || (context.sink.isTerminal && context.asks !== true)) return context.steps.now(text)
-      // A question follows on a terminal, over which nothing may be drawn.
-      context.steps.now('')
-      return context.steps.note(text)
-    }
+    if (event.event === 'job:waiting') return showWaiting(context, waits, event)
     // The same providers are asked again, which is nothing new.
-    if (event.event === 'job:offered' && waits !== '') return
-    if (event.event === 'job:planned' || event.event === 'job:awarded') waits = ''
+    if (event.event === 'job:offered' && waits.size > 0) return
+    if (event.event === 'job:planned' || event.event === 'job:awarded') waits.clear()
     const lastKey = planKey(plan)
     if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
     showEvent({ ...context, plan, relayed, showPlan: context.showPlan && planKey(plan) !== lastKey }, event, view)
   }
 }
 
+function showWaiting({ steps, sink, asks }: ProgressContext, said: Set<string>, event: LogEvent): void {
+  const waiting = event as unknown as WaitingForBusy & { untilAt?: number }
+  const text = waitingText(waiting, event.t)
+  const topic = poolWaitText(waiting)
+  const isFirst = said.size === 0
+  const isNews = !said.has(topic)
+  said.add(topic)
+  // A question follows on a terminal, over which nothing may be drawn.
+  const isAsking = isFirst && asks === true
+  // The line of the current activity is too short for a pool's causes.
+  const isNote = isNews && (isAsking || !sink.isTerminal || hasPoolCause(waiting))
+  const brief = isPoolStarting(waiting) ? 'waiting for the pool' : 'waiting for a provider'
+  steps.now(isAsking ? '' : hasPoolCause(waiting) ? brief : text)
+  if (isNote) steps.note(text)
+}
+
+function hasPoolCause({ pools = [] }: WaitingForBusy): boolean {
+  return pools.some(({ pending, problem }) => (pending ?? problem) !== undefined)
+}
+
 /** `all 7 providers are busy; you are called when one is free (waits 10 min at most)` */
 export function waitingText(waiting: WaitingForBusy & { untilAt?: number }, nowAt: number): string {
   const { untilAt } = waiting
-  return `${busyText(waiting)}${untilAt === undefined ? '' : ` (waiting up to ${duration(Math.max(0, untilAt - nowAt))})`}`
+  return `${plain(busyText(waiting))}${untilAt === undefined ? '' : ` (waiting up to ${duration(Math.max(0, untilAt - nowAt))})`}`
 }
 
 /** Shows what the program reports: on a terminal as the current activity, elsewhere as a line now and then. */

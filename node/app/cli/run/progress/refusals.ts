@@ -94,6 +94,18 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: str
     })
 }
 
+/** Why pools that fit have started no providers. */
+export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): string[] {
+  return pools.flatMap(({ problem }) =>
+    problem === undefined ? [] : `a pool cannot start providers: ${plain(problem)}`
+  )
+}
+
+/** How many providers the pools that fit could start now. */
+export function poolRoom({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
+  return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
+}
+
 /** Why some providers were not asked. The node says so at the end of the outcome. */
 export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
   const why = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(outcome?.detail ?? '')?.[1]
@@ -105,11 +117,17 @@ export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[
  * @param elsewhere advice about other regions or GPUs, which goes before the general one
  */
 export function funnelAdvice(
-  { seen, matched, asked, answered, bids, couldShare, refusals }: JobFunnel,
+  { seen, matched, asked, answered, bids, couldShare, refusals, pools = [] }: JobFunnel,
   nodes: number,
   elsewhere = ''
 ): string {
   const busy = refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
+  if (pools.some(({ problem }) => problem !== undefined))
+    return "the pool's owner sees its state in `swarm status`; --wait 1h keeps trying"
+  const room = poolRoom({ pools })
+  if (room > 0 && bids + busy + room < nodes)
+    return `the job needs ${nodes} providers, but there are at most ${bids + busy + room}, including those that pools can start; lower --nodes`
+  if (room > 0) return 'queue the job with --wait 1h to give the pool more time'
   const fitting = Math.max(matched, bids + busy)
   if (couldShare === true && fitting < nodes)
     return `the job needs ${nodes} providers, but only ${fitting} would fit even when idle; relax its requirements, or lower --nodes`

@@ -17,7 +17,7 @@ import { isApart, outcomeText } from './outcome.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
-import { funnelAdvice, funnelLine, refusalLines, restrictionLines } from './refusals.ts'
+import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submission/submission.ts'
 
 /** One line for each provider whose files did not all come back. @param result undefined if the node has none */
@@ -206,6 +206,7 @@ export function failureLines(
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
   else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
     lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
+    lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
     const advice = funnelAdvice(funnel, view.nodes, elsewhere)
     lines.push(...restrictionLines(view))
     if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
