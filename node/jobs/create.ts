@@ -51,13 +51,17 @@ import { TransferServer } from '../files/transfer/server.ts'
 import { isOwnerOnly } from '../core/disk/recoveries.ts'
 import { reportDatasetRules } from './running/requester/dataset-guard.ts'
 import { poolMaxOf } from './pool-listing.ts'
+import type { PoolAction } from '../../protocol/pool/types.ts'
+import { admitQuestion } from './pool/needed.ts'
+import { openPoolRole, type PoolOverrides } from './pool/open.ts'
+import type { PoolRole } from './running/pool-role.ts'
 
 export interface CreateNodeOptions {
   config: Config
   version: string
   /** Which strangers' machines the node may contact by itself. Default: none. */
   outside?: Outside
-  overrides?: NodeOverrides
+  overrides?: NodeOverrides & PoolOverrides
 }
 
 /**
@@ -87,7 +91,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const hosting = await openHosting(made, link, overrides.work, cleanup)
   const now = (): number => made.clock.wallMs()
   // A lease from before a restart can end while the node is still being put together.
-  const ready: { provider?: ProviderSide } = {}
+  const ready: { provider?: ProviderSide; poolRole?: PoolRole | undefined } = {}
   const onPeople = (): void => ready.provider?.refreshPeople()
   const known = new People({
     file: join(made.config.dataDir, 'people.json'),
@@ -99,7 +103,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   const { checkInMs = CHECK_IN_MS } = overrides
   const ownerLink = new OwnerLink({
-    ...{ ...made, checkInMs, onChange: onPeople },
+    ...{ ...made, checkInMs, onChange: onPeople, about: () => ready.poolRole?.about },
     onJoined: ({ peer, name }) => made.events.emit({ event: 'token:joined', peer, name })
   })
   const ownTokens = new OwnTokens(join(made.config.dataDir, 'tokens.json'), onPeople)
@@ -126,9 +130,12 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     name: () => stateOf().provider.live.settings?.name ?? made.config.name,
     ...{ p2p: made.p2p, client: made.client }
   })
-  const running = runProtocol({ ...made, hosting, people }, state, link, overrides.failure, cleanup)
+  const pool = (action: PoolAction): void => ready.poolRole?.act?.(action)
+  const running = runProtocol({ ...made, hosting, people, pool }, state, link, overrides.failure, cleanup)
   const parts = { ...made, ...running, hosting }
   const { config, clock, self, sign, verify, events, host, warnings, p2p, reach, client, interpreter, bulk } = parts
+  const poolRole = await openPoolRole({ ...parts, ownerLink }, overrides)
+  ready.poolRole = poolRole
 
   const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (one) => one.stop())
   const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf, report }), (one) => one.stop())
@@ -158,6 +165,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     service: async (key, from) =>
       tokens.admit(key, from) ??
       ownerLink.admit(key, from) ??
+      poolRole?.admit(key, from) ??
+      admitQuestion(parts, key, from) ??
       projects.admit(key, from) ??
       people.admit(key, from) ??
       (await invited.admit(key, from)),
@@ -210,7 +219,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const teardown = cleanup.move()
   const node = new RunningNode({
     ...{ ...parts, server, paths, usage, invited, people, projects, promises, proofs, measured, settings, alerts },
-    ...{ audit, tokens, ownerLink },
+    ...{ audit, tokens, ownerLink, poolRole },
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets),
     teardown: async () => await teardown.disposeAsync()
@@ -225,6 +234,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   tokens.start()
   teardown.defer(() => tokens.stop())
   teardown.defer(async () => await ownerLink.stop())
+  poolRole?.start(node)
+  teardown.defer(async () => await poolRole?.stop())
   await ownerLink.start().catch(async (refusal: unknown) => {
     await node.close()
     throw refusal

@@ -3,12 +3,13 @@ import { featureMismatch } from './features.ts'
 import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
 import { unreadIndex } from './indexes.ts'
-import { driverMismatch, mismatchText } from './nvidia.ts'
+import { driverMismatch, mismatchText, needsAtPool } from './nvidia.ts'
 import { unitMismatch } from './units.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../messages/messages.ts'
 import { pythonMismatch, satisfiesMinor } from './versions.ts'
 import { isolationMismatch } from './isolation.ts'
+import { POOL_NOTE } from '../pool/types.ts'
 
 /** The region in keys and topics that stands for all regions. */
 export const ANY_REGION = 'any'
@@ -42,7 +43,8 @@ export function regionName(region: string): string {
  * advert checks this before it answers, and the asker checks it again. Busy units count as well: load changes too fast
  * for an advert, and a busy provider is worth waiting for.
  */
-export function advertMismatch(needs: Requirements, advert: ResourceAdvert): Mismatch | undefined {
+export function advertMismatch(asked: Requirements, advert: ResourceAdvert): Mismatch | undefined {
+  const needs = advert.notes[POOL_NOTE] === undefined ? asked : needsAtPool(asked, advert.versions)
   if (needs.region !== '' && regionName(needs.region) !== regionName(advert.region)) {
     return mismatch(RefusalCode.region, 'region', needs.region, advert.region || 'none')
   }

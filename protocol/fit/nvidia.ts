@@ -1,5 +1,5 @@
 /** Whether a provider's NVIDIA driver is new enough for a job. What its GPUs can do is compared in `units.ts`. */
-import { type GpuRequest, RefusalCode, type UnitOffer, type Versions } from '../messages/messages.ts'
+import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer, type Versions } from '../messages/messages.ts'
 import { isDataCenterClass } from './gpu-models.ts'
 import type { Mismatch } from './mismatch.ts'
 
@@ -46,6 +46,12 @@ export function driverMismatch(
   if (!reaches(cuda, minCuda) && !(hasCompatFor(driver, gpus) && isDataCenter()))
     return { code: RefusalCode.driver, field: 'cuda', asked: minCuda, have: cuda || UNSTATED }
   return undefined
+}
+
+/** A pool knows no driver until a provider has run. It would never start one if it refused jobs for that. */
+export function needsAtPool(needs: Requirements, { driver = '' }: DriverVersions): Requirements {
+  if (needs.gpus === undefined || driver !== '') return needs
+  return { ...needs, gpus: { ...needs.gpus, minDriver: '', minCuda: '', minCompute: '' } }
 }
 
 /** Whether the job's image has forward compatibility libraries for the branch of this driver. */

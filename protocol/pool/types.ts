@@ -8,6 +8,8 @@ export interface PoolPolicy {
   idleMs: number
   /** How long a provider may take from its request to the cluster until it accepts jobs. */
   startTimeoutMs: number
+  /** How long a new provider can run jobs before it exits. Default: it has no time limit. */
+  maxTimeMs?: number
 }
 
 /** A pod or allocation, as the cluster reports it. Empty slots are not listed. */

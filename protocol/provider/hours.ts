@@ -25,13 +25,12 @@ function finishesOrMoves(needs: Requirements, leftMs: number): boolean {
 
 /** A lease must not promise more time than the machine is offered. Both times are written as `--max-time` takes them. */
 export function hoursProblem(
-  { leasesEndAt, exitsAt }: ProviderSettings,
+  { leasesEndAt = Infinity, exitsAt, pool }: ProviderSettings,
   needs: Requirements,
   wallMs: number
 ): RefusalReason | undefined {
-  if (leasesEndAt === undefined) return undefined
-  const leftMs = leasesEndAt - wallMs
-  if ((exitsAt === undefined ? fitsIn : finishesOrMoves)(needs, leftMs)) return undefined
+  const leftMs = Math.min(leasesEndAt - wallMs, pool?.maxTimeMs ?? Infinity)
+  if (((exitsAt ?? pool?.maxTimeMs) === undefined ? fitsIn : finishesOrMoves)(needs, leftMs)) return undefined
   const asked = `${Math.ceil(needs.termMs / MINUTE_MS)}m`
   const have = `${Math.max(0, Math.floor(leftMs / MINUTE_MS))}m`
   return { code: RefusalCode.term, field: 'termMs', asked, have }

@@ -3,6 +3,7 @@
  * client (5 MiB).
  */
 import type { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import type { PoolView } from '../../../protocol/pool/types.ts'
 
 /** The `swarm_*` metrics. */
 export interface Metrics {
@@ -22,6 +23,7 @@ export interface Metrics {
   alerts: Pick<Gauge<'rule'>, 'set' | 'reset'>
   /** How the GPUs of this machine are doing, by their UUID. */
   gpus: Record<GpuLevel, Pick<Gauge<'gpu'>, 'set' | 'reset'>>
+  setPool: (view: PoolView) => void
 }
 
 export type GpuLevel = 'utilisation' | 'memoryBytes' | 'memoryTotalBytes' | 'celsius' | 'watts'
@@ -41,5 +43,6 @@ export const NO_METRICS: Metrics = {
   jobs: IGNORED,
   transferredBytes: IGNORED,
   alerts: IGNORED,
+  setPool: () => {},
   gpus: { utilisation: IGNORED, memoryBytes: IGNORED, memoryTotalBytes: IGNORED, celsius: IGNORED, watts: IGNORED }
 }

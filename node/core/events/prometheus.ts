@@ -10,8 +10,14 @@ export function createMetrics(): Metrics & { registry: Registry } {
     new Counter({ name, help, labelNames, registers })
   const gauge = <L extends string>(name: string, help: string, label: L): Gauge<L> =>
     new Gauge({ name, help, labelNames: [label], registers })
+  const poolSlots = gauge('swarm_pool_slots', "Slots of this pool, by their provider's phase or free", 'phase')
   return {
     registry,
+    setPool({ max, starting, idle, busy, stopping }) {
+      const free = Math.max(0, max - starting - idle - busy - stopping)
+      for (const [phase, count] of Object.entries({ starting, idle, busy, stopping, free }))
+        poolSlots.set({ phase }, count)
+    },
     sent: counter('swarm_messages_sent_total', 'Signed messages sent, by type', 'type'),
     received: counter('swarm_messages_received_total', 'Verified messages received, by type', 'type'),
     dropped: counter(

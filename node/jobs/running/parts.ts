@@ -20,6 +20,7 @@ import type { Records } from './assembly/records.ts'
 import type { Hosting } from './host/hosting.ts'
 import type { PathFollower } from './path-follower.ts'
 import type { UsageFollower } from './usage-follower.ts'
+import type { PoolRole } from './pool-role.ts'
 
 /** What every part stands on, the node's place in the network, what it remembers, what it exchanges, the protocol, and more. */
 export interface NodeParts extends Foundation, Connection, Records, Exchange, RunningProtocol {
@@ -37,6 +38,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   projects: ProjectNode
   tokens: TokenNode
   ownerLink: OwnerLink
+  poolRole: PoolRole | undefined
   /** Compares what providers signed, with other nodes. */
   promises: DoubleLeases
   proofs: Proofs

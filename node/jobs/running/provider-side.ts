@@ -77,7 +77,8 @@ export class ProviderSide implements Provider {
       ...given({
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
-        isolation: host.isolation,
+        isolation: this.#isolation,
+        pool: this.#parts.poolRole?.about.pool,
         unavailable: host.rejected?.length === 0 ? undefined : host.rejected,
         notOffered,
         closed,
@@ -85,6 +86,10 @@ export class ProviderSide implements Provider {
         isOwnerOnly: this.#isOwnerOnly || undefined
       })
     }
+  }
+
+  get #isolation(): ProviderView['isolation'] {
+    return this.#parts.poolRole?.isolation ?? this.#parts.hosting.host.isolation
   }
 
   #usageOf({ job, attempt }: LeaseView): Pick<LeaseView, 'usage'> {
@@ -198,8 +203,10 @@ export class ProviderSide implements Provider {
     return whyNotOffered(settings, word, this.#parts)
   }
 
-  #apply(settings: ProviderSettings, { reason, isPlanned }: WhyNot = this.#whyNot(settings)): void {
-    const { interpreter, p2p, bulk, people, keepers, hosting } = this.#parts
+  #apply(own: ProviderSettings, whyNot?: WhyNot): void {
+    const { interpreter, p2p, bulk, people, keepers, hosting, poolRole } = this.#parts
+    const settings = poolRole?.settings(own) ?? own
+    const { reason, isPlanned } = whyNot ?? this.#whyNot(settings)
     const dataMib = cacheRoomMib(settings.diskMib, bulk.cache.forJobs)
     const { imageSpace } = hosting
     const friends = [...new Set([...people.owners, ...(servesFriends(settings.allow) ? people.friendly : [])])]
@@ -237,9 +244,9 @@ export class ProviderSide implements Provider {
 
   /** Whom the sandbox is fit for, of those that the owner allows. */
   #audience(): Pick<ProviderSettings, 'allow' | 'friends'> {
-    const { self, people, hosting } = this.#parts
+    const { self, people } = this.#parts
     const owners = [self, ...people.owners, ...people.marked]
-    return narrowAudience(this.#settings, hosting.host.isolation, { owners, friends: people.friendly })
+    return narrowAudience(this.#settings, this.#isolation, { owners, friends: people.friendly })
   }
 
   #timeSettings(): Pick<ProviderSettings, 'leasesEndAt' | 'offeredAgainAt'> {
@@ -287,7 +294,7 @@ export class ProviderSide implements Provider {
     if (!isDeepStrictEqual(given({ leasesEndAt, offeredAgainAt }), this.#timeSettings())) this.#apply(this.#settings)
   }
 
-  /** Takes over whose jobs may run here. */
+  /** Takes over whose jobs may run here, and what the node's part in a pool changes. */
   refreshPeople(): void {
     this.#apply(this.#settings)
   }

@@ -107,6 +107,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
         ...keepers.warnings,
         ...this.projects.warnings,
         ...this.ownerLink.warnings,
+        ...(this.parts.poolRole?.warnings ?? []),
         ...warnings,
         ...hosting.warnings(provider.settings)
       ],
@@ -177,6 +178,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     jobs.reset()
     for (const { phase } of this.provider.view().leases) leases.inc({ phase })
     for (const { phase } of this.jobs()) if (phase !== 'ended') jobs.inc({ phase })
+    const { pool } = this.provider.view()
+    if (pool !== undefined) this.parts.metrics.setPool(pool)
     return await registry.metrics()
   }
 
@@ -190,7 +193,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   }
 
   async #close(): Promise<void> {
-    const ended = this.provider.endLeases()
+    const ended = this.provider.endLeases().then(async () => await this.parts.poolRole?.release?.())
     this.#refuseCalls()
     try {
       await closeInOrder(this.parts, ended, () => this.provider.handoverEndsMono)

@@ -32,7 +32,12 @@ export interface OwnersWord {
 export function whyNotOffered(
   { runtimeMissing, diskMib, units, withheld = [] }: ProviderSettings,
   { wanted, isDraining, times }: OwnersWord,
-  { clock, traffic, config }: Pick<NodeParts, 'clock' | 'traffic' | 'config'>
+  {
+    clock,
+    traffic,
+    config,
+    poolRole
+  }: Pick<NodeParts, 'clock' | 'traffic' | 'config'> & Partial<Pick<NodeParts, 'poolRole'>>
 ): WhyNot {
   if (!wanted) return { reason: 'offering is disabled; enable it with: swarm provider set --offer' }
   if (isUnconfirmedRestore(config.dataDir)) return { reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
@@ -50,7 +55,7 @@ export function whyNotOffered(
       reason: withheld.map(withheldText).join('; '),
       isPlanned: withheld.every(({ ownUse }) => ownUse !== undefined)
     }
-  if (diskMib >= LEAST_DISK_MIB) return { reason: '' }
+  if (diskMib >= LEAST_DISK_MIB) return { reason: poolRole?.notOffered ?? '' }
   const kept = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
   return {
     reason: `only ${diskMib} MiB are free on the disk of ${config.dataDir}${kept}; it is offered again once there is enough space`

@@ -19,6 +19,17 @@ export const CHECK_IN_MS = 15_000
 const ANSWER_MS = 10_000
 /** Room for the most machines that friends can have. */
 const MAX_ANSWER_CHARS = 8 * 2 ** 20
+/** Room for the most providers that a pool can have. */
+export const MAX_CHECK_IN_CHARS = 2 ** 15
+
+const Count = z.uint32()
+const PoolViewSchema = z.object({
+  ...{ max: Count, starting: Count, idle: Count, busy: Count, stopping: Count },
+  providers: z.array(z.string().max(128)),
+  pending: z.string().exactOptional(),
+  problem: z.string().exactOptional(),
+  retryInMs: z.number().min(0).exactOptional()
+})
 
 export const CheckInSchema = z.object({
   token: z.string(),
@@ -28,12 +39,19 @@ export const CheckInSchema = z.object({
   addrs: z.array(z.string()),
   /** The digest of the roster that the machine has. */
   roster: z.string().optional(),
-  isLeaving: z.boolean().optional()
+  isLeaving: z.boolean().optional(),
+  pool: PoolViewSchema.optional(),
+  poolOf: z.string().max(128).optional()
 })
 export type CheckIn = z.infer<typeof CheckInSchema>
 
 export const AnswerSchema = z.union([
-  z.object({ pass: z.string().max(128), roster: RosterSchema.optional() }),
+  z.object({
+    pass: z.string().max(128),
+    roster: RosterSchema.optional(),
+    /** Why the token admits no new machine. */
+    closed: z.string().max(300).optional()
+  }),
   z.object({ refusal: z.string().max(300), isFinal: z.boolean() })
 ])
 export type Answer = z.infer<typeof AnswerSchema>
@@ -56,11 +74,20 @@ export async function ask(
 }
 
 /** The other side of `ask`. */
-export function answering(answer: (body: unknown) => object): (connection: Duplex) => void {
+export function answering(
+  answer: (body: unknown) => object | Promise<object>,
+  maxChars?: number
+): (connection: Duplex) => void {
   return (connection) => {
     connection.on('error', () => {})
-    readOneLine(connection, AbortSignal.timeout(ANSWER_MS))
-      .then((body) => connection.resume().end(oneLine(answer(body))))
+    readOneLine(connection, AbortSignal.timeout(ANSWER_MS), maxChars)
+      .then(answer)
+      .then((body) => connection.resume().end(oneLine(body)))
       .catch((error: Error) => connection.destroy(error))
   }
+}
+
+/** No envelope of a message begins like this, so no other signature can serve as a pass. */
+export function passBytes(token: string, peer: PeerId): Uint8Array {
+  return Buffer.from(`swarm/token-pass/1/${token}/${peer}`)
 }

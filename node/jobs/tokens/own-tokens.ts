@@ -82,7 +82,10 @@ export class OwnTokens {
 
   /** A machine belongs to one token: the one that it has shown last. */
   enter(id: string, machine: TokenMachine): void {
-    if (this.find(id)?.machines.some((known) => isDeepStrictEqual(known, machine)) === true) return
+    const known = this.find(id)?.machines.find(({ peer }) => peer === machine.peer)
+    // A pool's state changes too often to be written each time.
+    if (known?.pool !== undefined && machine.pool !== undefined) known.pool = machine.pool
+    if (isDeepStrictEqual(known, machine)) return
     const tokens = this.#without([machine.peer])
     this.#save(tokens.map((token) => (token.id === id ? { ...token, machines: [...token.machines, machine] } : token)))
   }

@@ -1,6 +1,7 @@
 /** A provider's side of join tokens: checks in with its owner, and keeps her friends and bans for when she is offline. */
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Config } from '../../core/config/index.ts'
 import { type Membership, membershipFile, type Roster, saveMembership } from '../../core/config/membership.ts'
@@ -8,7 +9,17 @@ import { knownNetwork } from '../../core/networks/networks.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
-import { type Answer, answering, AnswerSchema, ask, CHECK_IN, type CheckIn, PROMPT, rosterDigest } from './check-in.ts'
+import {
+  type Answer,
+  answering,
+  AnswerSchema,
+  ask,
+  CHECK_IN,
+  type CheckIn,
+  passBytes,
+  PROMPT,
+  rosterDigest
+} from './check-in.ts'
 import { JoinTokenError } from './token.ts'
 
 /** How long a stop waits for the owner to take note. */
@@ -27,13 +38,15 @@ export interface OwnerView {
 }
 
 export interface OwnerLinkOptions {
-  config: Pick<Config, 'dataDir' | 'name'>
+  config: Pick<Config, 'dataDir' | 'name' | 'pool'>
   /** Undefined on a node without a token. */
   membership: Membership | undefined
   p2p: Pick<P2p, 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
   checkInMs: number
-  /** Called when other nodes may run jobs here than before. */
+  verify: Verify
+  about: () => Pick<CheckIn, 'pool' | 'poolOf'> | undefined
+  /** Called when other nodes may run jobs here than before, or a pool's `whyNoAdmission` has changed. */
   onChange: () => void
   onJoined: (owner: OwnerView) => void
   onUnwritten: (reason: string) => void
@@ -47,13 +60,14 @@ export class OwnerLink {
   #prompted = new AbortController()
   #membership: Membership | undefined
   #last = UNREACHABLE
+  #whyNoAdmission: string | undefined
 
   constructor(options: OwnerLinkOptions) {
     this.#options = options
     this.#membership = options.membership
   }
 
-  /** Resolves if the owner turns this machine away for good. */
+  /** Resolves if the owner turns this machine away for good. A pool stays, to release its providers and to say why. */
   get refused(): Promise<JoinTokenError> {
     return this.#refused.promise
   }
@@ -66,8 +80,30 @@ export class OwnerLink {
 
   /** `own` includes the node that created the token. */
   get roster(): Roster {
-    const { owner = '', roster } = this.#membership ?? {}
-    return roster === undefined ? NOBODY : { ...roster, own: [owner, ...roster.own] }
+    const { config, membership } = this.#options
+    // A pool that is not admitted still tells its owner's jobs so.
+    const roster = this.#membership?.roster ?? (config.pool === undefined ? undefined : NOBODY)
+    return roster === undefined ? NOBODY : { ...roster, own: [membership?.owner ?? '', ...roster.own] }
+  }
+
+  /** Empty unless this machine has joined. */
+  get pass(): string {
+    return this.#membership?.pass ?? ''
+  }
+
+  /** On a pool: why another machine with the same token could not join now. */
+  get whyNoAdmission(): string | undefined {
+    return this.#whyNoAdmission
+  }
+
+  hasSameToken(peer: PeerId, pass: string): boolean {
+    const { membership, verify } = this.#options
+    if (membership === undefined || pass === '' || this.roster.banned.includes(peer)) return false
+    return verify(membership.owner, passBytes(membership.token, peer), Buffer.from(pass, 'base64url'))
+  }
+
+  checkInSoon(): void {
+    this.#prompted.abort()
   }
 
   get warnings(): string[] {
@@ -125,6 +161,8 @@ export class OwnerLink {
       if (signal.aborted) return
       this.#take(this.#membership, answer)
       failures = answer === UNREACHABLE ? failures + 1 : 0
+      // A single failure may be a connection that has just broken.
+      if (failures !== 1) this.#noteAdmission('refusal' in answer ? answer.refusal : answer.closed)
       if (failures === 0) this.#answered.resolve()
       const waitMs = failures === 0 ? checkInMs : Math.min(checkInMs, FIRST_RETRY_MS * 2 ** (failures - 1))
       await delay(waitMs, undefined, { signal: AbortSignal.any([signal, this.#prompted.signal]) }).catch(() => {})
@@ -137,7 +175,7 @@ export class OwnerLink {
     try {
       if (this.#last === UNREACHABLE)
         p2p.learn(owner, bootstrap.filter((address) => address.endsWith(owner)).map(withoutPeer))
-      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), isLeaving }
+      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), isLeaving, ...this.#options.about() }
       const body: CheckIn = { token, key, pass, roster: roster && rosterDigest(roster), ...about }
       return AnswerSchema.parse(await ask(client, { peer: owner, key: CHECK_IN, body }, signal))
     } catch {
@@ -145,17 +183,25 @@ export class OwnerLink {
     }
   }
 
+  #noteAdmission(problem: string | undefined): void {
+    if (this.#options.config.pool === undefined || problem === this.#whyNoAdmission) return
+    this.#whyNoAdmission = problem
+    this.#options.onChange()
+  }
+
   #take(before: Membership, answer: Answer): void {
+    const { config } = this.#options
     this.#last = answer
     if ('refusal' in answer) {
       if (!answer.isFinal) return
       // Without the file, a service manager's restart would offer this machine in the open network.
       this.#change({ ...before, roster: undefined })
       this.#membership = undefined
-      const way = `to run this node without a token, delete ${membershipFile(this.#options.config.dataDir)}`
+      if (config.pool !== undefined) return
+      const way = `to run this node without a token, delete ${membershipFile(config.dataDir)}`
       this.#refused.resolve(new JoinTokenError(`${answer.refusal.replaceAll(/\p{C}/gu, ' ')}; ${way}`))
     } else if (answer.roster !== undefined) {
-      this.#change({ ...before, ...answer, key: undefined })
+      this.#change({ ...before, pass: answer.pass, roster: answer.roster, key: undefined })
       const { view } = this
       if (before.pass === undefined && view !== undefined) this.#options.onJoined(view)
     }

@@ -8,12 +8,24 @@ import { gangOf, memberOf } from '../../../protocol/requester/job.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
+import { given } from '../../core/given.ts'
 import { EVERYBODY, LET_FRIENDS_IN } from '../../core/offering/allowed.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { addressKind } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { Machine, People } from '../people/people.ts'
-import { type Answer, answering, ask, CHECK_IN, type CheckIn, CheckInSchema, PROMPT, rosterDigest } from './check-in.ts'
+import {
+  type Answer,
+  answering,
+  ask,
+  CHECK_IN,
+  type CheckIn,
+  CheckInSchema,
+  MAX_CHECK_IN_CHARS,
+  passBytes,
+  PROMPT,
+  rosterDigest
+} from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
 import { digestOf, idOf, JoinTokenError, writeToken } from './token.ts'
@@ -22,7 +34,7 @@ import { digestOf, idOf, JoinTokenError, writeToken } from './token.ts'
 const GONE_AFTER = 6
 /** By then, the last advert of a machine has expired. */
 const FORGOTTEN_AFTER = 60
-const MAX_MACHINES = 256
+export const MAX_MACHINES = 256
 const MAX_ADDRS = 12
 /** The text has one byte for the length of an address. */
 const MAX_ADDR_BYTES = 255
@@ -126,27 +138,30 @@ export class TokenNode {
 
   /** Takes the connection of a machine that checks in. Undefined if it comes for something else. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    return key === CHECK_IN ? answering((body) => this.#answer(CheckInSchema.parse(body), from)) : undefined
+    return key === CHECK_IN
+      ? answering((body) => this.#answer(CheckInSchema.parse(body), from), MAX_CHECK_IN_CHARS)
+      : undefined
   }
 
   #answer(checkIn: CheckIn, peer: PeerId): Answer {
     const { own, p2p, sign } = this.#options
     const refusal = this.#refusal(checkIn, peer)
     if (refusal !== undefined) return refusal
-    const { token, name, addrs, isLeaving = false } = checkIn
+    const { token, name, addrs, pool, poolOf, isLeaving = false } = checkIn
     this.#missed.set(peer, isLeaving ? GONE_AFTER : 0)
     if (isLeaving) this.#dropGone()
     else {
-      own.enter(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS) })
+      own.enter(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS), ...given({ pool, poolOf }) })
       p2p.learn(peer, addrs.slice(0, MAX_ADDRS))
     }
     const roster = this.#roster()
     const pass = Buffer.from(sign(passBytes(token, peer))).toString('base64url')
-    return rosterDigest(roster) === checkIn.roster ? { pass } : { pass, roster }
+    const closed = this.#newcomerRefusal(token, false)?.refusal
+    return rosterDigest(roster) === checkIn.roster ? { pass, closed } : { pass, closed, roster }
   }
 
   #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): Answer | undefined {
-    const { config, own, people, p2p, verify, now } = this.#options
+    const { config, own, people, p2p, verify } = this.#options
     const final = (refusal: string): Answer => ({ refusal, isFinal: true })
     // A backup can lack tokens, and have revoked ones.
     if (isOwnerOnly(config.dataDir))
@@ -160,9 +175,14 @@ export class TokenNode {
       own.drop([peer])
       return final("the join token's owner has banned this machine")
     }
-    if (token.machines.some((machine) => machine.peer === peer)) return undefined
-    if (!hasPass && token.expiresAt <= now()) return final(`the join token has expired; ${NEW_TOKEN}`)
-    if (token.machines.length < MAX_MACHINES) return undefined
+    return token.machines.some((machine) => machine.peer === peer) ? undefined : this.#newcomerRefusal(id, hasPass)
+  }
+
+  #newcomerRefusal(id: string, hasPass: boolean): Extract<Answer, { refusal: string }> | undefined {
+    const { own, now } = this.#options
+    const { expiresAt = 0, machines = [] } = own.find(id) ?? {}
+    if (!hasPass && expiresAt <= now()) return { refusal: `the join token has expired; ${NEW_TOKEN}`, isFinal: true }
+    if (machines.length < MAX_MACHINES) return undefined
     return { refusal: `the join token has reached its limit of ${MAX_MACHINES} machines`, isFinal: false }
   }
 
@@ -205,9 +225,4 @@ export class TokenNode {
     )
     return machines.filter((_, at) => answers[at]?.status === 'rejected').map(({ peer }) => peer)
   }
-}
-
-/** No envelope of a message begins like this, so no other signature can serve as a pass. */
-function passBytes(token: string, peer: PeerId): Uint8Array {
-  return Buffer.from(`swarm/token-pass/1/${token}/${peer}`)
 }

@@ -23,6 +23,8 @@ const CLOSE_MS = 5000
 export interface VolumeStoreOptions {
   dir: string
   maxBytes: number
+  /** Whether a pool has started this provider, and may delete its disk. */
+  isInPool?: boolean
   now: () => number
   /** Volumes of strangers are evicted first. */
   isStranger: (requester: PeerId) => boolean
@@ -36,6 +38,7 @@ export interface VolumeStoreOptions {
 
 export class VolumeStore {
   readonly maxBytes: number
+  readonly isInPool: boolean
   readonly #options: VolumeStoreOptions
   readonly #volumes = new Set<VolumeDirectory>()
   readonly #queue = new Queue()
@@ -47,6 +50,7 @@ export class VolumeStore {
   constructor(options: VolumeStoreOptions) {
     this.#options = options
     this.maxBytes = options.maxBytes
+    this.isInPool = options.isInPool ?? false
   }
 
   /** Call it once the sandboxes of an earlier process are gone. */

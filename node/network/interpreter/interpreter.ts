@@ -14,6 +14,7 @@ import type {
   SwarmEvent
 } from '../../../protocol/machine.ts'
 import type { Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
+import type { PoolAction } from '../../../protocol/pool/types.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { PeerClocks } from '../clocks.ts'
 import type { EventLog } from '../../core/events/events.ts'
@@ -43,6 +44,7 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   network: Network
   work: WorkHandler
   transfer: TransferHandler
+  pool?: (action: PoolAction) => void
   events: EventLog
   metrics: Metrics
   clock: Clock
@@ -277,6 +279,8 @@ export class Interpreter<S, R extends JournalRecord> {
       case 'followLogs':
       case 'fetchResult':
         return transfer.handle(effect)
+      case 'pool':
+        return this.#options.pool?.(effect.action)
       case 'emit':
         return this.emit(effect.event)
       default:

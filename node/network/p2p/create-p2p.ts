@@ -69,7 +69,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
 
   const limiter = createLimiter()
   const verify = createVerify()
-  const rules = createAddressRules(profileName, bootstrap, announce)
+  const trusted = (options.trusted ?? []).map((text) => parseAddress(text, 'address'))
+  const rules = createAddressRules(profileName, [...bootstrap, ...trusted], announce)
   const ownAddresses = createOwnAddresses(identity.peer, rules, announce, own)
   const hangUp = (peer: PeerId): void => void node.hangUp(peerIdFromString(peer)).catch(() => undefined)
   const bans = createBans({ onBan: hangUp })
@@ -285,6 +286,10 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     advertise: (advert) => adverts.advertise(advert),
     lookup: (needs, limit, signal, asked) => adverts.lookup(needs, limit, signal, asked),
     learn: (peer, addrs) => memory.learn(peer, addrs),
+    addrsOf: (peer) => memory.addrsOf(peer),
+    dial: async (address, signal) =>
+      (await node.dial(parseAddress(address, 'address'), { signal })).remotePeer.toString(),
+    connect: async (to, signal) => (await openStream(to, JOB_PROTOCOL, signal)).abort(new Error('not needed')),
     networkNodes: () => closest.networkNodes(),
     peers: () => views.list(),
     originOf: (peer) => originOf(node.getConnections().filter(({ remotePeer }) => remotePeer.toString() === peer)),

@@ -27,6 +27,8 @@ export interface P2pOptions {
   webSockets?: WebSocketOptions
   /** Multiaddrs of peers to join through, with or without `/p2p/<id>`. */
   bootstrap?: string[]
+  /** Other addresses from the settings. They may be dialled even if they are private. */
+  trusted?: string[]
   /** More places to learn addresses from, besides bootstraps, remembered peers and the local network. */
   sources?: PeerSource[]
   /**

@@ -111,6 +111,12 @@ export interface P2p {
   lookup(needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]): Promise<LookupResult>
   /** Remembers addresses of a peer, from a message that it signed. */
   learn(peer: PeerId, addrs: string[]): void
+  /** The remembered addresses of a peer. */
+  addrsOf(peer: PeerId): Promise<string[]>
+  /** Connects to whichever node has this address. */
+  dial(address: string, signal: AbortSignal): Promise<PeerId>
+  /** Rejects with `UnreachableError`. */
+  connect(to: PeerId, signal: AbortSignal): Promise<void>
   /** Estimated number of nodes in the network. */
   networkNodes(): number
   peers(): PeerView[]

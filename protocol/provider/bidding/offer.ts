@@ -20,7 +20,7 @@ import {
   RefusalCode
 } from '../../messages/messages.ts'
 import { bidFor, withBid } from '../bids.ts'
-import { driverMismatch } from '../../fit/nvidia.ts'
+import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
 import { closedText, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpWord } from '../../fit/udp.ts'
@@ -167,7 +167,8 @@ export function isWelcome({ allow, friends = [], banned = [] }: ProviderSettings
 }
 
 /** Compares the requirements with the provider's units and settings. */
-export function needsProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
+export function needsProblem(settings: ProviderSettings, asked: Requirements): RefusalReason | undefined {
+  const needs = settings.pool === undefined ? asked : needsAtPool(asked, settings.versions)
   const { region, versions, maxTermMs, priceMicroPerGpuHour: price } = settings
   const gpus = needs.gpus
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {

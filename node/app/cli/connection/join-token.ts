@@ -52,7 +52,7 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
 
 /** Nobody is at such a machine to read that `swarm setup` is needed. @throws SetupError */
 export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
-  if (!config.offer || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
+  if (!config.offer || config.pool !== undefined || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
   const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
   if ((await environmentOfNode(config)) !== undefined) return
   err.line('first start: running `swarm setup`, which can take a few minutes …')

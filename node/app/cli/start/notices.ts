@@ -49,6 +49,16 @@ export function notice(
       return info(`reached  ${text(event['text'])}${joinLine(event['joinLine'])}`)
     case 'token:joined':
       return info(`joined   as a provider of ${text(event['name'])}`)
+    case 'pool:changed': {
+      const counts = ['starting', 'idle', 'busy', 'stopping'].map((phase) => `${Number(event[phase])} ${phase}`)
+      const line = `pool     ${counts.join(', ')}${detail(event['problem'] ?? event['pending'])}`
+      return { level: event['problem'] === undefined ? 'info' : 'warn', text: line }
+    }
+    case 'pool:lost':
+      return {
+        level: 'warn',
+        text: `exiting  this provider is idle and cannot reach its pool${detail(event['reason'])}`
+      }
     case 'lease:granted':
       return info(`leased   to ${event.peer ?? 'a requester'} for ${job} (${count(event['units'])}, epoch ${epoch})`)
     case 'program:started':

@@ -63,6 +63,7 @@ export async function connect(
     announce: config.announce,
     webSockets: { env: process.env, tlsCert: config.tlsCert, tlsKey: config.tlsKey },
     bootstrap: config.bootstrap,
+    trusted: config.poolNode,
     datastore: peersFolder(config.dataDir, config.network),
     onUnwritten: (reason) =>
       foundation.onUnwritten(`the peer store cannot be written: ${reason.replace(/^Error: /, '')}`),

@@ -31,6 +31,7 @@ import type { Records } from './records.ts'
 import { RequesterHub } from '../../../files/job-hub/requester-hub.ts'
 import { hasNewLead } from '../../../../protocol/requester/running/amendment.ts'
 import { isSuccess, ResultUploads } from '../result-uploads.ts'
+import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 
 /**
  * How often this node asks a job's only provider for what it has saved. What the program does in the meantime is lost with
@@ -59,7 +60,12 @@ export function openExchange(
   const local: Local = {
     ...localParts(parts, stateOf, work),
     env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
-    keep: async (request) => await kept.keep(request),
+    async keep(request) {
+      // Its GPUs would be held for days. The requester downloads the result instead.
+      if (config.poolSlot !== undefined)
+        throw new TransferError(TransferErrorCode.refused, "a pool's provider keeps no results")
+      return await kept.keep(request)
+    },
     hub: new RequesterHub(parts)
   }
   const access = createAccess(stateOf)

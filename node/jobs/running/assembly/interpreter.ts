@@ -2,6 +2,7 @@
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
+import type { PoolAction } from '../../../../protocol/pool/types.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
 import { Interpreter } from '../../../network/interpreter/interpreter.ts'
@@ -30,7 +31,10 @@ export interface InterpreterLink {
  * @param failure aborting it has the effect of a failed write to the journal
  */
 export function runProtocol(
-  parts: Foundation & Connection & Records & Exchange & { hosting: Hosting; people: PeopleNode },
+  parts: Foundation &
+    Connection &
+    Records &
+    Exchange & { hosting: Hosting; people: PeopleNode; pool: (action: PoolAction) => void },
   state: PeerState,
   link: InterpreterLink,
   failure: AbortSignal | undefined,
@@ -59,6 +63,7 @@ export function runProtocol(
     network: p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => transfer(effect, parts) },
+    pool: parts.pool,
     networkName: config.network,
     take: (message) => {
       parts.passedBy.see(message, link.stateOf().provider.live.settings)

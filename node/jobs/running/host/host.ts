@@ -54,6 +54,8 @@ export interface Host {
  */
 export async function probeHost(config: Config, self: string, before?: Host): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
+  // A pool offers what its providers have.
+  if (config.pool !== undefined) return host
   if (process.platform !== 'linux')
     host.missing.push(
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
@@ -152,6 +154,7 @@ export function hostWarnings(
   host: Host,
   { offering, runtimeMissing }: Pick<ProviderSettings, 'offering' | 'runtimeMissing'>
 ): string[] {
+  if (config.pool !== undefined) return []
   const { resources, gateMissing, imagesMissing, egressMissing } = host
   const noBuilds = config.build && offering ? whyNoBuilds(config, host) : undefined
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []

@@ -260,6 +260,7 @@ function volumeStore({ config, clock, self, stateOf, events }: HostingOptions, o
   return new VolumeStore({
     dir: join(config.dataDir, 'volumes'),
     maxBytes: config.volumeMib * MIB,
+    isInPool: config.poolSlot !== undefined,
     now: () => clock.wallMs(),
     isStranger: (peer) => peer !== self && relationOf(stateOf().requester.contacts, peer) === 'stranger',
     onChange,

@@ -1,7 +1,7 @@
 /** Applies the rules of datasets outside of a submission: before a workload starts, and to jobs that already run. */
 import type { AudienceRule } from '../../../../protocol/machine.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
-import { audienceOf, isInAudience } from '../../../../protocol/requester/audience.ts'
+import { audienceOf, isInAudience, withPoolProviders } from '../../../../protocol/requester/audience.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import type { DatasetUse } from '../../../files/data/dataset-use.ts'
@@ -105,11 +105,12 @@ export class DatasetGuard implements DatasetRules {
     const { contacts } = parts.people
     const rule = parseRule(only)
     if (rule === undefined) return true
-    const own = parts.interpreter.state.requester.jobs[job]?.spec.only
+    const { spec, plan = [] } = parts.interpreter.state.requester.jobs[job] ?? {}
+    const own = spec?.only
     const audience = own && audienceOf(contacts, own)
     if (audience === undefined) return false
     const peers = [...audience, ...node.job(job).members.map(({ peer }) => peer)]
-    return peers.every((peer) => isInAudience(contacts, [rule], peer))
+    return peers.every((peer) => isInAudience(contacts, [withPoolProviders(contacts, rule, plan)], peer))
   }
 
   async #add(job: JobId, added: readonly DatasetUse[], sent: readonly string[] = []): Promise<void> {

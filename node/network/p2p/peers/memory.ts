@@ -54,6 +54,10 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
     providers: () => [...providers],
     /** Resolves when the stored addresses of a peer are up to date. */
     ready: async (peer: PeerId) => await writing.idle(peer),
+    addrsOf: async (peer: PeerId): Promise<string[]> => {
+      const known = await node.peerStore.get(peerIdFromString(peer)).catch(node.services.storeErrors.log)
+      return (known?.addresses ?? []).slice(0, MAX_ADDRESSES).map(({ multiaddr }) => multiaddr.toString())
+    },
     stop: async () => await writing.idle(),
     /** Reads the providers from the peer store. */
     load: async (): Promise<void> => {

@@ -51,6 +51,12 @@ export class LeaseVolumes {
         const message = `volume ${name} cannot be mounted at ${path}: ${reason}; ${next}`
         throw new LayerError(LayerErrorCode.failed, message, { isFinal: true })
       })
+    const { volumes, files } = this.#options
+    if (volumes?.isInPool !== true) return
+    for (const { name } of named)
+      files.notes.push(
+        `${VOLUME_NOTE}${name} is on a pool's provider, and may be deleted soon after this job; write what you need to $SWARM_OUTPUT`
+      )
   }
 
   /** Call it after the setup script, whose kept result must not depend on a volume. */

@@ -1,0 +1,149 @@
+/** Calls a pool's backend, one call at a time: first the actions of the state machine, and then a listing. */
+import { isDeepStrictEqual } from 'node:util'
+import type { ClusterSlot, PoolInput } from '../../../protocol/pool/types.ts'
+import { Changes } from '../../core/changes.ts'
+import { within } from '../../core/waiting.ts'
+import type { PoolBackend } from './backend.ts'
+import { MAX_REASON_CHARS } from './messages.ts'
+
+const CALL_MS = 30_000
+const TICK_MS = 1000
+/** Frequent queries burden a Slurm controller. So the pause is a fifth of the time since the last change, up to this. */
+const CALM_MS = 60_000
+/** The state machine repeats a stop with each listing that still has the slot. */
+const STOP_AGAIN_MS = 15_000
+
+export interface ClusterOptions {
+  backend: PoolBackend
+  addrs: () => string[]
+  input: (input: PoolInput) => void
+  monoMs: () => number
+  callMs?: number
+}
+
+type Action = { type: 'start' | 'stop'; slot: number }
+type Listing = Extract<PoolInput, { type: 'listed' | 'unavailable' }>
+
+export class Cluster {
+  readonly #options: ClusterOptions
+  readonly #stopped = new AbortController()
+  readonly #woken = new Changes()
+  readonly #failedStops = new Map<number, string>()
+  readonly #stoppedMono = new Map<number, number>()
+  #actions: Action[] = []
+  /** Undefined while actions have outdated it. */
+  #listing: Listing | undefined
+  #lastListing: Listing | undefined
+  #listedMono = -Infinity
+  #changedMono = 0
+  #running: Promise<void> | undefined
+
+  constructor(options: ClusterOptions) {
+    this.#options = options
+  }
+
+  /** Undefined until the cluster has been listed after the last action. */
+  get slots(): ClusterSlot[] | undefined {
+    return this.#listing?.type === 'listed' ? this.#listing.slots : undefined
+  }
+
+  get warnings(): string[] {
+    return [...this.#failedStops].map(([slot, reason]) => `the pool cannot stop its provider ${slot}: ${reason}`)
+  }
+
+  start(): void {
+    this.#running = this.#run()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort()
+    this.#woken.tell()
+    await this.#running
+  }
+
+  act(action: Action): void {
+    if (this.#actions.findLast(({ slot }) => slot === action.slot)?.type === action.type) return
+    const now = this.#options.monoMs()
+    if (action.type === 'start') this.#stoppedMono.delete(action.slot)
+    else if (now - (this.#stoppedMono.get(action.slot) ?? -Infinity) < STOP_AGAIN_MS) return
+    else this.#stoppedMono.set(action.slot, now)
+    this.#actions.push(action)
+    this.#listing = undefined
+    this.#woken.tell()
+  }
+
+  cancelStarts(): void {
+    this.#actions = this.#actions.filter(({ type }) => type !== 'start')
+  }
+
+  /** Lists often for a while, because something suggests a change. */
+  expectChange(): void {
+    this.#changedMono = this.#options.monoMs()
+  }
+
+  async #run(): Promise<void> {
+    const { input, monoMs } = this.#options
+    while (!this.#stopped.signal.aborted) {
+      const action = this.#actions.shift()
+      if (action !== undefined) {
+        await this.#perform(action)
+        continue
+      }
+      const pauseMs = Math.min(CALM_MS, (monoMs() - this.#changedMono) / 5)
+      if (this.#listing === undefined || monoMs() - this.#listedMono >= pauseMs) await this.#list()
+      const woken = this.#woken.next
+      if (this.#listing === undefined || this.#stopped.signal.aborted) continue
+      // The state machine has no timers, so it gets the same listing again until the next one is due.
+      input(this.#listing)
+      await within(TICK_MS, woken)
+    }
+  }
+
+  async #perform({ type, slot }: Action): Promise<void> {
+    const { backend, addrs, input } = this.#options
+    try {
+      await this.#call((signal) =>
+        type === 'start' ? backend.start(slot, addrs(), signal) : backend.stop(slot, signal)
+      )
+      this.#failedStops.delete(slot)
+      this.expectChange()
+    } catch (error) {
+      if (type === 'stop') this.#failedStops.set(slot, reasonOf(error))
+      else input({ type: 'startFailed', slot, reason: reasonOf(error) })
+    }
+  }
+
+  async #list(): Promise<void> {
+    const listing = await this.#call((signal) => this.#options.backend.list(signal)).then(
+      (slots): Listing => ({ type: 'listed', slots }),
+      (error: unknown): Listing => ({ type: 'unavailable', reason: reasonOf(error) })
+    )
+    this.#listedMono = this.#options.monoMs()
+    if (!isDeepStrictEqual(phasesOf(listing), phasesOf(this.#lastListing))) this.expectChange()
+    this.#lastListing = listing
+    // It would lack a slot that the state machine has asked for meanwhile.
+    if (this.#actions.length > 0) return
+    this.#listing = listing
+    for (const slot of this.#failedStops.keys())
+      if (this.slots?.every((one) => one.slot !== slot) === true) this.#failedStops.delete(slot)
+  }
+
+  async #call<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const { callMs = CALL_MS } = this.#options
+    const timeout = AbortSignal.timeout(callMs)
+    try {
+      return await call(AbortSignal.any([this.#stopped.signal, timeout]))
+    } catch (cause) {
+      throw timeout.aborted ? new Error(`the cluster has not answered within ${callMs / 1000} s`, { cause }) : cause
+    }
+  }
+}
+
+/** Without the reasons, which may contain times. */
+function phasesOf(listing: Listing | undefined): unknown {
+  return listing?.type === 'listed' ? new Map(listing.slots.map(({ slot, phase }) => [slot, phase])) : listing?.type
+}
+
+function reasonOf(error: unknown): string {
+  return (error as Error).message.slice(0, MAX_REASON_CHARS).toWellFormed()
+}

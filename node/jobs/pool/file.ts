@@ -1,0 +1,49 @@
+/** The file that `SWARM_POOL` names: what one provider has, how many there may be, and the cluster that runs them. */
+import * as z from 'zod'
+import { ConfigError } from '../../core/config/errors.ts'
+import * as kinds from '../../core/config/kinds.ts'
+import { readTextFile } from '../../core/disk/text-file.ts'
+import { MINUTE_MS } from '../../core/text/duration.ts'
+import { MAX_MACHINES } from '../tokens/token-node.ts'
+import type { PoolBackend } from './backend.ts'
+
+const BACKENDS = {
+  kubernetes: z.never().optional(),
+  slurm: z.never().optional()
+}
+
+function field<T>({ schema, accepted }: kinds.Kind<T>): z.ZodType<T> {
+  return z.custom((value) => schema.safeParse(value).success, `expected ${accepted}`).pipe(schema)
+}
+
+const FileSchema = z.strictObject({
+  // The pool is one of its token's machines.
+  max: field(kinds.integer(1, MAX_MACHINES - 1)),
+  idle: field(kinds.duration(1000)).default(2 * MINUTE_MS),
+  startTimeout: field(kinds.duration(1000)).default(10 * MINUTE_MS),
+  gpus: field(kinds.claimedGpus),
+  claimed: z.boolean().default(false),
+  cpus: z.number().positive().max(4096),
+  memoryMib: z.int().min(256),
+  maxTime: field(kinds.duration(1000)).optional(),
+  ...BACKENDS
+})
+
+/** Durations are in ms. */
+export type PoolFile = Omit<z.infer<typeof FileSchema>, keyof typeof BACKENDS> & { backend: PoolBackend }
+
+/** @param replacement stands in for the cluster in tests @throws ConfigError */
+export function readPoolFile(path: string, replacement?: PoolBackend): PoolFile {
+  try {
+    const { kubernetes, slurm, ...file } = FileSchema.parse(JSON.parse(readTextFile(path)))
+    const [backend, other] = [replacement, kubernetes, slurm].filter((one) => one !== undefined)
+    if (backend === undefined || other !== undefined) throw new Error('it needs either "kubernetes" or "slurm"')
+    return { ...file, backend }
+  } catch (cause) {
+    const reason =
+      cause instanceof z.ZodError
+        ? cause.issues.map((issue) => [issue.path.join('.'), issue.message].filter(Boolean).join(': ')).join('; ')
+        : (cause as Error).message
+    throw new ConfigError('SWARM_POOL', path, 'a file as in docs/pools.md', { cause, problem: `${path}: ${reason}` })
+  }
+}

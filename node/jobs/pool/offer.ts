@@ -1,0 +1,53 @@
+/** What a pool offers until a provider has reported: the best that one could have with the same settings. */
+import { DEFAULT_PYTHON, RAY_VERSION } from '../../lease/environment/versions.ts'
+import type { Config } from '../../core/config/index.ts'
+import { given } from '../../core/given.ts'
+import { LOCKED_PYTHONS } from '../../lease/environment/python-lock.ts'
+import { makeUnits } from '../../machine/gpu/units.ts'
+import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
+import type { Host } from '../running/host/host.ts'
+import { installsPythons } from '../running/host/pythons.ts'
+import { hostSettings } from '../running/host/settings.ts'
+import type { PoolFile } from './file.ts'
+import type { Offer } from './messages.ts'
+
+const ISOLATIONS: Record<Isolation['sandbox'], Isolation> = {
+  full: FULL_ISOLATION,
+  userns: { ...FULL_ISOLATION, sandbox: 'userns', network: 'streams', hasOwnUser: false },
+  process: { ...FULL_ISOLATION, sandbox: 'process', network: 'streams', hasOwnNetwork: false, limitsMemory: false }
+}
+
+export function expectedOffer(config: Config, file: PoolFile, version: string): Offer {
+  const best = process.getuid?.() === 0 ? 'full' : 'userns'
+  const sandbox = config.sandbox === 'auto' ? best : config.sandbox
+  const isolation = ISOLATIONS[sandbox]
+  const host: Host = {
+    ...{ privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [], isolation },
+    ...(sandbox !== 'full' && { gateMissing: sandbox }),
+    ...(sandbox === 'process' && { imagesMissing: sandbox }),
+    ...given({ libc: ownLibc() })
+  }
+  const { versions, egress = '', maxSlots = 1 } = hostSettings(config, host, version)
+  const python = LOCKED_PYTHONS.find((minor) => config.python?.includes(minor)) ?? DEFAULT_PYTHON
+  const pythons = installsPythons(config) ? LOCKED_PYTHONS.filter((minor) => minor !== python) : []
+  const machine = { cores: file.cpus, memoryMib: file.memoryMib, gpus: [] }
+  const { units } = makeUnits(machine, { ...config, gpuIds: undefined, claimGpus: file.gpus })
+  return {
+    isolation,
+    maxSlots,
+    units: file.claimed
+      ? units
+      : units.map((one) => ({ ...one, unit: one.unit.replace('claimed', 'gpu'), claimed: false })),
+    versions: { ...versions, ray: RAY_VERSION, python, pythons, mixedArch: true },
+    // `auto` may end up in the host's network.
+    egress: config.sandbox === 'auto' ? 'internet' : egress,
+    builds: config.build
+  }
+}
+
+/** Providers run from the same image as their pool, or on the same cluster. */
+function ownLibc(): string | undefined {
+  // Otherwise the report looks up the names of all connected hosts.
+  const report = Object.assign(process.report, { excludeNetwork: true }).getReport()
+  return (report as { header: { glibcVersionRuntime?: string } }).header.glibcVersionRuntime
+}

@@ -1,0 +1,41 @@
+/** Picks a node's part in a pool from its settings. Other nodes load none of it. */
+import { ConfigError } from '../../core/config/errors.ts'
+import { TOKEN_VARIABLE } from '../../core/config/membership.ts'
+import type { PoolBackend } from './backend.ts'
+import type { PoolNodeParts } from './pool-node.ts'
+import type { PoolProviderParts } from './pool-provider.ts'
+import type { PoolRole } from '../running/pool-role.ts'
+
+/** For tests. */
+export interface PoolOverrides {
+  poolBackend?: PoolBackend
+  /** How long an idle provider stays without its pool. */
+  poolAbsenceMs?: number
+}
+
+/** @throws ConfigError */
+export async function openPoolRole(
+  parts: PoolNodeParts & PoolProviderParts,
+  { poolBackend, poolAbsenceMs }: PoolOverrides
+): Promise<PoolRole | undefined> {
+  const { pool, poolSlot, poolNode } = parts.config
+  const isProvider = poolSlot !== undefined || poolNode.length > 0
+  if (pool === undefined && !isProvider) return undefined
+  const refused = (problem: string, accepted: string): ConfigError =>
+    new ConfigError(pool === undefined ? 'SWARM_POOL_NODE' : 'SWARM_POOL', '', accepted, { problem })
+  if (parts.membership === undefined)
+    throw refused(
+      'a pool and its providers need a join token',
+      `${TOKEN_VARIABLE} with one from \`swarm token create\``
+    )
+  if (pool !== undefined) {
+    if (isProvider)
+      throw refused('a pool runs no jobs itself', 'SWARM_POOL_SLOT and SWARM_POOL_NODE only for its providers')
+    const [{ PoolNode }, { readPoolFile }] = await Promise.all([import('./pool-node.ts'), import('./file.ts')])
+    return new PoolNode(parts, readPoolFile(pool, poolBackend))
+  }
+  if (poolSlot === undefined || poolNode.length === 0)
+    throw refused("a pool's provider needs its slot and its pool", 'both SWARM_POOL_SLOT and SWARM_POOL_NODE')
+  const { PoolProvider } = await import('./pool-provider.ts')
+  return new PoolProvider(parts, poolSlot, poolAbsenceMs)
+}
