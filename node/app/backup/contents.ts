@@ -14,7 +14,7 @@ import { isResultOwner } from '../../files/transfer/output-fetcher.ts'
 const CACHES = /^(?:blob-cache|image-layers|volumes|environments|uploads|upload-cache|peers(?:-[^.]+)?)$/
 /** What describes the old machine or its processes, and would mislead a node on another one. */
 const OF_MACHINE =
-  /^(?:work|host|page|dev-sync|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/
+  /^(?:work|host|page|dev-sync|slurm|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/
 export const EVENT_LOG: RegExp = /^events\.ndjson(?:\.\d+)?$/
 /** The API's token, and what a join token has left. */
 const TOKENS = /^(?:.*\.sock\.token|owner\.json)$/

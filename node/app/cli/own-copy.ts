@@ -8,11 +8,15 @@ import { CODE_FOLDER, INSTALLED_IN, IS_PACKAGE, versionLine } from '../../core/i
 
 const ENTRY = new URL('entry.ts', import.meta.url)
 
+/** Names a copy that was made on another host. It is no setting, and so it does not begin with SWARM_. */
+export const GIVEN_COPY = 'COPY_OF_SWARM'
+
 /** Imports `entry.ts` from the copy. If none can be made, the node runs from the folder in which Swarm is installed. */
 export async function importFromCopy(): Promise<typeof import('./entry.ts')> {
   const home = join(stateDir(), 'running')
   try {
-    const copy = await useCopy({ root: INSTALLED_IN, isPackage: IS_PACKAGE }, home, versionLine)
+    const copy =
+      process.env[GIVEN_COPY] ?? (await useCopy({ root: INSTALLED_IN, isPackage: IS_PACKAGE }, home, versionLine))
     const bundled = join(copy, relative(INSTALLED_IN, CODE_FOLDER), 'bundle', 'entry.js')
     const entry = existsSync(bundled) ? bundled : join(copy, relative(INSTALLED_IN, fileURLToPath(ENTRY)))
     return (await import(pathToFileURL(entry).href)) as typeof import('./entry.ts')

@@ -9,6 +9,7 @@ import { COMMON_GROUP } from './command/help.ts'
 import { addDevCommands } from './dev/commands.ts'
 import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
+import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, several } from './run/submission/flags.ts'
@@ -107,6 +108,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
     .runs(() => import('./own-node/drain.ts'), 'drainNode')
     .option(...DEADLINE)
   await addServiceCommands(program, argv)
+  addSlurmCommands(program)
   addReceiptsCommands(program)
 }
 

@@ -9,7 +9,7 @@ const PRIVATE = `
   people\\.json guests\\.json projects\\.json tokens\\.json owner\\.json swarm\\.sock\\.token
   events\\.ndjson(?:\\.\\d+)? node\\.log store store\\.pid swarm\\.sock offered pause\\.json forwarded-ports\\.json traffic\\.json
   peers blobs blob-cache jobs studies maps map-jobs steps services storage saved volumes work host page last-good recovered\\.json
-  upload-cache dev-sync restoring restored\\.json failed-start\\.json links\\.json`
+  upload-cache dev-sync slurm restoring restored\\.json failed-start\\.json links\\.json`
 
 /** Models, results, caches and statistics, which jobs may need or which do no harm. */
 const OTHERS = `

@@ -6,10 +6,11 @@ import { readTextFile } from '../../core/disk/text-file.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { MAX_MACHINES } from '../tokens/token-node.ts'
 import type { PoolBackend } from './backend.ts'
+import { createSlurmBackend, SlurmSchema } from './slurm/backend.ts'
 
 const BACKENDS = {
   kubernetes: z.never().optional(),
-  slurm: z.never().optional()
+  slurm: SlurmSchema.transform(createSlurmBackend).optional()
 }
 
 function field<T>({ schema, accepted }: kinds.Kind<T>): z.ZodType<T> {

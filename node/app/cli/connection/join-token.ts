@@ -59,7 +59,7 @@ export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
   await (await import('../../setup/setup.ts')).setUp(config)
 }
 
-function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
+export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
   const { [TOKEN_VARIABLE]: text = '', [TOKEN_FILE_VARIABLE]: named = '' } = env
   if (named === '') return text === '' ? undefined : text
   if (text !== '') throw new UsageError(`both ${TOKEN_VARIABLE} and ${TOKEN_FILE_VARIABLE} are set`, 'unset one')

@@ -2,7 +2,7 @@
 import { readGivenText } from '../../command/given-file.ts'
 import type { Conversion } from './conversion.ts'
 
-const LONG_NAMES: Record<string, string> = {
+export const LONG_NAMES: Record<string, string> = {
   ...{ A: 'account', a: 'array', b: 'begin', C: 'constraint', c: 'cpus-per-task', D: 'chdir', d: 'dependency' },
   ...{ e: 'error', G: 'gpus', H: 'hold', i: 'input', J: 'job-name', k: 'no-kill', L: 'licenses', M: 'clusters' },
   ...{ m: 'distribution', N: 'nodes', n: 'ntasks', O: 'overcommit', o: 'output', p: 'partition', Q: 'quiet', q: 'qos' },

@@ -1,0 +1,124 @@
+/** What `swarm slurm start` and `pool` do on the login node before anything is submitted. */
+import { existsSync, realpathSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join } from 'node:path'
+import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
+import { makeFolder } from '../../../core/disk/folder.ts'
+import { COMMANDS_FOLDER } from '../../../core/installation.ts'
+import { CONSENT, CONSENT_HINT } from '../../../core/offering/sandbox.ts'
+import { MINUTE_MS } from '../../../core/text/duration.ts'
+import { Allocations } from '../../../jobs/pool/slurm/allocations.ts'
+import { slurm } from '../../../jobs/pool/slurm/client.ts'
+import { relayFile } from '../../../network/login-relay/file.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { setUpIfFresh } from '../connection/join-token.ts'
+import { shellWord } from '../format/text.ts'
+import { type Output, printJson, warn } from '../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import { longestJobMs, takesOrdinaryJobs } from './allocation/times.ts'
+import { shareCode } from './code.ts'
+import type { Request } from './request.ts'
+import { providerSettings } from './settings.ts'
+import { tokenFile } from './token.ts'
+
+const MAIN = 'node/app/cli/slurm/allocation/main.ts'
+
+export interface AllocationFlags {
+  gpus?: string
+  time?: string
+  sandbox?: string
+  allow?: string
+  name?: string
+  scratch?: string
+  dryRun?: true
+}
+
+export interface Prepared {
+  allocations: Allocations
+  script: string
+  /** The settings that providers and their pool have in common. */
+  env: Record<string, string>
+  longestJob: string
+  /** Writes the token and installs Python. Nothing has changed before. */
+  setUp: () => Promise<void>
+}
+
+export function allocationsOf(dataDir: string): Allocations {
+  const real = (path: string): string =>
+    existsSync(path) ? realpathSync(path) : join(real(dirname(path)), basename(path))
+  return new Allocations(real(join(dataDir, 'slurm')))
+}
+
+/** @throws UsageError, SlurmError */
+export async function prepare(invocation: Invocation<AllocationFlags>, request: Request): Promise<Prepared> {
+  const { flags, output } = invocation
+  const { scratch, name = 'slurm' } = flags
+  if (scratch !== undefined && !isAbsolute(scratch))
+    throw new UsageError('--scratch needs an absolute path', 'name a directory of the compute nodes, like /local')
+  const killWait = Number(/^KillWait\s*= (\d+)/m.exec(await slurm('scontrol', ['show', 'config']))?.[1] ?? 30)
+  const loaded = await withConsent(invocation)
+  const allocations = allocationsOf(loaded.config.dataDir)
+  const { folder } = allocations
+  const token = tokenFile(invocation, loaded, folder)
+  const env = { ...providerSettings(loaded), SWARM_NAME: name, SWARM_JOIN_TOKEN_FILE: token.path }
+  const { minutes, gpus } = request
+  const args = { folder, minutes, gpus, 'kill-wait': killWait, ...(scratch === undefined ? {} : { scratch }) }
+  const script = batchScript({ ...env, SWARM_LOGIN_RELAY: relayFile(invocation.env) }, args)
+  const longestMs = longestJobMs(minutes * MINUTE_MS, killWait)
+  const longestJob = `${Math.max(1, Math.floor(longestMs / MINUTE_MS))}m`
+  if (!takesOrdinaryJobs(longestMs))
+    warn(
+      output.err,
+      `with ${minutes}m, providers take only jobs whose limit fits into the time left, at most \`swarm run --max-time ${longestJob}\`; for jobs without a limit, use --time 2h or more`
+    )
+  const setUp = async (): Promise<void> => {
+    await makeFolder(folder, 0o700)
+    await setUpIfFresh({ ...loaded.config, offer: true }, output.err)
+    await token.write()
+    const listed = await allocations.list()
+    await allocations.removeOldLogs(listed)
+    output.err.line("preparing Swarm's files for the compute nodes …")
+    await shareCode(
+      folder,
+      listed.some(({ isActive }) => isActive)
+    )
+  }
+  return { allocations, script, env, longestJob, setUp }
+}
+
+function batchScript(env: Record<string, string>, args: Record<string, string | number>): string {
+  const flags = Object.entries(args).map(([name, value]) => `--${name}=${value}`)
+  const command = [join(COMMANDS_FOLDER, 'setup/launch'), MAIN, ...flags]
+  return `#!/bin/sh
+# Runs \`swarm start\` with this allocation's resources, in a local directory that is removed afterwards.
+${Object.entries(env)
+  .map(([name, value]) => `export ${name}=${shellWord(value)}`)
+  .join('\n')}
+exec ${command.map(shellWord).join(' ')}
+`
+}
+
+/** The answer is not saved, since that would make the user's node on the login node a provider too. */
+async function withConsent({ flags, env, output }: Invocation<AllocationFlags>): Promise<LoadedConfig> {
+  const { dataDir, apiSocket, allow, name } = flags
+  const load = (sandbox?: string): LoadedConfig => loadConfig({ dataDir, apiSocket, allow, name, sandbox }, env)
+  const loaded = load(flags.sandbox)
+  if (loaded.config.sandbox !== 'full' || process.getuid?.() === 0) return loaded
+  if (loaded.sources.sandbox === 'default' && (await consents(output))) return load('auto')
+  throw new UsageError('allocations lack the privileges for the full sandbox', `add --sandbox auto (${CONSENT_HINT})`)
+}
+
+async function consents(output: Output): Promise<boolean> {
+  if (!canAsk(output)) return false
+  const { err } = output
+  err.line(err.colors.bold('Run jobs under your cluster account, without the full sandbox?'))
+  for (const line of [...CONSENT, "Check that your site's rules allow it."]) err.line(`  ${line}`)
+  return (await askConsent(err, 'Yes or no? [y/N]', YES_NO, false, AbortSignal.timeout(MINUTE_MS))) === true
+}
+
+export function printDryRun(output: Output, flags: readonly string[], script: string): void {
+  const command = ['sbatch', ...flags]
+  if (output.json) return printJson(output, { command, script })
+  output.err.line(`would submit this script with: ${command.map(shellWord).join(' ')}`)
+  output.out.write(script)
+}

@@ -1,0 +1,42 @@
+/** Which of the user's settings her providers in allocations get. */
+import { CONFIG_KEYS, type ConfigKey, type LoadedConfig, variableOf } from '../../../core/config/index.ts'
+import { settingOf } from '../../../core/config/setting.ts'
+
+/** They describe the node on the login node, or come from the token or the allocation. */
+const NOT_PASSED: readonly ConfigKey[] = [
+  ...(['dataDir', 'apiSocket', 'eventLog', 'environmentsDir', 'name', 'notify', 'only', 'projectKey'] as const),
+  ...([
+    'listen',
+    'announce',
+    'tlsCert',
+    'tlsKey',
+    'network',
+    'offer',
+    'hours',
+    'overtime',
+    'for',
+    'loginRelay'
+  ] as const),
+  ...(['gpuIds', 'cpus', 'memoryMib', 'powerLimit', 'shutdownTimeout', 'pool', 'poolNode', 'poolSlot'] as const)
+]
+
+const CLUSTER_DEFAULTS = {
+  // The token has the addresses, and administrators take such traffic for abuse.
+  SWARM_MDNS: 'false',
+  SWARM_MAP_PORTS: 'false',
+  SWARM_PUBLIC_DHT: 'false',
+  SWARM_CPU_UNIT_CORES: '0',
+  // The locks of an installation in the shared home work on one host only.
+  SWARM_INSTALL_PYTHONS: 'false'
+}
+
+export function providerSettings({ config, sources }: LoadedConfig): Record<string, string> {
+  const given = CONFIG_KEYS.flatMap((key) => {
+    const value = config[key]
+    if (value === undefined || sources[key] === 'default' || NOT_PASSED.includes(key)) return []
+    // An empty variable would mean the default, which may allow more than an empty list.
+    const text = Array.isArray(value) && value.length === 0 ? ',' : settingOf(key).kind.write(value)
+    return [[variableOf(key), text] as const]
+  })
+  return { ...CLUSTER_DEFAULTS, ...Object.fromEntries(given) }
+}

@@ -1,0 +1,58 @@
+/** Keeps the providers' join token in a private file, since Slurm stores scripts, arguments and variables. */
+import { readdir, readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { LoadedConfig } from '../../../core/config/index.ts'
+import { TOKEN_FILE_VARIABLE } from '../../../core/config/membership.ts'
+import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { DAY_MS } from '../../../core/text/duration.ts'
+import { readToken } from '../../../jobs/tokens/token.ts'
+import { answer } from '../../http/client.ts'
+import type { Invocation } from '../command/command.ts'
+import { UsageError } from '../command/errors.ts'
+import { ensureNode, waitForAddresses } from '../connection/background.ts'
+import { findNode } from '../connection/connect.ts'
+import { givenText } from '../connection/join-token.ts'
+
+/** A pool admits providers for as long as it runs. */
+const TERM_MS = 365 * DAY_MS
+
+export interface TokenFile {
+  path: string
+  write: () => Promise<void>
+}
+
+/** The token from the environment, or else one of the user's node on this machine. @throws UsageError */
+export function tokenFile(invocation: Invocation<object>, loaded: LoadedConfig, folder: string): TokenFile {
+  const text = givenText(loaded, invocation.env)
+  if (text === undefined && !invocation.env[TOKEN_FILE_VARIABLE]) {
+    const path = join(folder, 'own-token')
+    return { path, write: () => writeOwnToken(invocation, path) }
+  }
+  const token = readToken(text ?? '')
+  if (token === undefined)
+    throw new UsageError('the join token is incomplete or mistyped', 'copy the whole line from `swarm token create`')
+  const path = join(folder, token.token)
+  return { path, write: () => replaceFile(path, `${text}\n`) }
+}
+
+async function writeOwnToken(invocation: Invocation<object>, path: string): Promise<void> {
+  const { flags, env, output } = invocation
+  const place = await findNode(flags, env)
+  const client = await ensureNode(place, invocation)
+  await waitForAddresses(client, place, output.err)
+  const saved = readToken(await readFile(path, 'utf8').catch(() => ''))
+  const { tokens } = await answer(client.people.tokens.$get())
+  const { addrs, network } = await answer(client.status.$get())
+  const isValid = tokens.some(({ id, expiresAt }) => id === saved?.token && expiresAt > Date.now() + TERM_MS / 2)
+  if (isValid && saved?.network === network && saved.bootstrap.some((address) => addrs.includes(address))) return
+  const json = { mine: true, expiresAt: Date.now() + TERM_MS }
+  const { id, token } = await answer(client.people.tokens.$post({ json }))
+  await replaceFile(path, `${token}\n`)
+  output.err.line(`providers join your node on this machine with ${id}; for another node, set SWARM_JOIN_TOKEN`)
+}
+
+/** Deletes the copies of other nodes' tokens. */
+export async function removeGivenTokens(folder: string): Promise<void> {
+  for (const name of await readdir(folder).catch(() => []))
+    if (/^token-[0-9a-f]{8}$/.test(name)) await rm(join(folder, name), { force: true })
+}

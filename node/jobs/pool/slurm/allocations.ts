@@ -1,0 +1,151 @@
+/** The Slurm jobs of one data directory. They are recognized by their user and name, and each has a log in one folder. */
+import { createHash } from 'node:crypto'
+import { appendFile, open, readdir, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
+import { DAY_MS } from '../../../core/text/duration.ts'
+import { type CallOptions, slurm, SlurmError } from './client.ts'
+import { errorIn, isHopeless, lastLine, pendingText } from './reasons.ts'
+
+const KEEP_LOGS_MS = 14 * DAY_MS
+const TAIL_BYTES = 16_384
+const FAILED = /^(?:FAILED|NODE_FAIL|BOOT_FAIL|OUT_OF_MEMORY|DEADLINE)$/
+const ENDED = /^(?:COMPLETED|CANCELLED|PREEMPTED|TIMEOUT|REVOKED)$/
+const USER = `--user=${process.getuid?.()}`
+
+/** The first and the last line that a provider logs. */
+export const STARTED = 'starting a provider'
+export const LEFT = 'the provider has left'
+
+export interface Allocation {
+  id: string
+  phase: ClusterSlot['phase'] | 'ended'
+  /** Whether it holds resources or waits for them. */
+  isActive: boolean
+  /** In the pool, if that has submitted it. */
+  slot?: number
+  host?: string
+  /** In Slurm's notation. */
+  timeLeft?: string
+  reason?: string
+}
+
+export class Allocations {
+  readonly folder: string
+  readonly #name: string
+
+  /** @param folder a real path that the compute nodes share */
+  constructor(folder: string) {
+    this.folder = folder
+    this.#name = `swarm-${createHash('sha256').update(folder).digest('hex').slice(0, 8)}`
+  }
+
+  logFile(id: string): string {
+    return join(this.folder, `${id}.log`)
+  }
+
+  /** Has the provider's name, once that accepts jobs. */
+  readyFile(id: string): string {
+    return join(this.folder, `${id}.ready`)
+  }
+
+  sbatchFlags(flags: readonly string[], slot?: number): string[] {
+    const log = `--output=${this.folder.replaceAll('%', '%%')}/%j.log`
+    // If sbatch times out, its job may exist anyway. Jobs with one name then run one at a time.
+    const single = slot === undefined ? [] : ['--dependency=singleton']
+    return [`--job-name=${this.#nameOf(slot)}`, ...single, log, '--open-mode=append', '--parsable', ...flags]
+  }
+
+  /** Returns the job's ID. */
+  async submit(flags: readonly string[], options: CallOptions, slot?: number): Promise<string> {
+    const printed = await slurm('sbatch', this.sbatchFlags(flags, slot), options)
+    const id = /^(?:Submitted batch job )?(\d+)(?:;.*)?$/m.exec(printed)?.[1]
+    if (id === undefined) throw new SlurmError(`sbatch printed no job ID: ${lastLine(printed)}`)
+    // Slurm forgets a job minutes after its end, and one that cannot start writes no log.
+    await appendFile(this.logFile(id), '').catch(() => {})
+    return id
+  }
+
+  /** All that Slurm still knows, oldest first. It takes one request to the controller. */
+  async list(signal?: AbortSignal): Promise<Allocation[]> {
+    const args = [USER, '--all', '--states=all', '--noheader', '--sort=i', '--format=%j|%i|%T|%N|%L|%r']
+    const rows = new RegExp(`^${this.#name}(?:-pool-(\\d+))?\\|(\\d+)\\|(\\w+)\\|(.*?)\\|(.*?)\\|(.*)$`, 'gm')
+    const found: Allocation[] = []
+    for (const row of (await slurm('squeue', args, { signal })).matchAll(rows)) {
+      const [, slot, id = '', state = '', host = '', timeLeft = '', reason = ''] = row
+      const isActive = !FAILED.test(state) && !ENDED.test(state)
+      found.push({
+        ...(isActive ? { id, isActive, timeLeft, ...activePhase(state, reason) } : await this.ended(id, state)),
+        ...(slot === undefined ? {} : { slot: Number(slot) }),
+        ...(host === '' ? {} : { host })
+      })
+    }
+    return found
+  }
+
+  /** @param state absent if Slurm has forgotten the job */
+  async ended(id: string, state?: string): Promise<Allocation> {
+    const log = (await tail(this.logFile(id)).catch(() => '')).split(`${STARTED}\n`).at(-1) ?? ''
+    const isOrderly = state === undefined ? log.includes(LEFT) : ENDED.test(state)
+    const why = state === undefined || state === 'COMPLETED' ? {} : { reason: state }
+    if (isOrderly) return { id, isActive: false, phase: 'ended', ...why }
+    const canceled = state === undefined ? 'it was canceled in the queue, or ' : ''
+    const silence = `it wrote no log: ${canceled}the compute node cannot write to ${this.folder}`
+    const words = errorIn(log) ?? (lastLine(log) || silence)
+    const reason = state === undefined || state === 'FAILED' ? words : `${state}: ${words}`
+    return { id, isActive: false, phase: 'failed', reason }
+  }
+
+  /** The IDs of all logs, with the time since each was written. */
+  async logs(): Promise<Array<{ id: string; ageMs: number }>> {
+    const logs = []
+    for (const name of await readdir(this.folder).catch(() => [])) {
+      const id = /^(\d+)\.log$/.exec(name)?.[1]
+      const stats = id && (await stat(this.logFile(id)).catch(() => undefined))
+      if (id && stats) logs.push({ id, ageMs: Date.now() - stats.mtimeMs })
+    }
+    return logs
+  }
+
+  async removeOldLogs(listed: readonly Allocation[]): Promise<void> {
+    for (const { id, ageMs } of await this.logs()) {
+      if (ageMs < KEEP_LOGS_MS || listed.some((one) => one.id === id)) continue
+      for (const file of [this.readyFile(id), this.logFile(id)]) await rm(file, { force: true })
+    }
+  }
+
+  /** Slurm sends SIGTERM to all of their processes, and SIGKILL after its KillWait. */
+  async cancel(allocations: readonly Allocation[], signal?: AbortSignal): Promise<void> {
+    if (allocations.length === 0) return
+    await slurm('scancel', ['--quiet', ...allocations.map(({ id }) => id)], { signal })
+    for (const { id, host, phase, reason } of allocations) {
+      const line = phase === 'failed' ? `error: ${reason}` : `canceled in the queue: ${LEFT}`
+      if (host === undefined) await appendFile(this.logFile(id), `${line}\n`).catch(() => {})
+    }
+  }
+
+  /** Signals only the providers, which then stop their jobs in order. */
+  async askToLeave(allocations: readonly Allocation[]): Promise<void> {
+    if (allocations.length > 0)
+      await slurm('scancel', ['--quiet', '--batch', '--signal=TERM', ...allocations.map(({ id }) => id)])
+  }
+
+  #nameOf(slot?: number): string {
+    return slot === undefined ? this.#name : `${this.#name}-pool-${slot}`
+  }
+}
+
+function activePhase(state: string, reason: string): Pick<Allocation, 'phase' | 'reason'> {
+  if (/^(?:RUNNING|SIGNALING|RESIZING)$/.test(state)) return { phase: 'running' }
+  if (/^(?:COMPLETING|STAGE_OUT)$/.test(state)) return { phase: 'stopping' }
+  if (state !== 'PENDING') return { phase: 'pending', reason: state }
+  if (reason === 'None') return { phase: 'pending' }
+  return { phase: isHopeless(reason) ? 'failed' : 'pending', reason: pendingText(reason) }
+}
+
+async function tail(path: string): Promise<string> {
+  await using file = await open(path)
+  const position = Math.max(0, (await file.stat()).size - TAIL_BYTES)
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(TAIL_BYTES), { position })
+  return buffer.toString('utf8', 0, bytesRead)
+}

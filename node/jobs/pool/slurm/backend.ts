@@ -1,0 +1,76 @@
+/** A pool's providers as Slurm jobs, with the slot in each job's name. */
+import * as z from 'zod'
+import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
+import type { PoolBackend } from '../backend.ts'
+import { type Allocation, Allocations } from './allocations.ts'
+
+/** `swarm slurm pool` writes it. */
+export const SlurmSchema = z.strictObject({
+  /** For logs. It also determines the names of the jobs. */
+  folder: z.string().startsWith('/'),
+  /** Of sbatch. */
+  flags: z.array(z.string()),
+  script: z.string().startsWith('#!')
+})
+export type SlurmOptions = z.infer<typeof SlurmSchema>
+
+const SHORTEST_PAUSE_MS = 2000
+const LONGEST_PAUSE_MS = 30_000
+
+/** One controller serves all users, so it is asked less often the longer nothing was submitted or canceled. */
+export function pauseMs(quietMs: number): number {
+  return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, quietMs / 4))
+}
+
+export function createSlurmBackend({ folder, flags, script }: SlurmOptions): PoolBackend {
+  const allocations = new Allocations(folder)
+  /** The job of each slot that has not been stopped, whose failure has to be reported. */
+  const watched = new Map<number, string>()
+  let actedAt = performance.now()
+  let cached: { until: number; listing: Promise<Allocation[]> } | undefined
+
+  const listing = (signal: AbortSignal): Promise<Allocation[]> => {
+    const now = performance.now()
+    if (cached === undefined || now >= cached.until)
+      cached = { until: now + pauseMs(now - actedAt), listing: allocations.list(signal) }
+    return cached.listing
+  }
+  const noteAction = (): void => {
+    actedAt = performance.now()
+    cached = undefined
+  }
+
+  return {
+    async list(signal) {
+      const listed = await listing(signal)
+      const slots = new Map<number, ClusterSlot>()
+      for (const { id, slot, isActive, phase, reason } of listed) {
+        if (slot === undefined || !isActive || phase === 'ended' || slots.has(slot)) continue
+        slots.set(slot, { slot, phase, ...(reason === undefined ? {} : { reason }) })
+        if (phase !== 'stopping') watched.set(slot, id)
+      }
+      for (const [slot, id] of watched) {
+        const known = listed.find((one) => one.id === id)
+        if (known?.isActive === true) continue
+        const { phase, reason } = known ?? (await allocations.ended(id))
+        if (phase === 'failed') slots.set(slot, { slot, phase, reason: `Slurm job ${id} failed: ${reason}` })
+        else watched.delete(slot)
+      }
+      return [...slots.values()]
+    },
+    async start(slot, poolAddrs, signal) {
+      if (watched.has(slot)) return
+      noteAction()
+      const variables = { SWARM_POOL_SLOT: String(slot), SWARM_POOL_NODE: poolAddrs.join(',') }
+      watched.set(slot, await allocations.submit(flags, { input: script, variables, signal }, slot))
+    },
+    async stop(slot, signal) {
+      const listed = await listing(signal)
+      noteAction()
+      const own = listed.filter((one) => one.slot === slot && one.isActive)
+      await allocations.cancel(own, signal)
+      watched.delete(slot)
+      await allocations.removeOldLogs(listed)
+    }
+  }
+}

@@ -1,0 +1,52 @@
+/** Runs Slurm's own commands. Their text output is the one interface that all versions and sites have. */
+import { execFile } from 'node:child_process'
+import { SwarmError } from '../../../../protocol/errors.ts'
+import { FIRST_START } from '../../../core/offering/lifetime.ts'
+
+const TIMEOUT_MS = 60_000
+
+/** Those of an enclosing allocation or of the login node, and defaults that would change a command's meaning. */
+const DROPPED =
+  /^(?:SWARM|SLURMD?|SBATCH|SQUEUE|SCANCEL|SCONTROL)_|_VISIBLE_DEVICES$|^(?:GPU_DEVICE_ORDINAL|TMPDIR|XDG_RUNTIME_DIR)$/
+const KEPT = /^(?:SLURM_(?:CONF|CONF_SERVER|JWT)|SBATCH_(?:ACCOUNT|PARTITION|QOS|RESERVATION|CONSTRAINT|WCKEY))$/
+
+export class SlurmError extends SwarmError {
+  constructor(message: string, options?: ErrorOptions) {
+    super('SlurmError', 'ERR_SLURM', message, options)
+  }
+}
+
+export interface CallOptions {
+  input?: string
+  variables?: Record<string, string>
+  signal?: AbortSignal | undefined
+}
+
+/** Slurm stores the environment of sbatch, so a token must not be in it under any name. */
+export function slurmEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const isKept = ([name, value = '']: [string, string | undefined]): boolean =>
+    KEPT.test(name) || !(DROPPED.test(name) || name === FIRST_START || /swarm-token-\w{32}/.test(value))
+  return Object.fromEntries(Object.entries(env).filter(isKept))
+}
+
+/** Returns stdout. @throws SlurmError in Slurm's words */
+export function slurm(program: string, args: readonly string[], options: CallOptions = {}): Promise<string> {
+  const { input = '', variables, signal } = options
+  const env = { ...slurmEnvironment(process.env), ...variables }
+  return new Promise((resolve, reject) => {
+    const limits = { signal, timeout: TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: 2 ** 28 } as const
+    const child = execFile(program, args, { env, ...limits }, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout)
+      const said = stderr.replaceAll(`${program}: `, '').replaceAll(/^error: /gm, '')
+      let reason =
+        said
+          .trim()
+          .split(/\s*\n\s*/)
+          .join('; ') || `exited with ${error.code}`
+      if (error.code === 'ENOENT') reason = "not found; run this on a login node, with Slurm's commands on the PATH"
+      else if (child.killed) reason = "Slurm's controller does not answer"
+      reject(new SlurmError(`${program}: ${reason.replaceAll(/\p{C}/gu, ' ')}`, { cause: error }))
+    })
+    child.stdin?.on('error', () => {}).end(input)
+  })
+}

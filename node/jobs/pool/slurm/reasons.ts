@@ -1,0 +1,39 @@
+/** Says why an allocation waits or has failed. */
+
+/** Slurm accepts such jobs, and keeps them pending for good. */
+const HOPELESS =
+  /^(?:Partition(?:TimeLimit|Config)|BadConstraints|DependencyNeverSatisfied|Invalid(?:Account|QOS)|\w+NotAllowed|(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)\w*)$|requeued.held/
+
+const MEANINGS: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^PartitionTimeLimit$|MaxWallDuration/, '--time is longer than the cluster allows'],
+  [/^(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)/, 'the request is outside the limits of your QOS or account'],
+  [/^(?:QOS|Assoc)\w*(?:Max|Grp|Limit)/, 'a limit of your QOS or account is used up'],
+  [/^Resources$/, 'the cluster is full'],
+  [/^Priority$/, 'other jobs are ahead in the queue']
+]
+
+const MAX_CHARS = 400
+
+export function isHopeless(reason: string): boolean {
+  return HOPELESS.test(reason)
+}
+
+export function pendingText(reason: string): string {
+  const meaning = MEANINGS.find(([pattern]) => pattern.test(reason))?.[1]
+  return meaning === undefined ? reason : `${meaning} (${reason})`
+}
+
+/** The first error of Swarm or Node.js, with its hint. Later ones are its consequences. */
+export function errorIn(log: string): string | undefined {
+  const [, message, hint] = /^(?:error|\w*Error(?: \[\w+\])?): (.*)(?:\n→ (.*))?/m.exec(log) ?? []
+  // The data directory that this advice names is gone.
+  return message && oneLine([message.replace(/; to run this node without a token.*/, ''), hint ?? []].flat().join('; '))
+}
+
+export function lastLine(log: string): string {
+  return oneLine(log.trimEnd().split('\n').at(-1) ?? '')
+}
+
+function oneLine(text: string): string {
+  return text.replaceAll(/\p{C}/gu, ' ').slice(0, MAX_CHARS)
+}
