@@ -2,14 +2,11 @@
 import { existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { useCopy } from '../../core/code/copies.ts'
+import { GIVEN_COPY, useCopy } from '../../core/code/copies.ts'
 import { stateDir } from '../../core/config/paths.ts'
 import { CODE_FOLDER, INSTALLED_IN, IS_PACKAGE, versionLine } from '../../core/installation.ts'
 
 const ENTRY = new URL('entry.ts', import.meta.url)
-
-/** Names a copy that was made on another host. It is no setting, and so it does not begin with SWARM_. */
-export const GIVEN_COPY = 'COPY_OF_SWARM'
 
 /** Imports `entry.ts` from the copy. If none can be made, the node runs from the folder in which Swarm is installed. */
 export async function importFromCopy(): Promise<typeof import('./entry.ts')> {
