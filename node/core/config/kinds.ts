@@ -178,6 +178,12 @@ export const webOrigins: Kind<string[]> = list(
   "ORIGIN,…|'*'"
 )
 
+export const cidrs: Kind<string[]> = list(
+  z.union([z.cidrv4(), z.cidrv6()]),
+  'address ranges like 10.244.0.0/16, separated by commas',
+  'CIDR,…'
+)
+
 /** GPUs as nvidia-smi lists them: indices or UUIDs. */
 export const gpuIds: Kind<string[]> = list(
   z.string().regex(/^(\d{1,3}|(GPU|MIG)-[0-9a-f-]{8,64}|AMD-[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7])$/i),

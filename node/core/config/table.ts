@@ -78,6 +78,12 @@ const node = {
     description:
       'Collect Prometheus metrics for the node, libp2p and GossipSub, served at GET /v1/metrics on the API socket'
   }),
+  metricsPort: optional<number>({
+    kind: kinds.integer(1, 65_535, 'PORT'),
+    defaultText: 'none',
+    description:
+      'TCP port for /metrics and the health checks /livez and /readyz, on all addresses and without authentication; implies `--metrics`'
+  }),
   logLevel: setting<'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent'>({
     kind: kinds.oneOf(['trace', 'debug', 'info', 'warn', 'error', 'silent']),
     default: 'info',
@@ -177,6 +183,13 @@ const network = {
     description:
       "Dialing policy: testnet dials private and loopback addresses of other nodes; public dials private addresses only within this machine's own networks"
   }),
+  localNetworks: setting<string[]>({
+    kind: kinds.cidrs,
+    default: [],
+    defaultText: 'none',
+    description:
+      "Private address ranges that count as this machine's own networks although it has no interface there, such as a cluster's pods"
+  }),
   mdns: setting<boolean>({
     kind: kinds.boolean,
     default: true,
@@ -253,6 +266,12 @@ const provider = {
     defaultText: 'all',
     topic: 'common',
     description: 'GPUs to offer'
+  }),
+  gpuCount: optional<number>({
+    kind: kinds.integer(0, 4096),
+    defaultText: 'unknown',
+    description:
+      'Number of GPUs that a scheduler assigned to this node; it offers nothing if it finds none, or cannot tell which ones they are'
   }),
   claimGpus: setting<string>({
     kind: kinds.claimedGpus,

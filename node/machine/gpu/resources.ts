@@ -7,7 +7,7 @@ import type { AmdGpu } from './amd.ts'
 import { detectGpus } from './detect.ts'
 import type { NvidiaGpu } from './nvidia.ts'
 import { makeUnits, type Units, type UnitSettings } from './units.ts'
-import { gpusWith, visibleGpus } from './visible.ts'
+import { assignedGpus, gpusWith, visibleGpus } from './visible.ts'
 
 const MIB = 1024 * 1024
 
@@ -23,6 +23,8 @@ export interface Resources extends Units {
   gpus: NvidiaGpu[]
   /** Descriptions for people: `cpu`, and if there are GPUs also `gpu`, `driver`, `compute` and `utilisation`. */
   notes: Record<string, string>
+  /** Why nothing is to be offered. */
+  missing?: string
 }
 
 /**
@@ -34,18 +36,23 @@ export interface Resources extends Units {
  */
 export async function detectResources(
   dataDir: string,
-  { leaveFreeGib = 0, ...settings }: UnitSettings & { leaveFreeGib?: number } = {}
+  {
+    leaveFreeGib = 0,
+    gpuCount,
+    ...settings
+  }: UnitSettings & { leaveFreeGib?: number; gpuCount?: number | undefined } = {}
 ): Promise<Resources> {
   const allocation = readAllocation()
   const { cores, memoryMib } = allocation
   const [found, diskMib] = await Promise.all([detectGpus({ machineMib: memoryMib }), freeMib(resolve(dataDir))])
-  const visible = visibleGpus(found, process.env)
+  const { missing, ...visible } = assignedGpus(visibleGpus(found, process.env), gpuCount)
   const { units, devices, problems } = makeUnits({ cores, memoryMib, ...found, visible: visible.units }, settings)
   return {
     units,
     devices,
+    ...(missing === undefined ? {} : { missing }),
     problems: [
-      ...found.problems,
+      ...(gpuCount === 0 ? [] : found.problems),
       ...visible.problems,
       ...problems,
       ...allocationProblems({ ...allocation, cores: Math.min(cores, settings.cpus ?? cores) })

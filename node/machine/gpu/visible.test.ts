@@ -5,7 +5,7 @@ import test from 'ava'
 import type { AmdGpu } from './amd.ts'
 import type { NvidiaGpu } from './nvidia.ts'
 import { makeUnits } from './units.ts'
-import { visibleGpus } from './visible.ts'
+import { assignedGpus, visibleGpus } from './visible.ts'
 
 const [A, B, C] = ['GPU-aa11', 'GPU-ab22', 'GPU-cc33'] as const
 
@@ -56,6 +56,20 @@ test('MIG slices are chosen by all their names', (t) => {
     { NVIDIA_VISIBLE_DEVICES: '0:1' }
   ])
     t.deepEqual(visibleGpus(machine({ uuid: A, migEnabled: true, mig }, B), env).units, ['MIG-8f'])
+})
+
+test('a privileged pod offers only GPUs that are certainly its own', (t) => {
+  const assigned = (count: number, value?: string, gpus = machine(A, B, C)) =>
+    assignedGpus(visibleGpus(gpus, { NVIDIA_VISIBLE_DEVICES: value }), count)
+  t.deepEqual(assigned(1, B), { units: [B], problems: [] })
+  for (const value of [undefined, '', 'void', 'all', 'nvidia.com/gpu=all']) {
+    t.deepEqual(assigned(0, value), { units: [], problems: [] })
+    t.deepEqual(assigned(3, value), { units: [A, B, C], problems: [] })
+    t.deepEqual(assigned(2, value).units, [])
+    t.regex(assigned(2, value).missing ?? '', /sees 3 GPUs but was assigned 2/)
+  }
+  t.regex(assigned(1, A, machine()).missing ?? '', /runtimeClassName/)
+  t.deepEqual(assigned(2, 'void', machine(A)), { units: [A], problems: ['this node sees 1 GPU but was assigned 2'] })
 })
 
 test('NVIDIA_VISIBLE_DEVICES limits a privileged container, and is not applied twice in another', (t) => {

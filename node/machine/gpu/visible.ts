@@ -45,6 +45,21 @@ export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, ro
   return { units: [...nvidia, ...amdUnits(amdGpus, env, root, apply)], problems }
 }
 
+/**
+ * Checks the visible GPUs against the number that a scheduler assigned. A privileged container sees all of the machine's, and
+ * with CDI no variable names its own.
+ */
+export function assignedGpus(visible: VisibleGpus, count: number | undefined): VisibleGpus & { missing?: string } {
+  if (count === 0) return { units: [], problems: [] }
+  const found = visible.units.length
+  if (count === undefined || found === count) return visible
+  const counts = `this node sees ${found} GPU${found === 1 ? '' : 's'} but was assigned ${count}`
+  if (found === 0) return { ...visible, missing: `${counts}; check the driver, and in Kubernetes the runtimeClassName` }
+  if (found < count) return { ...visible, problems: [...visible.problems, counts] }
+  const missing = `${counts}, and no variable such as NVIDIA_VISIBLE_DEVICES says which; assign it all ${found}, or use a container without privileges`
+  return { ...visible, units: [], missing }
+}
+
 /** The GPUs to which these units belong. */
 export function gpusWith(units: readonly UnitId[], { gpus, amdGpus }: Found): Array<NvidiaGpu | AmdGpu> {
   return [

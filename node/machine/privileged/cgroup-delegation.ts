@@ -25,8 +25,10 @@ const MOVE_ATTEMPTS = 20
  * @param own the content of /proc/self/cgroup
  */
 export function delegatedFolder(mount: string, own: string, env: NodeJS.ProcessEnv): string | undefined {
+  // A privileged pod sees the host's hierarchy, at whose root its jobs would escape the pod's limits.
+  const path = env[DELEGATED] === 'container' ? '.*?' : '/.*\\.service'
   // A node that has restarted itself after an update is in the leaf already.
-  const unit = new RegExp(`^0::(/.*\\.service)(?:/${LEAF})?$`, 'm').exec(own)?.[1]
+  const unit = new RegExp(`^0::(${path})(?:/${LEAF})?$`, 'm').exec(own)?.[1]
   return env[DELEGATED] === undefined || unit === undefined ? undefined : join(mount, unit)
 }
 

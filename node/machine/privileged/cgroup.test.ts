@@ -153,6 +153,19 @@ test('a service keeps its jobs inside its cgroup, also after it has restarted it
   }
 })
 
+test('a privileged pod keeps its jobs inside its cgroup, with or without a cgroup namespace', (t) => {
+  for (const own of ['/kubepods/pod1/c0ffee', '/']) {
+    const { root, host } = hostWithService(t)
+    mkdirSync(join(root, own), { recursive: true })
+    writeFileSync(join(root, own, 'cgroup.controllers'), 'cpu memory pids\n')
+    for (const now of [own, join(own, 'node')])
+      ownCgroups(host, `0::${now}\n`, { [DELEGATED]: 'container' }).create('swarm-a/x', LIMITS, [])
+    t.true(existsSync(join(root, own, 'swarm-a/x/memory.max')))
+    t.true(existsSync(join(root, own, 'node')))
+    t.false(existsSync(join(root, own, 'node/swarm-a')))
+  }
+})
+
 test('without delegation, or without all controllers, jobs stay at the root', (t) => {
   const cases: Array<[own: string, env: NodeJS.ProcessEnv, controllers?: string]> = [
     [UNIT, {}],

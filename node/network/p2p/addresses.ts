@@ -125,11 +125,12 @@ export function createAddressRules(
   profile: ProfileName,
   configured: readonly Multiaddr[] = [],
   announced: readonly Multiaddr[] = [],
-  interfaces: typeof networkInterfaces = networkInterfaces
+  interfaces: typeof networkInterfaces = networkInterfaces,
+  localNetworks: readonly string[] = []
 ) {
   let trusted = new Set(configured.map(withoutPeer))
   const first = new Set(announced.map(withoutPeer))
-  const near = nearby(interfaces)
+  const near = nearby(interfaces, localNetworks)
   let vpn = vpnNetworks([...configured, ...announced])
   const allowed = (address: Multiaddr): boolean => {
     const kind = addressKind(address)
@@ -189,14 +190,17 @@ export function publicInterfaceAddresses(
 }
 
 /** Tells whether an IP lies in the network of one of this host's interfaces, which are read at most every 10 s. */
-export function nearby(interfaces: typeof networkInterfaces = networkInterfaces): (ip: string) => boolean {
+export function nearby(
+  interfaces: typeof networkInterfaces = networkInterfaces,
+  localNetworks: readonly string[] = []
+): (ip: string) => boolean {
   let readAt = -Infinity
   let list = ipList([])
   return (ip) => {
     if (performance.now() - readAt > 10_000) {
       readAt = performance.now()
       const cidrs = Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.cidr ?? ''))
-      list = ipList(cidrs.filter((cidr) => cidr !== ''))
+      list = ipList([...cidrs.filter((cidr) => cidr !== ''), ...localNetworks])
     }
     return list.has(ip)
   }

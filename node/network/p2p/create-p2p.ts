@@ -70,7 +70,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const limiter = createLimiter()
   const verify = createVerify()
   const trusted = (options.trusted ?? []).map((text) => parseAddress(text, 'address'))
-  const rules = createAddressRules(profileName, [...bootstrap, ...trusted], announce)
+  const rules = createAddressRules(profileName, [...bootstrap, ...trusted], announce, undefined, options.localNetworks)
   const ownAddresses = createOwnAddresses(identity.peer, rules, announce, own)
   const hangUp = (peer: PeerId): void => void node.hangUp(peerIdFromString(peer)).catch(() => undefined)
   const bans = createBans({ onBan: hangUp })
@@ -143,6 +143,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const reach = createReach(node, {
     ...{ profileName, profile, bans, closest, publicPeers },
     announced: ownAddresses.promised,
+    localNetworks: options.localNetworks,
     listen: listening,
     reservations: relaying?.reservations,
     relayMbps: options.relayMbps ?? 20,

@@ -17,6 +17,8 @@ export interface P2pOptions {
   identity: Identity
   /** @default 'public' */
   profile?: ProfileName
+  /** CIDR ranges that count like the networks of this host's interfaces. A pod's interface may have only a /32. */
+  localNetworks?: readonly string[] | undefined
   /**
    * Multiaddrs to listen on. With an empty list the node only dials.
    * @default ['/ip4/0.0.0.0/tcp/0']

@@ -177,6 +177,10 @@ async function runHere(given: Output, loaded: LoadedConfig, socket: string, howT
     })
   )
   try {
+    if (config.metricsPort !== undefined) {
+      const { serveMetrics } = await import('../../http/metrics-port.ts')
+      await closeOnFailure(node, serveMetrics(node, config.metricsPort, ending.signal))
+    }
     const status = await node.status()
     if (output.json) printJson(output, status)
     else printStatus(output, status)

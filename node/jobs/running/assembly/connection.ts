@@ -59,6 +59,7 @@ export async function connect(
     ],
     identity,
     profile: config.profile,
+    localNetworks: config.localNetworks,
     listen: config.listen,
     announce: config.announce,
     webSockets: { env: process.env, tlsCert: config.tlsCert, tlsKey: config.tlsKey },

@@ -64,7 +64,8 @@ export async function layFoundation(
     onFailure: (message) => queueMicrotask(() => onUnwritten(message))
   })
   cleanup.defer(() => events.close())
-  const metrics = config.metrics ? (await import('../../../core/events/prometheus.ts')).createMetrics() : NO_METRICS
+  const hasMetrics = config.metrics || config.metricsPort !== undefined
+  const metrics = hasMetrics ? (await import('../../../core/events/prometheus.ts')).createMetrics() : NO_METRICS
   leaveFree(config.leaveFreeGib * 1024)
   /** What this machine has exchanged in this month, and may. */
   const traffic = new MonthlyTraffic({

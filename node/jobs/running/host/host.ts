@@ -90,6 +90,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     detectResources(config.dataDir, config)
   ])
   if (environment === undefined) host.missing.push(noEnvironment(config))
+  if (resources.missing !== undefined) host.missing.push(resources.missing)
   const found = { ...host, environment, resources, rejected }
   if (chosen === undefined) {
     const hint = config.sandbox === 'auto' ? [] : [`or start ${WITH_LESS}`]

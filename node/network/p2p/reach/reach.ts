@@ -51,6 +51,7 @@ export interface ReachOptions {
   /** Configured addresses, forwarded ports, and public addresses of this host's own interfaces. */
   announced: () => readonly Multiaddr[]
   listen: readonly Multiaddr[]
+  localNetworks?: readonly string[] | undefined
   /** Absent in networks in virtual time. Then nothing here is done. */
   reservations: Reservations | undefined
   relayMbps: number
@@ -70,6 +71,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps, isTunneled } = options
   const isConfined = (): boolean => !listen.some(isWebSocket) && isWebSocketOnly(node.getConnections())
   const evidence = createReachability({
+    localNetworks: options.localNetworks,
     profile: profileName,
     announced,
     isConfined,
@@ -93,7 +95,7 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       search: createRelaySearch(node, options.closest)
     })
   const dialBack = createDialBack(node)
-  const isNear = nearby()
+  const isNear = nearby(undefined, options.localNetworks)
   const mirrors: Array<{ stop: () => void }> = []
   let settling: NodeJS.Timeout | undefined
   let timer: NodeJS.Timeout | undefined

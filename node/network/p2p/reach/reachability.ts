@@ -26,6 +26,7 @@ export interface ReachabilityOptions {
   isConfined?: () => boolean
   /** Whether it gets out through a login node. Connections from other subnets of the cluster then prove nothing. */
   isTunneled?: () => boolean
+  localNetworks?: readonly string[] | undefined
   interfaces?: typeof networkInterfaces
 }
 
@@ -46,7 +47,7 @@ function networkName(ip: string): string {
  */
 export function createReachability(options: ReachabilityOptions) {
   const { announced, isListening, profile, interfaces = networkInterfaces } = options
-  const isNear = nearby(interfaces)
+  const isNear = nearby(interfaces, options.localNetworks)
   /** The first peer from each network, and whether that lies outside of this host's own networks. */
   const inbound = new Map<string, { peer: PeerId; host: string; isNear: boolean }>()
   /** What each open connection's peer has reported. */

@@ -1,0 +1,32 @@
+/** Metrics and health checks over TCP, for Prometheus and the kubelet, which cannot open the API's socket. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { SwarmError } from '../../../protocol/errors.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+
+/** The port has no authentication, so it reads nothing else and changes nothing. */
+export async function serveMetrics(node: SwarmNode, port: number, signal: AbortSignal): Promise<void> {
+  const server = createServer(({ url = '' }, response) => {
+    const send = ([status, text]: Answer): void =>
+      void response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4' }).end(text)
+    answer(node, url.replace(/\?.*/, '')).then(send, () => send([503, 'unavailable\n']))
+  })
+  await once(server.listen({ port, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
+    const message = `cannot serve metrics on port ${port} (${cause.code}); choose another one with --metrics-port`
+    throw new SwarmError('MetricsError', 'ERR_METRICS_PORT', message, { cause })
+  })
+}
+
+type Answer = [status: number, text: string]
+
+async function answer(node: SwarmNode, path: string): Promise<Answer> {
+  if (path === '/metrics') return [200, await node.metrics()]
+  if (path === '/livez') return [200, 'ok\n']
+  if (path === '/readyz') return isReady(node) ? [200, 'ok\n'] : [503, 'not ready: see `swarm status`\n']
+  return [404, 'not found\n']
+}
+
+/** A pause or the end of `--hours` is no fault, and must not hold up a rolling update. */
+function isReady({ ownerLink, provider }: SwarmNode): boolean {
+  return ownerLink.view?.hasJoined !== false && provider.view().settings.runtimeMissing === ''
+}
